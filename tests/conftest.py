@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Lets the tests import the checkout by its collection name, and `lab` from this folder, wherever the checkout lies."""
+"""Make the checkout importable by its collection name, and `lab` from this folder, in any checkout location."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ ROOT = TESTS.parent
 
 
 def _collections_path() -> Path:
-    """Give a folder where ansible_collections/custodes/security_dr is this checkout: .venv's, or one for this run."""
+    """Return a collections directory that links to this checkout: the one in .venv, or a temporary one."""
     in_venv = ROOT / ".venv" / "collections"
     if (in_venv / "ansible_collections" / "custodes" / "security_dr").resolve() == ROOT:
         return in_venv
@@ -33,7 +33,7 @@ def _collections_path() -> Path:
 
 
 def _importable(*folders: Path) -> None:
-    """Put the folders first on the path of this process and of those that it starts."""
+    """Prepend the folders to the import path of this process and its children."""
     names = [str(folder) for folder in folders]
     sys.path[:0] = names
     inherited = os.environ.get("PYTHONPATH")
@@ -42,7 +42,7 @@ def _importable(*folders: Path) -> None:
 
 _importable(_collections_path(), TESTS)
 
-# An import from elsewhere (an installed copy of the collection) would test the wrong code without a word.
+# Importing an installed copy of the collection would silently test the wrong code.
 _found = {
     Path(entry).resolve() for entry in importlib.import_module("ansible_collections.custodes.security_dr").__path__
 }
@@ -52,13 +52,13 @@ if _found != {ROOT}:
     )
 
 
-# No test is timed, and CI asks the same questions each time.
+# Tests have no deadline, and CI generates the same examples in every run.
 settings.register_profile("custodes", deadline=None, derandomize=bool(os.environ.get("CI")))
 settings.load_profile("custodes")
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Mark what lies under tests/integration."""
+    """Mark the tests in tests/integration."""
     for item in items:
         if (TESTS / "integration") in item.path.parents:
             item.add_marker(pytest.mark.integration)

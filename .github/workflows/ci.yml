@@ -36,11 +36,11 @@ jobs:
         with:
           path: ~/.cache/custodes-lab
           key: lab-${{ runner.os }}-${{ hashFiles('tests/lab/servers/**', 'tests/lab/hosts.py') }}
-      # podman and runc are there.
+      # podman and runc are preinstalled.
       - run: sudo apt-get update -qq && sudo apt-get install --yes -qq debootstrap debian-archive-keyring
       - run: make ${{ matrix.command }}
 
-  # The lock has the oldest ansible-core that is supported, and the job above a Python in the middle.
+  # The job above tests the oldest supported ansible-core (from the lock file) with a mid-range Python version.
   newest:
     runs-on: ubuntu-latest
     timeout-minutes: 20

@@ -14,7 +14,7 @@ ansible:
       interpreter_python: auto_silent
       localhost_warning: false
       callback_result_format: yaml
-      # Seconds. With the default, a tenth of this, a waiting task uses a whole CPU core.
+      # In seconds. The default polls ten times as often and uses a whole CPU core while a task waits.
       internal_poll_interval: 0.01
     ssh_connection:
       pipelining: true

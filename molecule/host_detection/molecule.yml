@@ -14,11 +14,11 @@ ansible:
       interpreter_python: auto_silent
       localhost_warning: false
       callback_result_format: yaml
-      # Seconds: ten times the default, which costs a processor while a task waits.
+      # In seconds. The default polls ten times as often and uses a whole CPU core while a task waits.
       internal_poll_interval: 0.01
     ssh_connection:
       pipelining: true
-      # Without the default's compression: the hosts are on this machine. A terminal would make the module raw end lines by CR LF.
+      # No compression, because the hosts are local. No terminal, because the raw module would return CRLF line endings.
       ssh_args: -o ControlMaster=auto -o ControlPersist=60s
       usetty: false
   env:

@@ -14,18 +14,18 @@
         dest: "{{ lab_ca_on_host }}"
         mode: "0644"
 
-- name: Prepare the hosts that log
+- name: Prepare the application hosts
   hosts: apps
   gather_facts: false
   become: true
   tasks:
-    - name: Install a program that logs
+    - name: Install the log writer
       ansible.builtin.copy:
         src: writer.py
         dest: /root/writer.py
         mode: "0600"
 
-    - name: Create the directory of its log
+    - name: Create the log directory
       ansible.builtin.file:
         path: /var/log/app
         state: directory

@@ -1,6 +1,6 @@
 ---
 # Tests from the operator's point of view. Each file is one test, and depends on the previous ones.
-- name: Test that only the heartbeat is sent without a fault
+- name: Test that a healthy system sends only the heartbeat
   ansible.builtin.import_playbook: verify/well.yml
 
 - name: Test the outage of a monitoring host and of one path to on-call

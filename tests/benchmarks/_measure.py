@@ -144,7 +144,7 @@ def cpu_ratio(row: Row) -> Row:
 def run(
     command: Sequence[str], env: Mapping[str, str] | None = None, *, name: str = "", timeout: float = TIMEOUT
 ) -> Run:
-    """Run a command to its end.
+    """Run a command to completion.
 
     Args:
         command: program and arguments.

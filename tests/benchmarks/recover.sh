@@ -66,7 +66,7 @@ wait_until 120 "every node is a Raft peer" joined
 vault operator raft snapshot restore -force "$SNAPSHOT" >/dev/null
 unset VAULT_TOKEN
 
-# By a race in Vault, a node can miss the change of keys during a restore. It answers "decryption failed" until a restart.
+# A race in Vault can make a node miss the key change during a restore. It returns "decryption failed" until restarted.
 if ! read_everywhere 20; then
   echo "Restarting Vault on every node."
   bash -c "$RESTART"

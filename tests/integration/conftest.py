@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""One lab, and in it one cluster that is only read, for all the tests of this folder."""
+"""Provide one lab and one read-only cluster for all tests in this folder."""
 
 from __future__ import annotations
 
@@ -29,9 +29,9 @@ LONGEST = (
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Put what takes minutes first: one worker would have it for itself at the end, while the other has nothing.
+    """Run the slowest tests first, so that no worker is idle while another one finishes them.
 
-    Tests marked `vault` are skipped, by name, on another server than HashiCorp Vault.
+    Tests marked `vault` are skipped unless the server is HashiCorp Vault.
     """
     items.sort(key=lambda item: item.path.name not in LONGEST)
     needed = [item for item in items if item.get_closest_marker("vault")]
@@ -48,7 +48,7 @@ def lab() -> Iterator[Lab]:
 
 @pytest.fixture(scope="session")
 def cluster(lab: Lab) -> VaultCluster:
-    """Three nodes, unsealed by KMS, three voters. Nothing in it is changed or killed: others read it too."""
+    """Provide three voters with KMS auto-unseal. The cluster is shared, so tests must not change or kill it."""
     cluster = lab.cluster("shared")
     cluster.initialize()
     return cluster
@@ -56,13 +56,13 @@ def cluster(lab: Lab) -> VaultCluster:
 
 @pytest.fixture(scope="session")
 def seeded(lab: Lab, cluster: VaultCluster) -> Seed:
-    """What the shared cluster holds."""
+    """Return the seed data of the shared cluster."""
     return seed(cluster, lab)
 
 
 @pytest.fixture
 def ansible(tmp_path: Path) -> Ansible:
-    """Runs tasks through ansible-playbook, with a home folder of the test's own."""
+    """Return a task runner with a separate home folder for this test."""
     home = tmp_path / "ansible-home"
     home.mkdir(mode=0o700)
     return Ansible(home)

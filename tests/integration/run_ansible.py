@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Run modules against real servers, in the test's process or through ansible-playbook -vvv, and find leaked secrets.
 
-A module behaves alike in both, but a run of ansible-playbook takes some seconds of CPU time. So only these are tested
-through it: that a module's payload is complete (test_module_payloads.py), and that hidden results stay hidden.
+A module behaves the same either way, but ansible-playbook costs seconds of CPU time. It is only used to test that
+module payloads are complete (test_module_payloads.py) and that hidden results stay hidden.
 """
 
 from __future__ import annotations
@@ -36,11 +36,11 @@ _SECRET_RESULTS = ("token", "root_token", "unseal_keys_b64", "recovery_keys_b64"
 
 
 class LeakError(AssertionError):
-    """A secret was in the output. Does not quote it."""
+    """The output contains a secret. The message does not quote the secret."""
 
 
 class Task(NamedTuple):
-    """One task: a module's name (short for one of the collection), its options, and the keywords of the task."""
+    """One task: a module name (the short name for this collection), module options and task keywords."""
 
     module: str
     options: Mapping[str, Any]
@@ -48,30 +48,30 @@ class Task(NamedTuple):
 
 
 def task(module: str, *, check: bool = False, no_log: bool = False, **options: Any) -> Task:
-    """A task that may fail, as its result then tells."""
+    """Return a task that may fail. Its result reports the failure."""
     name = module if "." in module else f"{_COLLECTION}.{module}"
     return Task(name, options, {"check_mode": check, "no_log": no_log, "ignore_errors": True})
 
 
 @cache
 def _speak_to_vault() -> frozenset[str]:
-    """Name the modules of the action group to which a play gives how to reach Vault."""
+    """Return the modules in the action group that shares the Vault connection options."""
     root = Path(next(iter(collection.__path__)))
     return frozenset(yaml.safe_load((root / "meta" / "runtime.yml").read_text())["action_groups"]["vault"])
 
 
 def four_runs(module: str, *, no_log: bool = False, **options: Any) -> list[Task]:
-    """Check, run, check again, run again."""
+    """Return tasks that run a module in check mode, in normal mode, and then in both modes again."""
     return [task(module, check=check, no_log=no_log, **options) for check in (True, False, True, False)]
 
 
 @dataclass
 class Ansible:
-    """Runs tasks in a folder that is their home, their working folder and their only configuration.
+    """Run tasks in an isolated folder that serves as home, working directory and only source of configuration.
 
     Attributes:
-        home: what `~` is for the modules.
-        secrets: what must not show, besides the secret options and results of the tasks themselves.
+        home: home directory of the modules.
+        secrets: values that must not appear in the output, in addition to the tasks' secret options and results.
     """
 
     home: Path
@@ -86,7 +86,7 @@ class Ansible:
     ) -> list[Result]:
         """Run the modules in this process, one after the other, and return each one's result.
 
-        `defaults` go to all modules that speak to Vault. Raises LeakError when a secret is in a result that is shown.
+        `defaults` apply to all modules that connect to Vault. Raises LeakError if a visible result contains a secret.
         """
         results = []
         with self._environ(env or {}):
@@ -112,8 +112,8 @@ class Ansible:
     ) -> list[Result]:
         """Run the tasks in one play of ansible-playbook, as `run` does.
 
-        With `typed_failures` each failure must have an error type of the collection's. Raises LeakError when a secret
-        is in the output of ansible-playbook -vvv.
+        With `typed_failures`, each failure must have one of the collection's error types. Raises LeakError if the
+        output of ansible-playbook -vvv contains a secret.
         """
         results_file = self.home / "results.json"
         results_file.unlink(missing_ok=True)
@@ -151,7 +151,7 @@ class Ansible:
     def _check(
         self, results: Sequence[Result], tasks: Sequence[Task], defaults: Mapping[str, Any], output: str
     ) -> None:
-        """Refuse secrets in the output, and failures that are no errors of ours: a bug shows as a traceback."""
+        """Fail on secrets in the output and on unexpected errors, such as a traceback from a bug."""
         self._refuse_leaks(output, [*(task.options for task in tasks), defaults], results)
         for result in results:
             assert not result.get("failed") or result.get("error_type"), result
@@ -213,7 +213,7 @@ def _texts(value: Any) -> Iterator[str]:
 
 
 def _found(value: Any) -> Iterator[str]:
-    """The secrets in results, at any depth."""
+    """Find the secrets in the results, at any depth."""
     if isinstance(value, Mapping):
         for name, item in value.items():
             if name != "invocation":

@@ -100,7 +100,7 @@ def test_amtool_accepts_the_configuration(file: Path) -> None:
         (["alertname=Watchdog", "severity=none", "prometheus=mon-2"], "beat,beat-2,null"),
     ],
 )
-def test_the_receivers_of_an_alert(file: Path, labels: list[str], receivers: str) -> None:
+def test_alert_is_routed_to_the_expected_receivers(file: Path, labels: list[str], receivers: str) -> None:
     assert amtool("config", "routes", "test", f"--config.file={file}", *labels).strip() == receivers
 
 
@@ -230,7 +230,7 @@ def test_a_run_interrupted_before_the_reload_is_completed(site: Site, ansible: A
     assert site.uses(site.dest.read_bytes())
 
 
-def test_the_role_in_check_and_diff_mode_and_twice(site: Site, tmp_path: Path) -> None:
+def test_role_supports_check_and_diff_mode_and_is_idempotent(site: Site, tmp_path: Path) -> None:
     names = ("receivers", "default", "critical", "watchdog", "smtp", "secrets", "group", "amtool", "url")
     variables = {f"alertmanager_routes_{name}": site.options()[name] for name in names}
     variables |= {"alertmanager_routes_config_file": str(site.dest), "alertmanager_routes_service": ""}

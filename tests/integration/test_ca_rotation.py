@@ -204,7 +204,7 @@ def refused(finished: Finished, *words: str) -> None:
 
 
 def test_a_root_is_rotated(world: World) -> None:
-    """Rotate a root with all failed checks and an interruption on the way, without an effect on clients."""
+    """Rotate a root despite failed checks and an interruption, without affecting clients."""
     rotate = world.playbook(ROTATE, ca_rotation_old="root-1", ca_rotation_new="root-2")
     of_old = world.served()[0]
     clients = [Client(world.bundle(host), server.port) for host, server in world.servers.items()]
@@ -237,7 +237,7 @@ def test_a_root_is_rotated(world: World) -> None:
         refused(rotate.run(ca_rotation_retire="root-2"), "but the old root is 'root-1'")
         check_retirement_and_other_mounts(world)
 
-        # The name of the old root is typed, but the operator's tasks do not renew the certificates.
+        # The operator confirms the old root by name, but the operator's tasks do not renew the certificates.
         idle = world.folder / "idle.yml"
         idle.write_text(json.dumps([{"name": "Do nothing", "ansible.builtin.debug": {"msg": "idle"}}]))
         typed = {"ca_rotation_retire": "root-1"}
@@ -274,7 +274,7 @@ def test_a_root_is_rotated(world: World) -> None:
 
 
 def check_retirement_and_other_mounts(world: World) -> None:
-    """Test the steps after the verification: the old root stays until it is typed, and roles may have other mounts."""
+    """Test the steps after verification: removing the old root needs confirmation, and roles may use other mounts."""
     world.vault.request("POST", "sys/mounts/other", json={"type": "pki"})
     VaultPki(world.vault.request, "other").prepare(NewRoot("other", "other", "1h"))
     world.vault.request("POST", "other/roles/web", json={"allow_any_name": True})

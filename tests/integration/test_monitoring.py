@@ -29,7 +29,7 @@ from lab.vault import VaultCluster
 ROOT = Path(__file__).resolve().parents[2]
 RULES = ROOT / "roles" / "monitoring_rules" / "files" / "monitoring-health.rules.yml"
 INTERVALS = {"scrape_interval": "10s", "scrape_timeout": "5s", "evaluation_interval": "10s"}
-"""As the role monitoring_rules configures them."""
+"""The same values that the monitoring_rules role configures."""
 GOAL, GOAL_OF_UP = 120.0, 90.0
 """Maximum seconds from the fault to the receiver. The second value applies to alerts on `up`: 60 s, which
 test_monitoring_rules calculates, and 30 s for a busy machine."""

@@ -347,7 +347,7 @@ def test_the_operators_configuration_is_kept_and_not_shown(site: Site, tmp_path:
     assert kept.read_text() == THEIRS
 
 
-def test_the_packages_prometheus_gets_a_complete_configuration(rendered: Path) -> None:
+def test_packaged_prometheus_gets_a_complete_configuration(rendered: Path) -> None:
     config = yaml.safe_load((rendered / "prometheus.yml").read_text())
     assert config["global"]["external_labels"] == {"region": "eu"}
     assert config["rule_files"] == [f"{rendered}/rules/*.yml"]
@@ -358,7 +358,7 @@ def test_the_packages_prometheus_gets_a_complete_configuration(rendered: Path) -
     }
 
 
-def test_every_alert_arrives_within_two_minutes_and_those_on_up_within_one(rendered: Path) -> None:
+def test_all_alerts_arrive_within_two_minutes_and_target_down_alerts_within_one(rendered: Path) -> None:
     """Add the longest times from the fault to the receiver: scrape, timeout, window, evaluation, `for`, group_wait.
 
     A rate is 0 only when its whole window is; increase() and changes() react to the first sample. The groups on

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A playbook that does nothing is a failure: --limit to any group, and a role without its playbook."""
+"""Test that a run fails if it does nothing: with --limit for any group, or for a role without its playbook."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def run(folder: Path, *arguments: str) -> tuple[int, str]:
     done = subprocess.run(
         [*ansible_playbook(), "-i", str(inventory(folder)), *arguments],
         cwd=folder,
-        # Where the playbooks write what is relative.
+        # The playbooks write relative paths here.
         env={**os.environ, "PWD": str(folder)},
         stdin=subprocess.DEVNULL,
         capture_output=True,
@@ -47,14 +47,14 @@ def run(folder: Path, *arguments: str) -> tuple[int, str]:
 
 
 def groups_of(playbook: str) -> set[str]:
-    """Return the groups that the plays of a playbook are for."""
+    """Return the groups that the plays of a playbook target."""
     hosts = " ".join(str(play.get("hosts")) for play in yaml.safe_load((ROOT / "playbooks" / playbook).read_text()))
     return {group for group in GROUPS if re.search(rf"\b{group}\b", hosts)}
 
 
 @pytest.mark.parametrize("playbook", PLAYBOOKS)
-def test_a_limit_never_ends_well_with_nothing_done(playbook: str, tmp_path: Path) -> None:
-    # One of its own groups, each, and one that it has nothing to do with.
+def test_limited_run_fails_if_it_does_nothing(playbook: str, tmp_path: Path) -> None:
+    # Test each of the playbook's groups and one unrelated group.
     groups = [*sorted(groups_of(playbook)), "roles"]
     for group in groups:
         (tmp_path / group).mkdir()
@@ -75,8 +75,8 @@ def test_a_limit_never_ends_well_with_nothing_done(playbook: str, tmp_path: Path
         assert "Cannot run this playbook" in results["roles"][1]
 
 
-def test_a_role_without_its_playbook_does_not_end_well(tmp_path: Path) -> None:
-    # One play for all of them: Ansible ends after a play of which no host is left.
+def test_role_fails_without_its_playbook(tmp_path: Path) -> None:
+    # Use one play for all roles, because Ansible stops after a play in which every host failed.
     role = {"ansible.builtin.include_role": {"name": "custodes.security_dr.{{ inventory_hostname.split('-', 1)[1] }}"}}
     (tmp_path / "play.json").write_text(json.dumps([{"hosts": "roles", "gather_facts": False, "tasks": [role]}]))
     code, words = run(tmp_path, "play.json")

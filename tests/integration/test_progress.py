@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The output of `make demo`: a line for each step of a playbook, and all of Ansible's output where one fails."""
+"""Test the output of `make demo`: one line per playbook step, and the full Ansible output after a failure."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def playbook(tmp_path: Path) -> Playbook:
     return Playbook({"third": True}, tmp_path / "run", inventory, str(play))
 
 
-def test_each_step_that_does_something_has_a_line(playbook: Playbook, capsys: pytest.CaptureFixture[str]) -> None:
+def test_prints_a_line_for_each_step_that_runs(playbook: Playbook, capsys: pytest.CaptureFixture[str]) -> None:
     progress = Progress(2, verbose=False)
     progress.part("One")
     progress.play(playbook)
@@ -64,7 +64,7 @@ def test_each_step_that_does_something_has_a_line(playbook: Playbook, capsys: py
     ]
 
 
-def test_a_failure_shows_all_of_it_and_names_the_task_and_the_reason(
+def test_failure_shows_the_full_output_the_task_and_the_reason(
     playbook: Playbook, capsys: pytest.CaptureFixture[str]
 ) -> None:
     failing = Playbook({"third": False}, playbook.directory, playbook.inventory, playbook.name)
@@ -77,7 +77,7 @@ def test_a_failure_shows_all_of_it_and_names_the_task_and_the_reason(
     assert "TASK [work : Work]" in shown
 
 
-def test_verbose_leaves_the_output_to_ansible(playbook: Playbook, capfd: pytest.CaptureFixture[str]) -> None:
+def test_verbose_shows_the_ansible_output(playbook: Playbook, capfd: pytest.CaptureFixture[str]) -> None:
     Progress(1, verbose=True).play(playbook)
     shown = capfd.readouterr().out
     assert "TASK [work : Work more]" in shown

@@ -170,7 +170,7 @@ def total(lab: Lab, origin: Origin, store: dict[str, Any], tmp_path_factory: pyt
 def test_check_mode_reports_the_plan_and_changes_nothing(total: Total) -> None:
     assert total.checked.rc == 0, total.checked.output
     assert "initialize a temporary cluster on the fresh nodes" in total.checked.words
-    # It cannot know that the newest one is damaged.
+    # Check mode cannot detect that the newest snapshot is damaged.
     assert f"{newest(total.origin)} (taken " in total.checked.words
     assert "of cluster prod; it is not downloaded yet, and an older one is used" in total.checked.words
     assert set(total.checked_health) == {501}
@@ -204,7 +204,7 @@ def test_skips_and_reports_the_damaged_snapshot(total: Total) -> None:
 def test_record_has_all_steps_and_checks(total: Total) -> None:
     record = total.finished.record
     assert (record["status"], record["problem"], record["runs"]) == ("recovered", None, 3)
-    # By a race in Vault, a node can miss the change of keys during a restore. The playbook then restarts Vault.
+    # A race in Vault can make a node miss the key change during a restore. The playbook then restarts Vault.
     names = [step["name"] for step in record["steps"] if step["run"] == 3]
     names = [name for name in names if name not in (RESTART, RESTART_STANDBYS)]
     assert names == steps(total)

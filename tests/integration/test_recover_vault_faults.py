@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""playbooks/recover-vault.yml when something goes wrong: killed, doubled, refused, given the wrong keys."""
+"""Test playbooks/recover-vault.yml with killed, concurrent and refused runs, and with wrong keys."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ READ = "Read every canary at every node"
 
 @pytest.fixture(scope="module")
 def single(lab: Lab) -> Iterator[Origin]:
-    """A cluster of one node, for the steps of a recovery that more nodes do not change."""
+    """A single-node cluster, for recovery steps that do not depend on the number of nodes."""
     origin = make_origin(lab, "faults-single", nodes=1, database=False)
     yield origin
     origin.cluster.stop()
@@ -89,7 +89,7 @@ def restart_all(origin: Origin) -> None:
 
 
 def journal(playbook: Playbook) -> dict[str, object]:
-    """Return what a killed run has noted."""
+    """Return the state that a killed run recorded."""
     noted: dict[str, object] = json.loads((playbook.directory / "journal.json").read_text())
     return noted
 
@@ -103,13 +103,13 @@ def gives_origin(origin: Origin, node: VaultNode) -> bool:
     return bool(node.request("GET", "secret/data/dr/canary", token=origin.root_token, timeout=30).ok)
 
 
-def test_one_that_is_killed_at_every_step_and_given_a_wrong_login_finishes(single: Origin, tmp_path: Path) -> None:
+def test_recovery_finishes_after_a_kill_at_every_step_and_a_wrong_login(single: Origin, tmp_path: Path) -> None:
     cluster, [node] = single.cluster, single.cluster.nodes
     cluster.wipe_and_start()
     playbook = single.playbook(tmp_path, login=single.seed.recovery, **QUICK)
     playbook.env = FORKED_VAULT_MODULES
 
-    # Beside one that runs, another is refused. The first one goes on.
+    # A concurrent recovery is refused, and the first one continues.
     first = playbook.start()
     first.wait_for_task(PREFLIGHT)
     first.pause()
@@ -121,7 +121,7 @@ def test_one_that_is_killed_at_every_step_and_given_a_wrong_login_finishes(singl
     assert node.health() == 501
     first.resume()
 
-    # Its modules go on to their end, as on a controller that lost its terminal.
+    # Running modules still finish, as they do when the controller loses its terminal.
     first.wait_for_task(INITIALISE)
     # A task is shown before its module runs.
     wait_for("the module has initialized the node", lambda: node.health() != 501)
@@ -131,7 +131,7 @@ def test_one_that_is_killed_at_every_step_and_given_a_wrong_login_finishes(singl
     cluster.wait_active()
     assert node.request("GET", "auth/token/lookup-self", token=temporary).ok
 
-    # Everything is killed after Vault took the snapshot, and before the module returns.
+    # Kill all processes after Vault has accepted the snapshot, but before the module returns.
     run = playbook.start()
     run.wait_for_task(RESTORE)
     wait_for("the restored cluster gives out the origin's secret", lambda: has_origin(single))
@@ -156,10 +156,8 @@ def test_one_that_is_killed_at_every_step_and_given_a_wrong_login_finishes(singl
     assert "init.json" not in [file.name for file in again.directory.iterdir()]
 
 
-def test_a_shamir_recovery_of_nodes_by_their_addresses_alone_is_killed_and_finishes(
-    shamir: Origin, tmp_path: Path
-) -> None:
-    """As for Vault on Kubernetes: no inventory. More key shares are given than the origin's threshold."""
+def test_shamir_recovery_without_inventory_finishes_after_a_kill(shamir: Origin, tmp_path: Path) -> None:
+    """Recover without an inventory, as on Kubernetes, and with more key shares than the origin's threshold."""
     cluster = shamir.cluster
     cluster.wipe_and_start()
     known = shamir.playbook(
@@ -186,8 +184,8 @@ def test_a_shamir_recovery_of_nodes_by_their_addresses_alone_is_killed_and_finis
 
 
 @pytest.mark.vault
-def test_a_node_that_missed_the_change_of_keys_is_named_though_it_serves(lost: Origin) -> None:
-    """One that is down while the leader restores: Vault lets it join the restored cluster with the keys of before."""
+def test_node_that_missed_the_key_change_is_reported_even_if_it_serves_requests(lost: Origin) -> None:
+    """Vault lets a node that was down during the restore join the restored cluster with its old keys."""
     cluster = lost.cluster
     cluster.initialize(shares=1, threshold=1, wait_voters=False)
     late = cluster.nodes[2]
@@ -203,20 +201,20 @@ def test_a_node_that_missed_the_change_of_keys_is_named_though_it_serves(lost: O
     wait_for("the restored cluster gives out the origin's secret", lambda: has_origin(lost))
     late.start()
     clients = [VaultClient(Connection(url, ca_cert=str(cluster.ca_file))) for url in cluster.addresses]
-    # Another outcome of the same race: it finds no way to the leader, and never has.
+    # The same race has another outcome: the node cannot reach the leader and never gets the data.
     with suppress(LabError, requests.RequestException):
         wait_for("it has the restored data", lambda: gives_origin(lost, late), 30)
     with pytest.raises(
         VaultMissedRestoreError, match=f"{late.address} (missed the restored keys|is standby without a path)"
     ):
         wait_until(clients, "serving", 3)
-    # All at once: restarted alone, on a cluster this young, it is cut off from Raft now and then.
+    # Restart all nodes together. In such a new cluster, a node that restarts alone sometimes loses its Raft connection.
     restart_all(lost)
     assert wait_until(clients, "serving", 60).leader_address == cluster.leader().address
 
 
 @pytest.mark.vault
-def test_a_node_that_missed_the_change_of_keys_is_restarted(lost: Origin, tmp_path: Path) -> None:
+def test_node_that_missed_the_key_change_is_restarted(lost: Origin, tmp_path: Path) -> None:
     late = lost.cluster.nodes[2]
     playbook = lost.playbook(tmp_path, login=lost.seed.recovery)
     playbook.env = FORKED_VAULT_MODULES
@@ -230,7 +228,7 @@ def test_a_node_that_missed_the_change_of_keys_is_restarted(lost: Origin, tmp_pa
     late.start()
     finished = run.finish(600)
     if finished.rc != 0 and RESTART in [step["name"] for step in finished.record["steps"]]:
-        # The same race may leave it behind or cut off for all that. What the message asks for brings it back.
+        # The same race can still leave the node stale or disconnected. The fix in the error message recovers it.
         restart_all(lost)
         again = playbook.run()
         assert again.rc == 0, again.output
@@ -244,7 +242,7 @@ def test_a_node_that_missed_the_change_of_keys_is_restarted(lost: Origin, tmp_pa
 
 
 @pytest.mark.both
-def test_a_node_that_dies_and_never_returns_is_left_out_and_joins_later(lost: Origin, tmp_path: Path) -> None:
+def test_node_that_stays_down_is_excluded_and_joins_later(lost: Origin, tmp_path: Path) -> None:
     cluster = lost.cluster
     first, second, dead = cluster.nodes
     playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **QUICK)
@@ -260,15 +258,15 @@ def test_a_node_that_dies_and_never_returns_is_left_out_and_joins_later(lost: Or
     assert fewer.rc == 0, fewer.output
     for node in (first, second):
         assert gives_origin(lost, node), node.name
-    # As it does days later, on a new host with an empty data folder.
+    # Simulate the node joining days later, on a new host with an empty data folder.
     dead.data.mkdir(mode=0o700)
     dead.start()
     wait_for("the node that was left out joins and serves", lambda: dead.health() in (200, 429, 473), 60)
     wait_for("it gives the secret of the snapshot", lambda: gives_origin(lost, dead), 30)
 
 
-def test_standbys_of_openbao_know_the_mounts_of_the_snapshot(lost: Origin, tmp_path: Path) -> None:
-    """With standby reads, as they are by default: each node answers a root token itself, without the active node."""
+def test_openbao_standbys_use_the_restored_mounts(lost: Origin, tmp_path: Path) -> None:
+    """With standby reads (the default), each node serves root token requests without the active node."""
     cluster = lost.cluster
     if cluster.server.product != "OpenBao":
         pytest.skip("Vault's standbys forward every request: needs OpenBao")
@@ -279,14 +277,14 @@ def test_standbys_of_openbao_know_the_mounts_of_the_snapshot(lost: Origin, tmp_p
         node.config_file.write_text(json.dumps(config))
     cluster.wipe_and_start()
     playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **QUICK)
-    # A slash at the end of an address makes no other node.
+    # An address with a trailing slash refers to the same node.
     playbook.inventory = tmp_path / "inventory.json"
     hosts = re.sub(r'("vault_api_addr": "[^"]+)"', r'\1/"', lost.inventory.read_text())
     playbook.inventory.write_text(hosts)
     try:
         finished = playbook.run()
         assert finished.rc == 0, finished.output
-        # By a race of its own a node can miss the change of keys as well: that is the reason which is noted then.
+        # A separate race can also make a node miss the key change. The record then gives that as the reason.
         steps = [step["name"] for step in finished.record["steps"]]
         assert {RESTART, RESTART_STANDBYS} & set(steps), steps[-4:]
         assert [gives_origin(lost, node) for node in cluster.nodes] == [True] * 3
@@ -296,7 +294,7 @@ def test_standbys_of_openbao_know_the_mounts_of_the_snapshot(lost: Origin, tmp_p
 
 
 def test_every_reason_to_refuse_is_reported(single: Origin, tmp_path: Path) -> None:
-    """Of a node that is down, one that is older than the snapshot, and another seal."""
+    """Report a node that is down, a node that is older than the snapshot, and a different seal."""
     cluster = single.cluster
     cluster.wipe_and_start()
     snapshot = tmp_path / single.snapshot.name
@@ -333,7 +331,7 @@ def test_the_manifest_of_another_snapshot_is_refused(single: Origin, ansible: An
     assert "belongs to another one" in ansible.one("vault_raft_snapshot_find", path=str(snapshot))["msg"]
 
 
-def test_a_snapshot_and_a_store_that_do_not_fit_are_refused(tmp_path: Path) -> None:
+def test_latest_snapshot_without_a_store_is_refused(tmp_path: Path) -> None:
     variables = {"vault_recovery_nodes": ["https://127.0.0.1:1"], "vault_recovery_snapshot": "latest"}
     refused = Playbook(variables, tmp_path / "recovery").run()
     assert refused.rc == 2
@@ -341,7 +339,7 @@ def test_a_snapshot_and_a_store_that_do_not_fit_are_refused(tmp_path: Path) -> N
     assert not (tmp_path / "recovery").exists()
 
 
-def test_the_recovery_has_three_names(tmp_path: Path) -> None:
+def test_all_three_playbook_names_list_the_same_tasks(tmp_path: Path) -> None:
     asked = ["custodes.security_dr.recover_vault", "playbooks/recover_vault.yml", "playbooks/recover-vault.yml"]
     listed = subprocess.run(
         [*ansible_playbook(), "--list-tasks", *asked],
@@ -351,7 +349,7 @@ def test_the_recovery_has_three_names(tmp_path: Path) -> None:
         text=True,
         check=True,
     )
-    # What is listed of each, less the line that names it.
+    # Compare the task lists without the line that names the playbook.
     tasks = [one.partition("\n\n")[2].strip() for one in listed.stdout.split("\nplaybook: ")[1:]]
     assert len(tasks) == 3
     assert "play #1" in tasks[0]

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""playbooks/recover-vault.yml beside a cluster that is alive: its newer data is never replaced, and no copy is made."""
+"""Test that playbooks/recover-vault.yml never overwrites the newer data of a live cluster or duplicates the cluster."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def has_newer(origin: Origin, node: VaultNode) -> bool:
 
 
 def emptied(origin: Origin) -> VaultNode:
-    """Empty a node that does not lead and keep it stopped; the two others go on."""
+    """Wipe a standby node and keep it stopped. The other two nodes keep running."""
     leader = origin.cluster.wait_active()
     node = next(node for node in reversed(origin.cluster.nodes) if node is not leader)
     node.kill()
@@ -52,7 +52,7 @@ def emptied(origin: Origin) -> VaultNode:
 
 
 def recovery(origin: Origin, node: VaultNode, folder: Path, **variables: Any) -> Playbook:
-    """Return the recovery of one node, by an operator who is logged in to the living cluster."""
+    """Return the recovery of one node, run by an operator who is logged in to the live cluster."""
     playbook = origin.playbook(
         folder,
         login=origin.seed.recovery,
@@ -64,9 +64,7 @@ def recovery(origin: Origin, node: VaultNode, folder: Path, **variables: Any) ->
     return playbook
 
 
-def test_a_node_that_joins_the_living_cluster_after_the_preflight_is_not_restored(
-    origin: Origin, tmp_path: Path
-) -> None:
+def test_node_that_joins_the_live_cluster_after_the_preflight_is_not_restored(origin: Origin, tmp_path: Path) -> None:
     node = emptied(origin)
     others = [other for other in origin.cluster.nodes if other is not node]
     for other in others:
@@ -92,7 +90,7 @@ def test_a_node_that_joins_the_living_cluster_after_the_preflight_is_not_restore
     assert not (failed.directory / "init.json").exists()
 
 
-def test_a_snapshot_is_not_restored_beside_its_living_origin(origin: Origin, tmp_path: Path) -> None:
+def test_snapshot_is_not_restored_while_its_origin_is_live(origin: Origin, tmp_path: Path) -> None:
     node = emptied(origin)
     others = [other for other in origin.cluster.nodes if other is not node]
     isolated = node.config_file.read_text()
@@ -106,7 +104,7 @@ def test_a_snapshot_is_not_restored_beside_its_living_origin(origin: Origin, tmp
         assert "The origin cluster, which the snapshot was taken from, is still running" in refused.words
         assert all(other.address in refused.words for other in others)
         assert node.health() == 501
-        # From the node's own host, which is where it matters.
+        # The check runs on the node's own host, because reachability matters from there.
         assert "(queried from " in refused.words
         assert "queried from the controller" not in refused.words
 
@@ -126,10 +124,10 @@ def test_a_snapshot_is_not_restored_beside_its_living_origin(origin: Origin, tmp
         node.start()
 
 
-def test_a_copy_that_advertises_its_origins_address_is_what_is_replaced(
+def test_restore_targets_the_copy_even_if_it_advertises_the_origin_address(
     lab: Lab, origin: Origin, tmp_path: Path
 ) -> None:
-    """A rehearsal copy has its origin's ID and tokens, and, by a cloned configuration, its api_addr."""
+    """A rehearsal copy has the ID and tokens of its origin. With a cloned configuration, it has the api_addr too."""
     origin.cluster.wait_ready_all()
     copy = lab.cluster("copy", nodes=1)
     (node,) = copy.nodes

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Every command that the runbooks and guides tell people to type would be taken by the program that it names."""
+"""Test that every command in the runbooks and guides is valid."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ COMMANDS = [one for page in pages() for one in commands(page.read_text(), str(pa
 
 
 @pytest.mark.parametrize("command", COMMANDS, ids=lambda one: f"{one.page}:{one.line}")
-def test_it_would_be_taken(command: Command) -> None:
+def test_documented_command_is_valid(command: Command) -> None:
     try:
         found = problems(command.text)
     except MissingProgramError as missing:
@@ -46,7 +46,7 @@ def test_it_would_be_taken(command: Command) -> None:
         ("journalctl -u vault | gerp seal", "gerp: no test knows this program"),
     ],
 )
-def test_what_does_not_exist_is_found(text: str, why: str) -> None:
+def test_invalid_command_is_detected(text: str, why: str) -> None:
     try:
         found = problems(text)
     except MissingProgramError as missing:
@@ -54,6 +54,6 @@ def test_what_does_not_exist_is_found(text: str, why: str) -> None:
     assert why in " ".join(found)
 
 
-def test_what_nobody_checks_is_in_use() -> None:
+def test_every_unchecked_program_appears_in_the_docs() -> None:
     used = {name for command in COMMANDS for name in programs(command.text)}
     assert set(UNCHECKED) - used == set()

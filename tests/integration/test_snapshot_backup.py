@@ -153,7 +153,7 @@ def run(lab: Lab, make: Make, tmp_path: Path) -> Iterator[Nightly]:
 
 
 def _later(minutes: int) -> Callable[[], datetime]:
-    """Return a clock that is fast. Two runs in the same second would need the same snapshot name."""
+    """Return a clock that runs ahead, because two runs in the same second would use the same snapshot name."""
     return lambda: datetime.now(timezone.utc) + timedelta(minutes=minutes)
 
 
@@ -457,7 +457,7 @@ for line in sys.stdin:
     status = os.waitpid(child, 0)[1]
     print(status, time.monotonic() - began, flush=True)
 """
-"""Forks a run for each input line, which has the seconds until the run is killed, 0 for never."""
+"""Fork a run for each input line. The line gives the seconds until the run is killed, or 0 for never."""
 
 
 def test_killed_runs_leave_only_valid_snapshots(run: Nightly, small: VaultCluster, tmp_path: Path) -> None:

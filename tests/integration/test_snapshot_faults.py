@@ -135,7 +135,7 @@ def test_detects_a_truncation_between_members(real: bytes) -> None:
     ends += [-(-(member.offset_data + member.size) // 512) * 512 for member in members]
     closing = bytes(1024)
     cuts = [inside[:end] + tail for end in sorted(set(ends)) for tail in (b"", closing[:512], closing)]
-    # Only the last end with two closing blocks is a complete snapshot.
+    # The snapshot is only complete at the last boundary, with both end-of-archive blocks.
     assert [len(cut) for cut in cuts if _accepted(gzip.compress(cut))] == [ends[-1] + 1024]
 
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The S3 store on SeaweedFS, a real server, in what moto only simulates: checksums, versions, object lock, paging."""
+"""Test the S3 features that moto only simulates on a real SeaweedFS: checksums, versions, object lock, pagination."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ def proxy(s3: SeaweedFS) -> Iterator[FaultyS3]:
 
 
 @both_sizes
-def test_what_was_written_is_read_back_with_its_checksum(s3: SeaweedFS, bucket: str, data: bytes) -> None:
+def test_snapshot_is_read_back_with_its_checksum(s3: SeaweedFS, bucket: str, data: bytes) -> None:
     store = opened(s3, bucket)
 
     sha256 = put(store, data)
@@ -79,9 +79,7 @@ def test_what_was_written_is_read_back_with_its_checksum(s3: SeaweedFS, bucket: 
 
 
 @both_sizes
-def test_bytes_that_change_on_their_way_are_refused_by_the_server(
-    s3: SeaweedFS, bucket: str, proxy: FaultyS3, data: bytes
-) -> None:
+def test_server_rejects_data_corrupted_in_transit(s3: SeaweedFS, bucket: str, proxy: FaultyS3, data: bytes) -> None:
     store = opened(s3, bucket, endpoint_url=proxy.endpoint, retries=0)
     proxy.fail("corrupt", "PutObject" if data is SMALL else "UploadPart")
 
@@ -93,7 +91,7 @@ def test_bytes_that_change_on_their_way_are_refused_by_the_server(
     assert versions(s3, bucket) == []
 
 
-def test_a_deleted_snapshot_is_a_version_that_can_be_brought_back(s3: SeaweedFS, bucket: str) -> None:
+def test_deleted_snapshot_can_be_restored_from_its_version(s3: SeaweedFS, bucket: str) -> None:
     store = opened(s3, bucket)
     put(store, SMALL)
 
@@ -106,7 +104,7 @@ def test_a_deleted_snapshot_is_a_version_that_can_be_brought_back(s3: SeaweedFS,
 
 
 @both_sizes
-def test_a_locked_snapshot_and_its_manifest_survive_who_deletes_their_versions(s3: SeaweedFS, data: bytes) -> None:
+def test_locked_snapshot_and_manifest_versions_cannot_be_deleted(s3: SeaweedFS, data: bytes) -> None:
     bucket = s3.create_bucket(f"stores-{next(_numbers)}", locked=True)
     store = opened(s3, bucket, object_lock_mode="COMPLIANCE", object_lock_days=3)
     put(store, data)
@@ -133,7 +131,7 @@ def test_a_snapshot_is_not_overwritten(s3: SeaweedFS, bucket: str) -> None:
     assert content(store) == SMALL
 
 
-def test_a_listing_goes_through_every_page(s3: SeaweedFS, bucket: str, proxy: FaultyS3) -> None:
+def test_listing_reads_every_page(s3: SeaweedFS, bucket: str, proxy: FaultyS3) -> None:
     start = datetime(2020, 1, 1, tzinfo=timezone.utc)
     names = [f"vault-{start + timedelta(hours=number):%Y%m%dT%H%M%SZ}.snap" for number in range(520)]
     client = s3.s3()

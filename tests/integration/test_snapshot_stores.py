@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Buckets as snapshot stores: what lies there afterwards, and what the service can do to an upload."""
+"""Test buckets as snapshot stores: the stored objects, and service failures during an upload."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ def opened(moto: Moto, bucket: str, **options: Any) -> Store:
 
 
 def put(store: Store, data: bytes, name: str = NAME) -> str:
-    """Store it in blocks as a download has them, and return its SHA-256."""
+    """Store the data in chunks, as a download does, and return its SHA-256."""
     with store.writer(name) as writer:
         for start in range(0, len(data), 100_000):
             writer.write(data[start : start + 100_000])
@@ -77,7 +77,7 @@ def put(store: Store, data: bytes, name: str = NAME) -> str:
 
 
 def refused(store: Store, data: bytes, name: str = NAME) -> str:
-    """Store it in vain, and return the message."""
+    """Try to store the data, expect a failure, and return the error message."""
     with pytest.raises(FileError) as caught:
         put(store, data, name)
     return str(caught.value)
@@ -104,7 +104,7 @@ def assert_nothing_is_left(moto: Moto, bucket: str, store: Store) -> None:
 
 
 @pytest.mark.parametrize("data", [b"", SMALL, LARGE], ids=["empty", "at once", "in parts"])
-def test_what_was_written_is_there(moto: Moto, bucket: str, data: bytes) -> None:
+def test_written_snapshot_is_stored(moto: Moto, bucket: str, data: bytes) -> None:
     store = opened(moto, bucket)
 
     sha256 = put(store, data)
@@ -118,7 +118,7 @@ def test_what_was_written_is_there(moto: Moto, bucket: str, data: bytes) -> None
     assert uploads(moto, bucket) == []
 
 
-def test_a_manifest_proves_a_snapshot_and_goes_with_it(moto: Moto, bucket: str) -> None:
+def test_manifest_is_stored_and_deleted_with_its_snapshot(moto: Moto, bucket: str) -> None:
     store = opened(moto, bucket)
     put(store, SMALL)
     assert store.read_manifest(NAME) is None
@@ -132,7 +132,7 @@ def test_a_manifest_proves_a_snapshot_and_goes_with_it(moto: Moto, bucket: str) 
     assert_nothing_is_left(moto, bucket, store)
 
 
-def test_the_lock_of_a_recovery_is_no_snapshot(moto: Moto, bucket: str) -> None:
+def test_recovery_lock_is_not_listed_as_a_snapshot(moto: Moto, bucket: str) -> None:
     store = opened(moto, bucket)
     alice, bob = ({"id": name, "since": "2026-11-24T03:00:00+00:00"} for name in ("alice", "bob"))
     now = datetime(2026, 11, 24, 3, tzinfo=timezone.utc)
@@ -146,7 +146,7 @@ def test_the_lock_of_a_recovery_is_no_snapshot(moto: Moto, bucket: str) -> None:
     assert_nothing_is_left(moto, bucket, store)
 
 
-def test_a_damaged_manifest_is_no_manifest(moto: Moto, bucket: str) -> None:
+def test_damaged_manifest_is_not_accepted(moto: Moto, bucket: str) -> None:
     store = opened(moto, bucket)
     for damaged in (b"{", b"[]", b"\xff"):
         moto.s3().put_object(Bucket=bucket, Key=f"{PREFIX}/{NAME}.json", Body=damaged)
@@ -155,7 +155,7 @@ def test_a_damaged_manifest_is_no_manifest(moto: Moto, bucket: str) -> None:
 
 
 @pytest.mark.parametrize("data", [SMALL, LARGE], ids=["at once", "in parts"])
-def test_objects_have_what_the_options_ask_for(moto: Moto, bucket: str, data: bytes) -> None:
+def test_objects_have_the_configured_properties(moto: Moto, bucket: str, data: bytes) -> None:
     store = opened(
         moto, bucket, kms_key_id=moto.key_id, storage_class="STANDARD_IA", tags={"owner": "a = b", "service": "vault"}
     )
@@ -173,7 +173,7 @@ def test_objects_have_what_the_options_ask_for(moto: Moto, bucket: str, data: by
 
 @pytest.mark.parametrize("data", [SMALL, LARGE], ids=["at once", "in parts"])
 @pytest.mark.parametrize(("asked", "set_"), [(None, "aws:kms"), ("AES256", "AES256"), ("none", None)])
-def test_encryption_is_what_was_asked_for(
+def test_objects_use_the_configured_encryption(
     moto: Moto, bucket: str, data: bytes, asked: str | None, set_: str | None
 ) -> None:
     put(opened(moto, bucket, server_side_encryption=asked), data)
@@ -181,8 +181,8 @@ def test_encryption_is_what_was_asked_for(
     assert head(moto, bucket).get("ServerSideEncryption") == set_
 
 
-def test_object_lock_holds_the_snapshot_and_its_manifest(moto: Moto) -> None:
-    # At once: moto forgets the lock of what comes in parts; that it is asked for is a unit test.
+def test_object_lock_protects_the_snapshot_and_its_manifest(moto: Moto) -> None:
+    # Upload a single part, because moto drops the lock of a multipart upload. A unit test covers that request.
     bucket = moto.create_bucket(f"stores-{next(_numbers)}", locked=True)
     store = opened(moto, bucket, object_lock_mode="COMPLIANCE", object_lock_days=3)
     put(store, SMALL)
@@ -195,7 +195,7 @@ def test_object_lock_holds_the_snapshot_and_its_manifest(moto: Moto) -> None:
         assert timedelta(days=2, hours=23) < left <= timedelta(days=3)
 
 
-def test_a_versioned_bucket_keeps_what_was_deleted(moto: Moto) -> None:
+def test_versioned_bucket_keeps_deleted_objects(moto: Moto) -> None:
     bucket = moto.create_bucket(f"stores-{next(_numbers)}", versioned=True)
     store = opened(moto, bucket)
     put(store, SMALL)
@@ -216,7 +216,7 @@ def test_no_snapshot_is_overwritten(moto: Moto, bucket: str) -> None:
     assert content(store) == SMALL
 
 
-def test_a_listing_goes_through_every_page_and_stays_under_its_prefix(moto: Moto, bucket: str) -> None:
+def test_listing_reads_every_page_and_stays_under_its_prefix(moto: Moto, bucket: str) -> None:
     start = datetime(2020, 1, 1, tzinfo=timezone.utc)
     names = [f"vault-{start + timedelta(hours=number):%Y%m%dT%H%M%SZ}.snap" for number in range(520)]
     keys = [f"{PREFIX}/{name}{suffix}" for name in names for suffix in ("", ".json")]
@@ -253,7 +253,7 @@ def test_memory_does_not_grow_with_the_snapshot(moto: Moto, bucket: str) -> None
         ("CompleteMultipartUpload", "slow_down"),
     ],
 )
-def test_what_passes_is_ridden_out(moto: Moto, bucket: str, faulty: FaultyS3, kind: str, operation: str) -> None:
+def test_transient_faults_are_retried(moto: Moto, bucket: str, faulty: FaultyS3, kind: str, operation: str) -> None:
     store = opened(moto, bucket, endpoint_url=faulty.endpoint)
     faulty.fail(kind, operation, times=2)
     data = SMALL if operation == "PutObject" else LARGE
@@ -267,7 +267,7 @@ def test_what_passes_is_ridden_out(moto: Moto, bucket: str, faulty: FaultyS3, ki
 
 @pytest.mark.parametrize("data", [SMALL, LARGE], ids=["at once", "in parts"])
 @pytest.mark.parametrize("operation", ["PutObject", "UploadPart", "CompleteMultipartUpload"])
-def test_an_answer_that_is_lost_is_no_failure(
+def test_lost_response_does_not_fail_the_upload(
     moto: Moto, bucket: str, faulty: FaultyS3, data: bytes, operation: str
 ) -> None:
     store = opened(moto, bucket, endpoint_url=faulty.endpoint)
@@ -289,7 +289,7 @@ def test_an_answer_that_is_lost_is_no_failure(
     ],
 )
 @pytest.mark.parametrize(("operation", "part"), [("PutObject", None), ("UploadPart", 2)])
-def test_what_lasts_fails_in_bounded_time_and_leaves_nothing(
+def test_persistent_fault_fails_in_bounded_time_and_leaves_nothing(
     moto: Moto, bucket: str, faulty: FaultyS3, kind: str, said: str, operation: str, part: int | None
 ) -> None:
     store = opened(moto, bucket, endpoint_url=faulty.endpoint, timeout=4 if kind == "hang" else 20, retries=1)
@@ -306,7 +306,7 @@ def test_what_lasts_fails_in_bounded_time_and_leaves_nothing(
     assert store.checksum_matches(NAME, put(store, SMALL)) is True
 
 
-def test_a_service_that_dies_in_mid_upload_is_cleaned_up_later(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
+def test_upload_interrupted_by_an_outage_is_cleaned_up_later(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
     store = opened(moto, bucket, endpoint_url=faulty.endpoint, retries=0)
     faulty.fail("cut", "UploadPart", part=2)
     faulty.fail("unavailable", "AbortMultipartUpload")
@@ -322,7 +322,7 @@ def test_a_service_that_dies_in_mid_upload_is_cleaned_up_later(moto: Moto, bucke
     assert store.clean(timedelta(hours=1)) == []
 
 
-def test_cleaning_leaves_others_uploads_alone(moto: Moto, bucket: str) -> None:
+def test_cleanup_keeps_unrelated_uploads(moto: Moto, bucket: str) -> None:
     theirs = [f"{PREFIX}/deeper/{NAME}", f"{PREFIX}/film.mkv", f"{PREFIX}-2/{NAME}", NAME]
     for key in theirs:
         moto.s3().create_multipart_upload(Bucket=bucket, Key=key)
@@ -331,7 +331,7 @@ def test_cleaning_leaves_others_uploads_alone(moto: Moto, bucket: str) -> None:
     assert sorted(uploads(moto, bucket)) == sorted(theirs)
 
 
-def test_a_download_that_dies_under_way_is_told_and_its_upload_taken_back(moto: Moto, bucket: str) -> None:
+def test_interrupted_download_raises_and_aborts_its_upload(moto: Moto, bucket: str) -> None:
     store = opened(moto, bucket)
 
     def stream() -> None:
@@ -344,15 +344,15 @@ def test_a_download_that_dies_under_way_is_told_and_its_upload_taken_back(moto: 
     assert_nothing_is_left(moto, bucket, store)
 
 
-def test_what_changed_on_its_way_does_not_match(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
-    # S3 itself would refuse it at once, by the checksum in the request; moto does not look.
+def test_checksum_detects_corruption_in_transit(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
+    # Real S3 would reject the part immediately because of the request checksum, which moto does not verify.
     store = opened(moto, bucket, endpoint_url=faulty.endpoint)
     faulty.fail("corrupt", "UploadPart", part=2)
 
     assert store.checksum_matches(NAME, put(store, LARGE)) is False
 
 
-def test_what_was_replaced_afterwards_does_not_match(moto: Moto, bucket: str) -> None:
+def test_checksum_detects_a_replaced_object(moto: Moto, bucket: str) -> None:
     store = opened(moto, bucket)
     sha256 = put(store, SMALL)
     assert store.checksum_matches(NAME, hashlib.sha256(b"other").hexdigest()) is False
@@ -365,7 +365,7 @@ def test_what_was_replaced_afterwards_does_not_match(moto: Moto, bucket: str) ->
     assert store.checksum_matches(NAME, sha256) is False
 
 
-def test_what_cannot_be_told_is_read_back_by_the_caller(moto: Moto, bucket: str) -> None:
+def test_checksum_result_is_unknown_without_a_stored_checksum(moto: Moto, bucket: str) -> None:
     store = opened(moto, bucket)
     sha256 = put(store, SMALL)
     moto.s3().put_object(Bucket=bucket, Key=f"{PREFIX}/{NAME}", Body=SMALL, ContentType="no/checksum")
@@ -376,7 +376,7 @@ def test_what_cannot_be_told_is_read_back_by_the_caller(moto: Moto, bucket: str)
     assert store.checksum_matches(OLD, sha256) is None
 
 
-def test_a_read_that_is_cut_is_no_shorter_snapshot(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
+def test_truncated_read_fails(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
     store = opened(moto, bucket, endpoint_url=faulty.endpoint)
     put(store, LARGE)
     faulty.fail("cut", "GetObject")
@@ -385,8 +385,8 @@ def test_a_read_that_is_cut_is_no_shorter_snapshot(moto: Moto, bucket: str, faul
         content(store)
 
 
-def test_a_slow_line_is_not_a_dead_one(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
-    """An 8 MiB part takes longer than the 5 s in which a connection has to be there."""
+def test_slow_connection_does_not_time_out(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
+    """An 8 MiB part takes longer than the 5 s connect timeout."""
     store = opened(moto, bucket, endpoint_url=faulty.endpoint, retries=0, timeout=30)
     faulty.rate = 1024 * 1024
     faulty.fail("slow", "UploadPart", part=1)
@@ -394,7 +394,7 @@ def test_a_slow_line_is_not_a_dead_one(moto: Moto, bucket: str, faulty: FaultyS3
     assert store.checksum_matches(NAME, put(store, LARGE)) is True
 
 
-def test_what_is_not_there_is_said(moto: Moto, bucket: str) -> None:
+def test_missing_snapshot_or_bucket_is_reported(moto: Moto, bucket: str) -> None:
     store = opened(moto, bucket)
     with pytest.raises(FileError, match=f"Cannot read {NAME} .* 404 NoSuchKey.*List the snapshots of this store"):
         content(store)
@@ -405,13 +405,13 @@ def test_what_is_not_there_is_said(moto: Moto, bucket: str) -> None:
     assert "404 NoSuchBucket" in refused(nowhere, SMALL)
 
 
-def test_an_endpoint_where_nobody_listens_is_named(moto: Moto, bucket: str) -> None:
+def test_error_names_the_unreachable_endpoint(moto: Moto, bucket: str) -> None:
     store = opened(moto, bucket, endpoint_url="http://127.0.0.1:9", retries=0)
     with pytest.raises(FileError, match=r"at http://127\.0\.0\.1:9: ListObjectsV2 got no answer: .*Check endpoint_url"):
         store.listing()
 
 
-def test_a_bucket_says_what_it_lacks(moto: Moto, bucket: str) -> None:
+def test_warns_about_missing_bucket_settings(moto: Moto, bucket: str) -> None:
     lacking = "\n".join(
         opened(moto, bucket, vault_region=moto.region, object_lock_mode="GOVERNANCE", object_lock_days=1).warnings()
     )
@@ -421,7 +421,7 @@ def test_a_bucket_says_what_it_lacks(moto: Moto, bucket: str) -> None:
     assert "public access is not blocked (BlockPublicAcls, IgnorePublicAcls," in lacking
 
 
-def test_a_bucket_that_has_all_lacks_nothing(moto: Moto) -> None:
+def test_fully_configured_bucket_has_no_warnings(moto: Moto) -> None:
     bucket = moto.create_bucket(f"stores-{next(_numbers)}", locked=True)
     s3 = moto.s3()
     rule = {"ApplyServerSideEncryptionByDefault": {"SSEAlgorithm": "aws:kms"}}
@@ -437,7 +437,7 @@ def test_a_bucket_that_has_all_lacks_nothing(moto: Moto) -> None:
     assert f"it is in {moto.region}, but the option region is us-west-2" in wrong
 
 
-def test_questions_that_are_not_allowed_are_no_failure(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
+def test_denied_bucket_checks_are_only_warnings(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
     store = opened(moto, bucket, endpoint_url=faulty.endpoint, retries=0)
     faulty.fail("denied")
     lacking = store.warnings()
@@ -450,7 +450,7 @@ def test_questions_that_are_not_allowed_are_no_failure(moto: Moto, bucket: str, 
         store.warnings()
 
 
-def test_object_lock_is_named_when_it_refuses(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
+def test_error_names_the_object_lock_that_blocks_a_deletion(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
     store = opened(moto, bucket, endpoint_url=faulty.endpoint)
     put(store, SMALL)
     faulty.fail("locked", "DeleteObject")
@@ -461,8 +461,8 @@ def test_object_lock_is_named_when_it_refuses(moto: Moto, bucket: str, faulty: F
     assert content(store) == SMALL
 
 
-def test_the_environment_gives_credentials_and_nothing_else(moto: Moto, bucket: str) -> None:
-    """Neither a proxy nor another endpoint of the environment's; a process of its own, since botocore reads it once."""
+def test_only_credentials_are_read_from_the_environment(moto: Moto, bucket: str) -> None:
+    """Ignore proxy and endpoint variables. Use a separate process, because botocore reads the environment once."""
     options = {"type": "s3", "bucket": bucket, "endpoint_url": moto.endpoint, "region": moto.region}
     code = (
         "import json, sys\n"

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What an operator meets at night between here and Vault: certificates, ports, names, silence, lost nodes."""
+"""Test connection failures with Vault: bad certificates, closed ports, unknown hostnames, timeouts and lost nodes."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ BAD_LISTENERS = ("expired", "elsewhere", "plain")
 
 @pytest.fixture(scope="module")
 def listeners(lab: Lab) -> Iterator[dict[str, str]]:
-    """One Vault with listeners that are right, of an expired certificate, of another host's, and without TLS."""
+    """One Vault server with these listeners: valid, expired certificate, wrong hostname, and no TLS."""
     cluster = lab.cluster("listeners", nodes=1, awskms=False)
     cluster.stop()
     node = cluster.nodes[0]
@@ -65,7 +65,7 @@ def listeners(lab: Lab) -> Iterator[dict[str, str]]:
 
 @dataclass
 class Silence:
-    """A server of the test's own that takes connections and says nothing, or breaks them off."""
+    """A test server that accepts connections and then hangs or drops them."""
 
     port: int
     taken: list[socket.socket] = field(default_factory=list)
@@ -116,8 +116,8 @@ def _fails(client: VaultClient, kind: type[errors.VaultError], *words: str) -> N
     assert "hvs.some-token" not in message
 
 
-def test_the_right_listener_answers(listeners: dict[str, str]) -> None:
-    # The others below fail for the reason that is tested, not because that Vault is down.
+def test_valid_listener_responds(listeners: dict[str, str]) -> None:
+    # This proves that the tests below fail for the expected reason, and not because Vault is down.
     assert _client(listeners["right"], listeners["ca"]).status("sys/health")[0] == 501
     assert _client(listeners["plain"].replace("https:", "http:")).status("sys/health")[0] == 501
     for name in ("expired", "elsewhere"):
@@ -126,11 +126,11 @@ def test_the_right_listener_answers(listeners: dict[str, str]) -> None:
 
 
 @pytest.mark.parametrize(("name", "word"), [("expired", "has expired"), ("elsewhere", "another host name")])
-def test_a_bad_certificate(listeners: dict[str, str], name: str, word: str) -> None:
+def test_invalid_certificate_is_rejected(listeners: dict[str, str], name: str, word: str) -> None:
     _fails(_client(listeners[name], listeners["ca"]), errors.VaultConfigError, word)
 
 
-def test_a_ca_that_does_not_vouch(listeners: dict[str, str], tmp_path: Path) -> None:
+def test_untrusted_certificate_is_rejected(listeners: dict[str, str], tmp_path: Path) -> None:
     other = Authority(tmp_path, "another CA").ca_file
     _fails(
         _client(listeners["right"], str(other)), errors.VaultConfigError, "was not issued by a trusted CA", "ca_cert"
@@ -141,7 +141,7 @@ def test_a_ca_that_does_not_vouch(listeners: dict[str, str], tmp_path: Path) -> 
     _fails(_client(listeners["right"], str(no_pem)), errors.VaultConfigError, "ca_cert")
 
 
-def test_requests_ca_bundle_does_not_beat_the_operator(
+def test_requests_ca_bundle_does_not_override_the_configured_ca(
     ansible: Ansible, listeners: dict[str, str], tmp_path: Path
 ) -> None:
     other, url = str(Authority(tmp_path, "another CA").ca_file), listeners["right"]
@@ -152,7 +152,7 @@ def test_requests_ca_bundle_does_not_beat_the_operator(
     assert (good.get("reachable"), bad.get("error_type")) == (True, "VaultConfigError")
 
 
-def test_clear_text_and_tls_confused(listeners: dict[str, str]) -> None:
+def test_http_and_https_mismatch_is_reported(listeners: dict[str, str]) -> None:
     clear = listeners["right"].replace("https:", "http:")
     _fails(_client(clear), errors.VaultConfigError, "uses TLS", "https://")
     _fails(_client(listeners["plain"], listeners["ca"]), errors.VaultConfigError, "does not use TLS")
@@ -160,11 +160,11 @@ def test_clear_text_and_tls_confused(listeners: dict[str, str]) -> None:
         health.read_health(_client(clear))
 
 
-def test_a_name_that_nobody_has() -> None:
+def test_unknown_hostname_is_reported() -> None:
     _fails(_client("https://host.invalid:8200"), errors.VaultUnreachableError, "cannot be resolved", "DNS")
 
 
-def test_a_port_where_nobody_listens() -> None:
+def test_closed_port_is_reported() -> None:
     _fails(_client(f"https://127.0.0.1:{free_port()}"), errors.VaultUnreachableError, "connection refused")
 
 
@@ -172,7 +172,7 @@ def test_a_port_where_nobody_listens() -> None:
     ("scheme", "timeout", "connect_timeout", "words"),
     [("http", 1, 600, "no response within 1 s"), ("https", 600, 1, "no TLS handshake within 1 s")],
 )
-def test_a_server_that_hangs_is_asked_once(
+def test_request_to_a_hanging_server_is_not_retried(
     silence: Silence, scheme: str, timeout: float, connect_timeout: float, words: str
 ) -> None:
     url = f"{scheme}://127.0.0.1:{silence.port}"
@@ -181,7 +181,7 @@ def test_a_server_that_hangs_is_asked_once(
     assert len(silence.taken) == 1
 
 
-def test_a_module_tells_of_a_server_that_hangs(ansible: Ansible, silence: Silence, tmp_path: Path) -> None:
+def test_module_reports_a_hanging_server(ansible: Ansible, silence: Silence, tmp_path: Path) -> None:
     url = f"http://127.0.0.1:{silence.port}"
     snapshot, info = ansible.run(
         [task("vault_raft_snapshot", dest=str(tmp_path / "x.snap")), task("vault_health_info")],
@@ -197,7 +197,7 @@ def test_a_module_tells_of_a_server_that_hangs(ansible: Ansible, silence: Silenc
 
 
 @resets
-def test_only_what_is_safe_is_repeated(silence: Silence) -> None:
+def test_only_safe_requests_are_retried(silence: Silence) -> None:
     client = _client(f"http://127.0.0.1:{silence.port}", retries=2)
     with pytest.raises(errors.VaultUnreachableError, match="the connection was lost"):
         client.request("GET", "sys/leader")
@@ -208,8 +208,8 @@ def test_only_what_is_safe_is_repeated(silence: Silence) -> None:
 
 
 @resets
-def test_a_corrupt_snapshot_is_not_even_announced(silence: Silence, tmp_path: Path) -> None:
-    """Restoring a damaged file, no connection is made at all."""
+def test_corrupt_snapshot_is_rejected_before_connecting(silence: Silence, tmp_path: Path) -> None:
+    """The restore of a damaged file opens no connection."""
     file = tmp_path / "damaged.snap"
     write_archive(file)
     intact = file.read_bytes()
@@ -225,7 +225,7 @@ def test_a_corrupt_snapshot_is_not_even_announced(silence: Silence, tmp_path: Pa
 
 
 @pytest.mark.vault
-def test_a_standby_does_not_send_the_token_on(cluster: VaultCluster, tmp_path: Path) -> None:
+def test_token_is_not_forwarded_on_a_standby_redirect(cluster: VaultCluster, tmp_path: Path) -> None:
     leader = cluster.leader()
     node = next(node for node in cluster.nodes if node is not leader)
     standby = VaultClient(Connection(node.address, ca_cert=str(cluster.ca_file)), cluster.root_token)
@@ -240,7 +240,7 @@ def test_a_standby_does_not_send_the_token_on(cluster: VaultCluster, tmp_path: P
     assert taken.manifest["node"] == leader.address
 
 
-def test_a_node_that_does_not_come_back_is_named(ansible: Ansible, cluster: VaultCluster) -> None:
+def test_error_names_the_node_that_stays_down(ansible: Ansible, cluster: VaultCluster) -> None:
     dead = f"https://127.0.0.1:{free_port()}"
     nodes = [*cluster.addresses[:2], dead]
     ca = str(cluster.ca_file)
@@ -261,7 +261,7 @@ def test_a_node_that_does_not_come_back_is_named(ansible: Ansible, cluster: Vaul
 
 
 @pytest.mark.vault
-def test_a_listener_that_redacts_hides_no_leader(lab: Lab, ansible: Ansible) -> None:
+def test_leader_is_found_if_the_listener_redacts_addresses(lab: Lab, ansible: Ansible) -> None:
     cluster = lab.cluster("redacting", nodes=2, awskms=False)
     cluster.stop()
     for node in cluster.nodes:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""vault_raft_restore between two real clusters of different unseal keys."""
+"""Test vault_raft_restore between two real clusters with different unseal keys."""
 
 from __future__ import annotations
 
@@ -58,13 +58,13 @@ def _marker(cluster: VaultCluster, token: str = "") -> str:
 
 
 def _reloads(cluster: VaultCluster) -> int:
-    """How often the node has logged that it left what it had in memory for what a snapshot holds."""
+    """Return how often the node has logged that it reloaded its state from a snapshot."""
     return cluster.nodes[0].log_file.read_text().count("running post snapshot restore invalidations")
 
 
 @contextmanager
 def _applications(cluster: VaultCluster) -> Iterator[None]:
-    """Others write all the time, as on a real cluster, and so move Raft's index."""
+    """Write continuously, as the clients of a real cluster do, to advance the Raft index."""
     ended = threading.Event()
 
     def write() -> None:
@@ -90,7 +90,9 @@ def snapshot(origin: VaultCluster, tmp_path: Path) -> Path:
     return path
 
 
-def test_what_is_not_restored(ansible: Ansible, origin: VaultCluster, snapshot: Path, tmp_path: Path) -> None:
+def test_check_mode_and_invalid_input_restore_nothing(
+    ansible: Ansible, origin: VaultCluster, snapshot: Path, tmp_path: Path
+) -> None:
     damaged = tmp_path / "damaged.snap"
     damaged.write_bytes(snapshot.read_bytes()[:-1])
     before = origin.nodes[0].request("GET", "sys/leader").json()["raft_applied_index"]
@@ -116,7 +118,7 @@ def test_what_is_not_restored(ansible: Ansible, origin: VaultCluster, snapshot: 
     assert origin.nodes[0].request("GET", "sys/leader").json()["raft_applied_index"] == before
 
 
-def test_a_manifest_of_another_snapshot_is_noticed(origin: VaultCluster, snapshot: Path) -> None:
+def test_manifest_of_another_snapshot_is_detected(origin: VaultCluster, snapshot: Path) -> None:
     kept = snapshot.with_name("kept.snap")
     snapshot.rename(kept)
     later = download.take(_client(origin), snapshot, 60).path
@@ -126,7 +128,7 @@ def test_a_manifest_of_another_snapshot_is_noticed(origin: VaultCluster, snapsho
     assert _marker(origin) == "newer"
 
 
-def test_restored_is_in_force_when_the_module_returns(ansible: Ansible, origin: VaultCluster, snapshot: Path) -> None:
+def test_restore_is_applied_when_the_module_returns(ansible: Ansible, origin: VaultCluster, snapshot: Path) -> None:
     (result,) = ansible.run(
         [task("vault_raft_restore", path=str(snapshot), nodes=origin.addresses)], **_as_root(origin)
     )
@@ -138,7 +140,7 @@ def test_restored_is_in_force_when_the_module_returns(ansible: Ansible, origin: 
             _mark(origin, f"newer-{round_number}")
             before = _reloads(origin)
             assert restore.restore(_client(origin), snapshot, False, 60, 60).sealed is False
-            # No wait: what is claimed holds now. To ask for a secret would be to wait, until Vault has reloaded.
+            # Check immediately. Reading a secret would implicitly wait until Vault has reloaded.
             assert _reloads(origin) == before + 1
             assert _marker(origin) == "saved"
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the role vault_server renders, read by those who read it: systemd the environment, Vault the configuration."""
+"""Test that systemd reads the environment file, and Vault the configuration, that the vault_server role renders."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ def rendered(folder: Path, template: str, **variables: Any) -> str:
     return (folder / "rendered").read_bytes().decode()
 
 
-def test_systemd_reads_every_value_as_it_was_given(tmp_path: Path) -> None:
+def test_systemd_reads_every_value_unchanged(tmp_path: Path) -> None:
     given = {**TEXTS, "STRUCTURE": JSON_KEY, "NUMBER": 8}
     files = {
         "vault.env": rendered(
@@ -103,7 +103,7 @@ def test_vault_starts_on_an_ipv6_address(lab: Lab, tmp_path: Path) -> None:
     )
     assert f'cluster_addr  = "https://[::1]:{node.cluster_port}"' in config
     assert 'http_read_timeout = "20m"' in config
-    # Vault takes a file named .json for JSON.
+    # Vault parses a .json file as JSON.
     node.config_file = node.config_file.with_suffix(".hcl")
     node.config_file.write_text(config)
     node.command = [*node.command[:-1], str(node.config_file)]
@@ -116,9 +116,9 @@ def test_vault_starts_on_an_ipv6_address(lab: Lab, tmp_path: Path) -> None:
         node.stop()
 
 
-def test_a_node_listens_where_its_address_is(tmp_path: Path) -> None:
+def test_listener_matches_the_node_address(tmp_path: Path) -> None:
     config = rendered(tmp_path / "role", "vault.hcl.j2", vault_api_addr="https://[2001:db8::1]:8200")
     assert re.findall(r'address +=\s+"(.+)"', config) == ["[::]:8200", "[::]:8201"]
-    # Not Vault's 30s, which cuts off the restore of a large snapshot.
+    # Vault's default of 30s would abort the restore of a large snapshot.
     assert 'http_read_timeout = "15m"' in config
     assert 'cluster_addr  = "https://[2001:db8::1]:8201"' in config

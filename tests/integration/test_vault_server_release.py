@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The releases of the role vault_server: root runs only a program that root has put there, with the checksum it had."""
+"""Test the releases of the vault_server role: root runs only a binary that root installed, with the same checksum."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ def test_a_release_is_installed_once_and_a_planted_program_is_replaced_before_it
     release = installed(releases, file)
     assert install(tmp_path, releases, file, "--check").rc == 0
     assert not releases.exists()
-    # As a host of an earlier version has it: the link leads to a release in another folder.
+    # Simulate a host with an earlier version, where the link points to a release in another folder.
     link.symlink_to(tmp_path / "earlier")
     first = install(tmp_path, releases, file)
     assert (first.rc, link.readlink(), release.read_text()) == (0, release, PROGRAM), first.output
@@ -95,7 +95,7 @@ def test_a_release_is_installed_once_and_a_planted_program_is_replaced_before_it
 
 
 @as_root
-def test_a_release_of_another_user_is_refused(tmp_path: Path, root_only: Path, binary: Path) -> None:
+def test_release_owned_by_another_user_is_refused(tmp_path: Path, root_only: Path, binary: Path) -> None:
     release = installed(root_only, binary)
     release.parent.mkdir()
     release.write_text(PROGRAM)
@@ -106,7 +106,7 @@ def test_a_release_of_another_user_is_refused(tmp_path: Path, root_only: Path, b
 
 
 @pytest.mark.parametrize("kind", ["binary", "archive"])
-def test_a_folder_that_others_may_write_is_refused(tmp_path: Path, kind: str, request: pytest.FixtureRequest) -> None:
+def test_folder_writable_by_others_is_refused(tmp_path: Path, kind: str, request: pytest.FixtureRequest) -> None:
     shared = tmp_path / "shared"
     shared.mkdir()
     shared.chmod(0o777)

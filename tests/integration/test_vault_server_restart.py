@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The role vault_server in a play of the user's own: restarts never overlap, whatever the play and ansible.cfg say."""
+"""Test that restarts by the vault_server role never overlap, regardless of the user's play and ansible.cfg."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ PYTHON = """#!/bin/sh
 PATH={folder}:$PATH exec {python} "$@"
 """
 Nodes = tuple[Path, VaultCluster, list[Any]]
-# What a user's ansible.cfg may say.
+# Settings that a user's ansible.cfg may contain.
 CONFIGURATION = {
     "ANSIBLE_STRATEGY": "free",
     "ANSIBLE_FORKS": "1",
@@ -37,7 +37,7 @@ CONFIGURATION = {
 
 
 def play(hosts: str, **keywords: Any) -> dict[str, Any]:
-    """A play that runs what the role does first, and its restarts. A refusal does not end the playbook."""
+    """Return a play that runs the role's preflight and restarts. A refusal does not end the playbook."""
     steps = [
         {"ansible.builtin.include_role": {"name": "custodes.security_dr.vault_server", "tasks_from": step}}
         for step in ("preflight", "service", "verify")
@@ -49,7 +49,7 @@ def play(hosts: str, **keywords: Any) -> dict[str, Any]:
 
 @pytest.fixture
 def nodes(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Nodes]:
-    """An inventory whose hosts have a systemctl each, its cluster, and how every node was when one was restarted."""
+    """Provide an inventory with a systemctl stub per host, its cluster, and the node states at each restart."""
     cluster = lab.cluster("restarts")
     cluster.initialize(wait_voters=False)
     cluster.client().write("sys/storage/raft/autopilot/configuration", server_stabilization_time="1s")
@@ -87,7 +87,7 @@ def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
         "vault_server_config_directory": str(tmp_path / "vault.d"),
         "vault_server_data_path": str(tmp_path / "no-data"),
         "vault_server_auth": {"token": cluster.root_token},
-        # As the role's module returns it where a file is newer than Vault's start.
+        # The role's module returns this if a file has changed since Vault started.
         "__vault_server_written": {"changed_paths": [], "newer_than_start": True},
         "pinned": "host_pinned",
     }
@@ -98,7 +98,7 @@ def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
         environment = {**FORKED_VAULT_MODULES, **CONFIGURATION}
         done = Playbook(variables, tmp_path / "run", inventory, str(file), environment).run("--limit", limit)
         assert done.rc == 0, done.output
-        # A message is quoted when it is shown.
+        # Ansible quotes messages in its output.
         return done.words.replace("''", "'")
 
     words = run(play("vault"), play("vault", strategy="{{ pinned }}"))
@@ -106,14 +106,14 @@ def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
     for strategy, name in product(("free", "host_pinned"), ("vault-1", "vault-2", "vault-3")):
         assert f"REFUSED {name}: Cannot run on 3 hosts with the strategy '{strategy}'" in words
 
-    # A batch of one host, and one whose first host the role is not for.
+    # Run a batch of one host, then a batch that starts with a host that does not use the role.
     words = run(play("vault-1:a:vault", strategy="linear", serial=[1, 3], any_errors_fatal=True))
     assert "REFUSED" not in words
     assert sorted(name for name, _own, _others in restarts) == ["vault-1", "vault-2", "vault-3"]
-    # Each was a standby by then, and all the others served.
+    # Each node was a standby when it restarted, and all other nodes were available.
     assert [(own, others) for _name, own, others in restarts] == [(429, {200, 429})] * 3
 
-    # Fresh nodes, of which the others are not installed yet.
+    # Simulate a new cluster in which the other nodes are not installed yet.
     cluster.destroy()
     cluster.nodes[0].data.mkdir()
     cluster.nodes[0].start()

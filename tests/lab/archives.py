@@ -19,7 +19,7 @@ Entry = tuple[str, bytes]
 GZIP = 16 + zlib.MAX_WBITS
 END_OF_TAR = bytes(1024)
 SEALED = b"\x0a\x9c\x01" + bytes(range(156)) + b"s"
-# Longer than deflate's window of 32 KiB, so that what is cut from it at random does not compress.
+# Longer than deflate's 32 KiB window, so that random slices do not compress.
 _POOL = random.Random(1).getrandbits(8 * 2**22).to_bytes(2**22, "little")  # noqa: S311
 
 

@@ -31,7 +31,7 @@ from .debian import debian_program
 
 ROOT = Path(__file__).resolve().parents[2]
 COLLECTION = "custodes.security_dr."
-# Blocks whose lines are all commands; in `console` only those after a prompt are, the rest is what comes back.
+# In these blocks, every line is a command. In `console` blocks, lines without a prompt are output.
 _COMMANDS, _CONSOLE = ("", "bash", "sh"), "console"
 _PROMPT = re.compile(r"^\s*[$#] (?=\S)")
 _INLINE = re.compile(r"`([^`]+)`")
@@ -104,7 +104,7 @@ def commands(text: str, page: str = "") -> list[Command]:
 
 def _is_command(code: str) -> bool:
     first, _space, rest = code.partition(" ")
-    # `custodes detect` in a sentence names the command; `pip …` and `make …` may be words.
+    # Inline `custodes detect` only names the command, and `pip …` or `make …` may be ordinary words.
     return bool(rest) and first in _CHECKS and not re.fullmatch(r"custodes \w+", code)
 
 

@@ -56,11 +56,11 @@ done > Packages
 """
 _FILES = {
     f"etc/sudoers.d/{USER}": f"{USER} ALL=(ALL) NOPASSWD: ALL\n",
-    # The key is mounted, and owned by whoever runs the lab.
+    # The key is mounted and belongs to the user who runs the lab.
     "etc/ssh/sshd_config.d/lab.conf": "AuthorizedKeysFile /etc/ssh/lab_keys\nStrictModes no\nUseDNS no\n",
-    # A package need not survive a power cut here.
+    # Installed packages do not need to survive a power failure here.
     "etc/dpkg/dpkg.cfg.d/lab": "force-unsafe-io\npath-exclude=/usr/share/doc/*\npath-exclude=/usr/share/man/*\n",
-    # Of the folder named in it.
+    # Enables the bytecode cache in the folder below.
     f"etc/python{_PYTHON}/sitecustomize.py": Path(__file__)
     .with_name("bytecode")
     .joinpath("sitecustomize.py")
@@ -68,7 +68,7 @@ _FILES = {
     "var/cache/lab-bytecode/README": "Bytecode of Ansible's modules.\n",
 }
 _LABEL = "custodes-lab"
-# crun asks for CAP_SYS_RESOURCE, which is not there where this itself runs in a container; nor may limits be raised.
+# crun needs CAP_SYS_RESOURCE, which is missing if the lab runs in a container. Limits cannot be raised there either.
 _CONTAINERS_CONF = """\
 [engine]
 runtime = "runc"

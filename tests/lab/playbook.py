@@ -41,10 +41,10 @@ FORKED_MODULES = {
 See connection_plugins/local.py and callback_plugins/forks.py.
 """
 FORKED_VAULT_MODULES = {**FORKED_MODULES, "LAB_IMPORTS": "hvac"}
-"""The same for playbooks most of whose modules speak to Vault, and so import the same packages."""
+"""The same environment for playbooks that mostly use Vault modules, which all import the same packages."""
 RESTART = "Restart Vault on every node: a node missed the key change"
 RESTART_STANDBYS = "Restart Vault on every node: standbys answer reads"
-"""The steps that a recovery's record has then."""
+"""Names of the restart steps in a recovery record."""
 
 
 @dataclass(frozen=True)
@@ -163,7 +163,7 @@ class Playbook:
     env: Mapping[str, str] = field(default_factory=dict)
 
     def run(self, *arguments: str, timeout: float = 300.0, **changed: Any) -> Finished:
-        """Run the playbook to its end, with additional arguments and changed variables."""
+        """Run the playbook to completion, with additional arguments and changed variables."""
         return self.start(*arguments, **changed).finish(timeout)
 
     def start(self, *arguments: str, **changed: Any) -> Run:
@@ -202,13 +202,13 @@ class Playbook:
 
 @dataclass(frozen=True)
 class Origin:
-    """A cluster as it was before it was lost: what a recovery must bring back, and what it needs for that.
+    """The state of a cluster before its loss: the data to recover, and the inputs that the recovery needs.
 
     Attributes:
-        cluster: its nodes, which the recovery uses again; what they hold by now is another matter.
+        cluster: the nodes that the recovery reuses. Their data may have changed since.
         root_token: valid again once the cluster is restored.
         keys: unseal or recovery key shares, of which `threshold` are enough.
-        accessors: of every token that there was.
+        accessors: accessors of all tokens before the loss.
         snapshots: folder with one snapshot, `snapshot`, which has a manifest.
     """
 
@@ -227,7 +227,7 @@ class Origin:
         return self.snapshot.parent
 
     def playbook(self, folder: Path, *, login: AppRole | None = None, **variables: Any) -> Playbook:
-        """Its recovery, which logs in with the AppRole or else makes a root token of the key shares."""
+        """Return the recovery playbook, which logs in with the AppRole or generates a root token from key shares."""
         given: dict[str, Any] = {
             "vault_recovery_snapshot": str(self.snapshots),
             "vault_recovery_directory": str(folder / "recovery"),
@@ -256,8 +256,8 @@ def make_origin(
 ) -> Origin:
     """Start a cluster, seed it and take its snapshot. The caller stops it.
 
-    Without `database` it needs no PostgreSQL, and no database engine in the server. Autopilot gives a node its vote
-    after `stabilization`, where Vault's own default is 10 s, and so it does in the restored cluster.
+    Without `database`, the cluster needs neither PostgreSQL nor the database engine. Autopilot promotes a node to voter
+    after `stabilization` (Vault's default is 10 s). The restored cluster inherits this setting.
     """
     cluster = lab.cluster(name, nodes=nodes, awskms=awskms)
     cluster.initialize(wait_voters=False)
@@ -278,12 +278,12 @@ def make_origin(
 
 
 def accessors(cluster: VaultCluster, token: str) -> list[str]:
-    """The accessor of every token that the cluster holds, sorted."""
+    """Return the sorted accessors of all tokens in the cluster."""
     return sorted(cluster.client(token=token).list("auth/token/accessors")["data"]["keys"])
 
 
 def take_snapshot(cluster: VaultCluster, folder: Path, *, manifest: bool = True) -> Path:
-    """Snapshot a cluster with its root token into `folder`, named after it and the time, and return the file."""
+    """Save a snapshot to `folder` with the root token. Return the file, named after the cluster and the time."""
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     leader, now = cluster.leader(), datetime.now(timezone.utc)
     answer = leader.request("GET", "sys/storage/raft/snapshot", token=cluster.root_token, timeout=60)

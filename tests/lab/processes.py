@@ -17,9 +17,9 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import BinaryIO
 
-# Below the range the kernel hands to outgoing connections, so that nothing takes a port while its server is down.
-# Two processes of one test run must not find the same port free: pytest-xdist numbers them gw0, gw1, ...; what runs
-# beside them without it takes the last of the ranges.
+# These ports are below the ephemeral range, so no outgoing connection takes a port while its server is down. Each
+# pytest-xdist worker (gw0, gw1, ...) has its own range, so that two workers never pick the same port. Processes outside
+# pytest-xdist use the last range.
 _FIRST = 20000 + 2000 * (int(os.environ.get("PYTEST_XDIST_WORKER", "gw5")[2:]) % 6)
 _PORTS = range(_FIRST, _FIRST + 2000)
 _PR_SET_PDEATHSIG = 1
@@ -27,7 +27,7 @@ _POLL_SECONDS = 0.05
 
 _libc = ctypes.CDLL(None, use_errno=True)
 _used_ports: set[int] = set()
-# The kernel signals a child when the THREAD that forked it ends. This one ends with the process and not before.
+# The kernel signals a child when the THREAD that forked it ends. This thread lives as long as the process.
 _spawner = ThreadPoolExecutor(max_workers=1, thread_name_prefix="lab-spawner")
 
 

@@ -24,7 +24,7 @@ from .cloud import Moto
 from .pki import Authority, write_private
 from .processes import LabError, Server, free_port, wait_for
 
-# sys/health of a node that serves: active, standby, performance standby.
+# The sys/health status codes of an available node: active, standby, performance standby.
 _SERVING = (200, 429, 473)
 
 
@@ -128,7 +128,7 @@ class VaultCluster:
         return f"touch {order}; while [ -e {order} ]; do sleep 0.1; done"
 
     def _take_orders(self) -> None:
-        """Run the orders of `command`, because only this process can start and stop the nodes, its children."""
+        """Handle the requests from `command`. Only this process can start and stop the nodes, its children."""
         while True:
             for node in self.nodes:
                 for verb, obey in (("stop", node.stop), ("start", node.launch)):

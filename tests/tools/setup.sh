@@ -24,7 +24,7 @@ die() { printf 'setup: %s\n' "$@" >&2; exit 1; }
 [ "$(uname -s)" = Linux ] ||
     die "Cannot set up the tests on $(uname -s): the lab's servers and hosts need Linux. Use a virtual machine or a container with Linux."
 
-# If two makes run in one checkout, the second one waits for the first one.
+# If make runs twice in one checkout, the second run waits for the first.
 if command -v flock >/dev/null; then
     exec 9>"$root/.venv.lock"
     flock -n 9 || { say "waiting for another make that creates .venv"; flock 9; }

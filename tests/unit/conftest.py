@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What the unit tests share: scripted Vault servers, a clock, and no trace of the environment they run in."""
+"""Shared fixtures for the unit tests: simulated Vault servers, a fake clock and a clean environment."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from unit.vault.fake import Clock, FakeVault
 
 @pytest.fixture
 def clean(monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """An environment without Vault, proxies or CAs of its own, and an empty home folder, which is given."""
+    """Remove Vault, AWS, proxy and CA variables from the environment, and return an empty home directory."""
     for name in list(os.environ):
         if name.startswith(("VAULT_", "AWS_")) or name.lower().endswith(("_proxy", "_ca_bundle")):
             monkeypatch.delenv(name)
@@ -25,7 +25,7 @@ def clean(monkeypatch: pytest.MonkeyPatch, tmp_path_factory: pytest.TempPathFact
 
 @pytest.fixture
 def vault(clean: Path, monkeypatch: pytest.MonkeyPatch) -> FakeVault:
-    """Servers that answer by script, to every client that is made from here on."""
+    """Route all new clients to simulated Vault servers with scripted responses."""
     fake = FakeVault()
     monkeypatch.setattr("requests.Session", fake.session)
     return fake
@@ -33,5 +33,5 @@ def vault(clean: Path, monkeypatch: pytest.MonkeyPatch) -> FakeVault:
 
 @pytest.fixture
 def clock() -> Clock:
-    """A clock that only sleeping moves."""
+    """Return a clock that advances only by `sleep`."""
     return Clock()

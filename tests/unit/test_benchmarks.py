@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The benchmarks' common part: how a failure is reported, and the table of all results. Nothing is measured here."""
+"""Test the failure reports and the results table of the benchmark harness. These tests measure nothing."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ FAST = Row("fast", 0.5, "x", 1.0, ours=Cost(1.0, 2.0, 30.0), theirs=Cost(2.0))
 SLOW = Row("slow", 7.0, "s", 5.0)
 
 
-def test_a_command_that_fails_is_named_with_the_end_of_its_output() -> None:
+def test_error_names_the_failed_command_and_its_last_output() -> None:
     with pytest.raises(BenchmarkError) as caught:
         run(["sh", "-c", "seq 100; echo the reason >&2; exit 3"], name="the script")
     message = str(caught.value)
@@ -26,13 +26,13 @@ def test_a_command_that_fails_is_named_with_the_end_of_its_output() -> None:
     assert "\n  10\n" not in message
 
 
-def test_a_command_that_does_not_end_is_killed_with_its_children() -> None:
-    # The child has the same output: the run ends once neither has it open.
+def test_timeout_kills_the_command_and_its_children() -> None:
+    # The child inherits the output pipe, so the run ends only after both processes have closed it.
     with pytest.raises(BenchmarkError, match=r"the script was killed after 0\.2 s .*\n  begun\n"):
         run(["sh", "-c", "echo begun; sleep 60 & sleep 60"], name="the script", timeout=0.2)
 
 
-def test_the_variables_of_a_command_and_its_output() -> None:
+def test_passes_environment_variables_and_captures_output() -> None:
     done = run(["sh", "-c", 'echo "$SIDE"; echo error >&2'], {"SIDE": "ours"})
     assert done.output == "ours\nerror\n"
 
@@ -54,7 +54,7 @@ def test_a_ratio_is_the_median_of_the_pairs() -> None:
     assert cpu_ratio(row).value == 3.0
 
 
-def test_what_was_measured_before_a_failure_counts(
+def test_results_before_a_failure_are_kept(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def measure() -> Iterator[Row]:
@@ -73,7 +73,7 @@ def test_the_exit_status_of_a_benchmark(rows: list[Row], code: int) -> None:
     assert _measure.main(lambda: rows) == code
 
 
-def test_the_table_names_every_goal_missed_and_every_failure(
+def test_table_lists_missed_goals_and_failures(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     results = {
@@ -92,7 +92,7 @@ def test_the_table_names_every_goal_missed_and_every_failure(
     assert runner.main(["report"]) == 0
 
 
-def test_a_benchmark_that_reports_nothing_has_failed(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+def test_benchmark_without_results_fails(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setattr(runner.sys, "executable", "true")
     result = runner.execute("it", tmp_path / "results")
     assert result.problems[0].startswith("it: FAILED: it ended with exit status 0 after ")

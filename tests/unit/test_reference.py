@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The reference pages name what there is: no metric and no playbook is missing, and none is invented."""
+"""Check that the reference pages list exactly the metrics and playbooks that exist."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ ROOT = Path(__file__).resolve().parents[2]
 REFERENCE = ROOT / "docs" / "reference"
 
 
-def test_the_metrics_are_those_that_are_written() -> None:
+def test_documented_metrics_match_the_exported_metrics() -> None:
     single, stored = dict.fromkeys(snapshot._SINGLE, 1), dict.fromkeys(snapshot._BY_DESTINATION, 1)
     found = {
         "findings": [],
@@ -34,12 +34,12 @@ def test_the_metrics_are_those_that_are_written() -> None:
     assert sorted(listed) == sorted([*re.findall(r"# TYPE (\w+)", written), *recorded])
 
 
-def test_the_playbooks_are_those_that_there_are() -> None:
+def test_documented_playbooks_match_the_playbook_files() -> None:
     listed = re.findall(r"^\| `([\w-]+\.yml)` \|", (REFERENCE / "contents.md").read_text(), re.MULTILINE)
     assert sorted(listed) == sorted(
         path.name for path in (ROOT / "playbooks").glob("*.yml") if path.name != "recover_vault.yml"
     )
 
 
-def test_the_readme_is_read_to_its_end() -> None:
+def test_readme_is_under_200_lines() -> None:
     assert len((ROOT / "README.md").read_text().splitlines()) < 200

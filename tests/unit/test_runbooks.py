@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The runbooks: each can be found, each says what a person needs at 3 a.m., each link leads somewhere."""
+"""Check the index and structure of the runbooks, and the links in the documentation."""
 
 from __future__ import annotations
 
@@ -20,13 +20,13 @@ SECTIONS = ["Symptom", "Impact", "Diagnosis", "Resolution", "Verification", "Esc
 
 
 def anchors(text: str) -> set[str]:
-    """As GitHub makes them of headings."""
+    """Return the anchors that GitHub generates for the headings."""
     headings = re.findall(r"^#+ (.+)$", text, re.MULTILINE)
     return {re.sub(r"[^a-z0-9_ -]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
-def test_each_link_leads_somewhere(page: Path) -> None:
+def test_relative_links_resolve(page: Path) -> None:
     for link in re.findall(r"\]\((?!https?:)([^)\s]+)\)", page.read_text()):
         name, _sharp, anchor = link.partition("#")
         target = (page.parent / name).resolve() if name else page
@@ -34,21 +34,21 @@ def test_each_link_leads_somewhere(page: Path) -> None:
         assert not anchor or anchor in anchors(target.read_text()), link
 
 
-def test_the_index_has_each_page_of_a_loss() -> None:
+def test_index_lists_every_disaster_runbook() -> None:
     linked = {(INDEX.parent / link).resolve() for link in re.findall(r"\]\(([^)#\s]+\.md)\)", INDEX.read_text())}
     assert OF_LOSSES
     assert [page.name for page in OF_LOSSES if page not in linked] == []
 
 
 @pytest.mark.parametrize("page", RUNBOOKS, ids=lambda page: page.name)
-def test_each_runbook_has_the_same_form(page: Path) -> None:
+def test_runbook_has_the_standard_sections(page: Path) -> None:
     _title, *parts = re.split(r"^## (.+)\n", page.read_text(), flags=re.MULTILINE)
     assert parts[::2] == SECTIONS
     assert all(part.strip() for part in parts)
     assert len(page.read_text().splitlines()) <= 100, "what is read at 3 a.m. is short"
 
 
-def test_the_checklist_has_each_part_with_its_objective() -> None:
+def test_drill_checklist_lists_each_part_with_its_objective() -> None:
     rows = re.findall(r"^\| `(\w+)` \|.*\| (\d+) s \|$", (DOCS / "guides" / "dr-drill.md").read_text(), re.MULTILINE)
     assert len(rows) == 6
     ticked = re.findall(

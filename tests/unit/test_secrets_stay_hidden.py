@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Options that hold secrets are hidden by Ansible, and results that hold one are only given to a task with no_log."""
+"""Test that Ansible hides secret options, and that modules return secrets only to tasks with no_log."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault import 
 from unit.vault.fake import URL, FakeVault
 
 PLUGINS = Path(__file__).resolve().parents[2] / "plugins"
-# A module with an action plugin is its documentation only.
+# A module with an action plugin contains only documentation.
 MODULES = sorted(
     path
     for kind in ("vault_*.py", "ca_*.py")
@@ -46,7 +46,7 @@ def run(name: str, capsys: pytest.CaptureFixture[str], **options: Any) -> dict[s
 
 @pytest.fixture
 def client(vault: FakeVault, monkeypatch: pytest.MonkeyPatch) -> FakeVault:
-    """Every client that a module makes speaks to the scripted Vault."""
+    """Connect every client that a module creates to the simulated Vault."""
     monkeypatch.setattr(vault_client, "VaultClient", lambda connection, token=None: vault.client(connection.url, token))
     for name in ("vault_operator_init", "vault_generate_root", "vault_unseal"):
         module = importlib.import_module(f"ansible_collections.custodes.security_dr.plugins.modules.{name}")
@@ -67,7 +67,7 @@ def test_every_secret_option_is_hidden(path: Path, monkeypatch: pytest.MonkeyPat
     with pytest.raises(SystemExit):
         module.main()
     for name in SECRET & set(specs[0]):
-        if specs[0][name]["type"] != "int":  # vault_operator_init's number of shares
+        if specs[0][name]["type"] != "int":  # In vault_operator_init, key_shares is a count.
             assert specs[0][name].get("no_log") is True, name
 
 
@@ -89,14 +89,14 @@ def test_a_result_with_secrets_needs_no_log(
     assert [seen for seen in client.seen if seen.method != "GET"] == []
 
 
-def test_what_an_operator_can_mend_fails_and_says_its_kind(
+def test_operator_error_fails_the_task_with_its_error_type(
     client: FakeVault, capsys: pytest.CaptureFixture[str]
 ) -> None:
     result = run("vault_unseal", capsys, url="vault-1:8200", key_shares=["x"])
     assert (result["failed"], result["error_type"]) == (True, "VaultConfigError")
 
 
-def test_a_bug_stays_a_traceback(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unexpected_exception_propagates(monkeypatch: pytest.MonkeyPatch) -> None:
     def bug() -> dict[str, Any]:
         raise KeyError("a bug")
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Holds the collection to its own rules: what is documented, what exists, and who imports whom."""
+"""Check the documentation, file sizes and imports of the collection."""
 
 from __future__ import annotations
 
@@ -44,12 +44,12 @@ each_plugin = pytest.mark.parametrize(
 
 
 def parse(path: Path) -> ast.Module:
-    """Parse as the oldest Python that hosts may have would."""
+    """Parse a file with the grammar of the oldest supported Python version."""
     return ast.parse(path.read_text(encoding="utf-8"), str(path), feature_version=(3, 9))
 
 
 def literal(path: Path, name: str) -> Any:
-    """Give the YAML that a file assigns to `name`, at its top or in a class of it."""
+    """Return the parsed YAML that a file assigns to `name` at module or class level."""
     for node in ast.walk(parse(path)):
         if isinstance(node, ast.Assign) and any(isinstance(to, ast.Name) and to.id == name for to in node.targets):
             return yaml.safe_load(ast.literal_eval(node.value))
@@ -57,7 +57,7 @@ def literal(path: Path, name: str) -> Any:
 
 
 def imports(path: Path) -> set[str]:
-    """Name what a file imports by absolute names."""
+    """Return the absolute imports of a file."""
     found: set[str] = set()
     for node in ast.walk(parse(path)):
         if isinstance(node, ast.Import):
@@ -72,14 +72,14 @@ def roots(names: set[str]) -> set[str]:
 
 
 def fragments(module: Path) -> list[str]:
-    """Name the documentation fragments of our own that a module uses, without the collection's name."""
+    """Return the short names of this collection's documentation fragments that a module uses."""
     used = literal(module, "DOCUMENTATION").get("extends_documentation_fragment", [])
     names = [used] if isinstance(used, str) else used
     return [name.removeprefix(f"{COLLECTION}.") for name in names if name.startswith(f"{COLLECTION}.")]
 
 
 def options(module: Path) -> dict[str, Any]:
-    """Give the documented options of a module, those of its fragments included."""
+    """Return the documented options of a module, including those from its fragments."""
     documented = dict(literal(module, "DOCUMENTATION").get("options") or {})
     for fragment in fragments(module):
         name, _dot, part = fragment.partition(".")
@@ -89,7 +89,7 @@ def options(module: Path) -> dict[str, Any]:
 
 
 def tasks(entries: list[dict[str, Any]]) -> Iterator[dict[str, Any]]:
-    """Walk through tasks, into the blocks and the plays."""
+    """Yield all tasks, including those nested in blocks and plays."""
     for entry in entries:
         nested = [
             key for key in ("block", "rescue", "always", "tasks", "pre_tasks", "post_tasks", "handlers") if key in entry
@@ -109,14 +109,14 @@ def exists(name: str) -> bool:
     return False
 
 
-def test_there_is_something_to_hold_to_the_rules() -> None:
+def test_finds_the_files_to_check() -> None:
     assert MODULES
     assert CORES
     assert PLAYBOOKS
 
 
-def test_no_core_imports_in_a_circle_or_upward() -> None:
-    """Neither between files nor between packages; and `host` imports no package at all, as all others rest on it."""
+def test_module_utils_have_no_circular_or_upward_imports() -> None:
+    """Check both files and packages. `host` imports no other package, because all others depend on it."""
     cores = PLUGINS / "module_utils"
     files: dict[str, set[str]] = {}
     packages: dict[str, set[str]] = {}
@@ -138,7 +138,7 @@ def test_no_core_imports_in_a_circle_or_upward() -> None:
         graphlib.TopologicalSorter(graph).prepare()
 
 
-def test_the_action_group_holds_the_modules_with_the_connection_options() -> None:
+def test_action_group_lists_the_modules_with_connection_options() -> None:
     group = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text(encoding="utf-8"))["action_groups"]["vault"]
     connecting = {path.stem for path in MODULES if any(name == "connection" for name in fragments(path))}
     assert set(group) == connecting
@@ -146,12 +146,12 @@ def test_the_action_group_holds_the_modules_with_the_connection_options() -> Non
 
 
 def test_a_playbook_can_also_be_run_by_its_qualified_name() -> None:
-    """Names with a dash are no Python identifiers, so ansible-playbook does not find them in a collection."""
+    """ansible-playbook finds a playbook in a collection only if its name is a Python identifier, without dashes."""
     assert [path.name for path in PLAYBOOKS if not path.stem.isidentifier()] == ["recover-vault.yml"]
 
 
 @each_module
-def test_a_module_documents_itself(module: Path) -> None:
+def test_module_documents_its_name_and_return_values(module: Path) -> None:
     assert literal(module, "DOCUMENTATION")["module"] == module.stem
     returned = literal(module, "RETURN")
     assert returned
@@ -161,7 +161,7 @@ def test_a_module_documents_itself(module: Path) -> None:
 
 
 @each_module
-def test_the_examples_are_tasks_that_could_run(module: Path) -> None:
+def test_examples_are_valid_tasks(module: Path) -> None:
     found = list(tasks(literal(module, "EXAMPLES")))
     used = set()
     for task in found:
@@ -180,22 +180,22 @@ def test_the_examples_are_tasks_that_could_run(module: Path) -> None:
 
 
 @each_module
-def test_a_module_is_a_thin_shell(module: Path) -> None:
+def test_module_is_within_the_size_limits(module: Path) -> None:
     assert len(module.read_text(encoding="utf-8").splitlines()) <= MODULE_LINES
     if (ROOT / "plugins" / "action" / module.name).exists():
-        return  # its documentation only
+        return  # The module contains only documentation.
     (main,) = [node for node in parse(module).body if isinstance(node, ast.FunctionDef) and node.name == "main"]
     assert main.end_lineno is not None
     assert main.end_lineno - main.lineno + 1 <= MAIN_LINES
 
 
 @each_core
-def test_a_core_can_be_read_in_one_sitting(core: Path) -> None:
+def test_module_util_is_within_the_size_limit(core: Path) -> None:
     assert len(core.read_text(encoding="utf-8").splitlines()) <= CORE_LINES
 
 
 @each_core
-def test_a_core_knows_nothing_of_ansible(core: Path) -> None:
+def test_module_util_does_not_import_ansible(core: Path) -> None:
     found = roots(imports(core))
     assert "ansible_collections" not in found, "relative imports: the agent mounts the package under another name"
     if core != PLUGINS / "module_utils" / "module.py":
@@ -208,9 +208,9 @@ def test_a_plugin_runs_on_python_3_9(plugin: Path) -> None:
     assert any(node.module == "__future__" and node.names[0].name == "annotations" for node in statements)
 
 
-def test_the_execution_environment_brings_what_the_plugins_import() -> None:
+def test_execution_environment_provides_all_plugin_imports() -> None:
     listed = (ROOT / "meta" / "ee-requirements.txt").read_text(encoding="utf-8").split()
-    # boto3 and requests come with the first two, ansible-core with the others; pyOpenSSL is imported as OpenSSL.
+    # boto3 and requests install botocore and urllib3; ansible-core installs jinja2 and markupsafe.
     named = {"pyOpenSSL": "OpenSSL"}
     packages = [re.split(r"[<>=~!]", line)[0] for line in listed]
     brought = {named.get(package, package) for package in packages} | {"botocore", "urllib3", "jinja2", "markupsafe"}
@@ -223,21 +223,21 @@ def test_ansible_test_ignores_nothing() -> None:
 
 
 @pytest.mark.parametrize("path", python_files("plugins", "tests"), ids=lambda path: str(path.relative_to(ROOT)))
-def test_a_file_names_its_licence(path: Path) -> None:
+def test_file_has_a_license_header(path: Path) -> None:
     head = path.read_text(encoding="utf-8").splitlines()[:5]
     assert "# SPDX-License-Identifier: GPL-3.0-or-later" in head
 
 
 @pytest.mark.parametrize("role", sorted(path.name for path in (ROOT / "roles").iterdir()))
-def test_an_option_of_the_command_line_is_no_longer_a_text_where_it_decides(role: str) -> None:
-    """`-e NAME=false` is the text "false", which is true."""
+def test_boolean_role_options_use_the_bool_filter(role: str) -> None:
+    """`-e NAME=false` passes the string "false", which is truthy."""
     folder = ROOT / "roles" / role
     entries = yaml.safe_load((folder / "meta/argument_specs.yml").read_text())["argument_specs"].values()
     options = {name: option for entry in entries for name, option in entry["options"].items()}
     names = "|".join(name for name, option in options.items() if option["type"] == "bool")
     if not names:
         return
-    # A module's option is converted by the module: there the name stands alone.
+    # Modules convert their own options, so a variable passed directly to a module needs no filter.
     bare = re.compile(rf"(?<![\w'])({names})\b(?! \| bool\b)")
     found = [
         f"{file.relative_to(ROOT)}: {line.strip()}"
@@ -249,7 +249,7 @@ def test_an_option_of_the_command_line_is_no_longer_a_text_where_it_decides(role
 
 
 @pytest.mark.parametrize("path", sorted((ROOT / "playbooks").glob("*_*.yml")), ids=lambda path: path.name)
-def test_a_play_does_not_rest_on_the_configured_strategy(path: Path) -> None:
+def test_play_sets_the_linear_strategy(path: Path) -> None:
     """With ANSIBLE_STRATEGY=free rolling restarts would overlap, and Ansible refuses pause and add_host."""
     for play in yaml.safe_load(path.read_text(encoding="utf-8")):
         if "hosts" in play:

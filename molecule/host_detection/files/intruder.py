@@ -21,7 +21,7 @@ from pathlib import Path
 KEPT = Path("/root/intruder.json")
 SLEEP = shutil.which("sleep") or "/bin/sleep"
 HOSTILE = "evil\n\x1b[31mred\x1b[0m\u202e"
-"""For names: unescaped, it adds a line to a log and changes the color of a terminal."""
+"""Used in names. If it is not escaped, it injects a log line and changes the terminal color."""
 SHOWN = "evil\\x0a\\x1b[31mred"
 PORT = 4545
 

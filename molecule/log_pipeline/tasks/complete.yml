@@ -1,6 +1,6 @@
 ---
-# complete_story: the name of the lines' test run. Runs on the hosts that log.
-- name: Stop the program that logs
+# complete_story: the name of the test run that wrote the lines. Runs on the application hosts.
+- name: Stop the log writer
   ansible.builtin.systemd_service:
     name: writer-{{ complete_story }}
     state: stopped

@@ -9,11 +9,11 @@
         fluent_bit_primary: "{{ good_primary }}"
         fluent_bit_secondary: "{{ refuse_case.secondary }}"
 
-    - name: Record that the role accepted it
+    - name: Record that the role accepted the output
       ansible.builtin.set_fact:
         __accepted: true
   rescue:
-    - name: Check that the message has the cause, and that nothing was changed
+    - name: Check that the error names the cause and that nothing changed
       ansible.builtin.assert:
         that:
           - refuse_case.says in ansible_failed_result.msg

@@ -38,7 +38,7 @@
         fail_msg: "{{ before }}, then {{ state }}"
         quiet: true
 
-- name: Deploy valid options with which Fluent Bit does not start
+- name: Deploy valid options that prevent Fluent Bit from starting
   hosts: apps
   gather_facts: false
   any_errors_fatal: true
@@ -52,11 +52,11 @@
           vars:
             fluent_bit_metrics_port: 22
 
-        - name: Fail if the role accepted it
+        - name: Fail if the role accepted the port
           ansible.builtin.fail:
             msg: The role accepted a Fluent Bit without metrics.
       rescue:
-        - name: Check that the message has the cause, and that the files were restored
+        - name: Check that the error names the cause and that the files were restored
           ansible.builtin.assert:
             that:
               - "'does not serve metrics of both outputs' in ansible_failed_result.msg"

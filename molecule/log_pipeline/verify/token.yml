@@ -10,7 +10,7 @@
       vars:
         write_story: token
 
-    # The primary shows a planned rotation, and the secondary one after a token has leaked.
+    # The primary tests a planned rotation. The secondary tests a rotation after a token leak.
     - name: Make the primary accept both tokens, and the secondary only the new one
       ansible.builtin.copy:
         content: "{{ ([lab_read_token, lab_tokens.second] + item.old) | join('\n') }}\n"

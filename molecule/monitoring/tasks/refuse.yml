@@ -12,11 +12,11 @@
         alertmanager_routes_peers: "{{ refuse_case.peers | default(['mon-1:9094', 'mon-2:9094']) }}"
         alertmanager_routes_smtp: "{{ refuse_case.smtp | default({}) }}"
 
-    - name: Record that the role accepted it
+    - name: Record that the role accepted the configuration
       ansible.builtin.set_fact:
         __accepted: "{{ refuse_case.name }}"
   rescue:
-    - name: Check that the message has the cause
+    - name: Check that the error names the cause
       ansible.builtin.assert:
         that: refuse_case.says in (ansible_failed_result | to_json)
         fail_msg: "{{ ansible_failed_result | to_json }}"

@@ -1,5 +1,5 @@
 ---
-- name: Check the monitoring without a fault
+- name: Check the healthy monitoring stack
   hosts: prometheus
   gather_facts: false
   any_errors_fatal: true

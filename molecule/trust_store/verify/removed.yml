@@ -1,5 +1,5 @@
 ---
-- name: Serve with the new root alone
+- name: Serve only certificates from the new root
   hosts: apps
   gather_facts: false
   become: true

@@ -1,5 +1,5 @@
 ---
-- name: Connect like clients
+- name: Test client connections
   hosts: apps
   gather_facts: false
   become: true

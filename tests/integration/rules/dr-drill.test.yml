@@ -1,4 +1,4 @@
-# Tests for promtool: each alert fires with the expected annotations, and not before its time.
+# Tests for promtool: each alert fires with the expected annotations, and not too early.
 rule_files: [../../../roles/dr_drill/files/dr-drill.rules.yml]
 evaluation_interval: 1h
 

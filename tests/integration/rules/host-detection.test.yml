@@ -1,4 +1,4 @@
-# Tests for promtool: each alert fires with the expected annotations, and not before its time.
+# Tests for promtool: each alert fires with the expected annotations, and not too early.
 rule_files: [../../../roles/host_detection/files/host-detection.rules.yml]
 evaluation_interval: 1m
 

@@ -32,8 +32,14 @@ class Killed(BaseException):
 
 
 class FakeHost:
-    """Attributes: calls, started programs; problem, of the next run; refuses, programs that fail; says, output that
-    a program writes to standard error."""
+    """A fake host that records the programs it runs.
+
+    Attributes:
+        calls: Programs that were started.
+        problem: Problem that the next run reports.
+        refuses: Programs that fail.
+        says: Text that each program writes to standard error.
+    """
 
     def __init__(self, root: Path) -> None:
         self.root = root
@@ -148,7 +154,7 @@ class FakeHost:
 
 
 def age(host: FakeHost, seconds: int) -> None:
-    """Make every file of the host and the last run older."""
+    """Backdate the last run and every file on the host."""
     for path in host.root.rglob("*"):
         if path.is_file():
             status = path.stat()

@@ -33,7 +33,7 @@ def leg(label: str, **changed: Any) -> dict[str, Any]:
 
 
 class Agent:
-    """The command line with its own configuration; `given` is what the run received."""
+    """The command line with its own configuration. `given` holds the arguments passed to the run."""
 
     def __init__(self, folder: Path) -> None:
         self.file = folder / "snapshot.json"
@@ -98,8 +98,8 @@ def test_flagged_snapshot_is_accepted_only_on_request(agent: Agent) -> None:
     assert [config.get("accept_flagged", False) for config in agent.given] == [False, True]
 
 
-def test_the_run_has_the_rights_of_its_folders_owner(agent: Agent, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Root would follow links that the owner has made, and leave files that the next run cannot write."""
+def test_runs_as_the_owner_of_its_folder(agent: Agent, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Root would follow links that the owner created, and leave files that the next run cannot write."""
     became: list[tuple[str, int]] = []
     owner = f"{cli.__name__.rpartition('.')[0]}.snapshot.become_owner"
     monkeypatch.setattr(owner, lambda folder: became.append((folder, len(agent.given))))

@@ -82,7 +82,9 @@ def test_file_with_a_secret_must_not_be_world_readable(tmp_path: Path, name: str
         ('{"vault": {"token_credential": 7}}', "not a path and not the secret itself"),
     ],
 )
-def test_invalid_configuration_is_named(tmp_path: Path, credentials: Path, content: str | None, message: str) -> None:
+def test_error_identifies_the_invalid_configuration(
+    tmp_path: Path, credentials: Path, content: str | None, message: str
+) -> None:
     (credentials / "empty").write_text(" \n")
     (credentials / "binary").write_bytes(b"\xff\xfe")
     path = written(tmp_path, content) if content is not None else str(tmp_path / "snapshot.json")
@@ -93,7 +95,7 @@ def test_invalid_configuration_is_named(tmp_path: Path, credentials: Path, conte
 class TestBecomeOwner:
     @pytest.fixture
     def calls(self, monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, ...]]:
-        """Root that must change its user, and the system calls for it."""
+        """Simulate root and record the system calls that switch the user."""
         made: list[tuple[str, ...]] = []
         monkeypatch.setattr(config.os, "geteuid", lambda: 0)
         for name in ("initgroups", "setgid", "setuid"):
@@ -106,7 +108,7 @@ class TestBecomeOwner:
             config.os, "stat", lambda path, **more: SimpleNamespace(st_uid=uid, st_mode=real(path, **more).st_mode)
         )
 
-    def test_root_switches_to_the_owner_groups_first(
+    def test_root_sets_the_groups_before_switching_to_the_owner(
         self, tmp_path: Path, calls: list[tuple[str, ...]], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         self.owned(monkeypatch, 977)

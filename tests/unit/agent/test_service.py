@@ -42,7 +42,7 @@ def make(host: FakeHost, *, check: bool = False, **changed: Any) -> service.Serv
 
 
 class TestPresent:
-    def test_check_install_repeat_check(self, host: FakeHost) -> None:
+    def test_install_is_idempotent_and_matches_check_mode(self, host: FakeHost) -> None:
         before = host.tree()
         foretold = make(host, check=True).present()
         assert host.tree() == before
@@ -102,7 +102,7 @@ class TestPresent:
         assert "s3cr3t" not in output
         assert wanted.MASK in output
         assert set(wanted.inline_secrets(config)) == {"https://x/s3cr3t", "s3cr3t2"}
-        # Where no secret is possible, the address is useful.
+        # A URL that cannot contain a secret is shown, because it is useful.
         assert "https://loki" in wanted.shown({"infrastructure": {"log_store": {"url": "https://loki"}}})
 
     def test_existing_folders_keep_their_mode(self, host: FakeHost) -> None:
@@ -161,7 +161,7 @@ class TestPresent:
         assert done.changes == [f"unit {TIMER}", "timer restarted"]
         assert host.loaded[TIMER] == "[Timer]\nOnCalendar=hourly\n"
 
-    def test_output_of_systemd_about_units_is_a_warning(self, host: FakeHost) -> None:
+    def test_systemd_output_about_units_becomes_a_warning(self, host: FakeHost) -> None:
         line = f"{host.root}/run/custodes-detect.new/units/{TIMER}:3: Unknown key name 'X', ignoring."
         host.says["systemd-analyze"] = f"{line}\n/lib/systemd/system/other.service:1: what is this\n"
         assert make(host).present().warnings == [f"{TIMER}:3: Unknown key name 'X', ignoring."]
@@ -204,7 +204,7 @@ class TestVerify:
         os.utime(host.file(CONFIG_FILE), (1e9, 1e9))
         assert make(host).present().ran is False
 
-    def test_run_in_progress_is_awaited(self, host: FakeHost) -> None:
+    def test_waits_for_a_run_in_progress(self, host: FakeHost) -> None:
         host.activating = True
         make(host).present()
         assert host.calls.count(f"systemctl start {SERVICE}") == 2
@@ -241,8 +241,8 @@ class TestRefusals:
         host.refuses["--check-config"] = f"custodes detect: {host.root}/run/custodes-detect.new/config/new.json: no x"
         self.unchanged(host, r"The configuration is invalid: custodes detect: /etc/custodes/detect\.json: no x")
 
-    def test_missing_credential_is_named_by_its_final_path(self, host: FakeHost) -> None:
-        """Not by its path in the temporary folder, which no longer exists."""
+    def test_missing_credential_is_reported_with_its_final_path(self, host: FakeHost) -> None:
+        """The error must not show the path in the temporary folder, which no longer exists."""
         missing = f"{host.root}/run/custodes-detect.new/credentials/chat"
         host.refuses["--check-config"] = f"custodes detect: Cannot read {missing}, which url_credential names"
         self.unchanged(host, "Cannot read /etc/custodes/credentials/chat, which url_credential names")
@@ -318,16 +318,16 @@ class TestAbsent:
         assert self.absent(used, purge=True) == ["var/log/security/of-others.log"]
         assert not used.file("/var/lib/custodes").exists()
 
-    def test_another_command_keeps_the_agent_and_its_credential(self, used: FakeHost) -> None:
+    def test_agent_and_credential_are_kept_if_another_command_uses_them(self, used: FakeHost) -> None:
         other = used.file("/etc/custodes/snapshot.json")
         other.write_text(json.dumps({"vault": {"secret_id_credential": "chat-url"}}))
         left = self.absent(used)
         assert {"usr/local/bin/custodes", SECRET[1:], "etc/custodes/snapshot.json"} <= set(left)
 
-    def test_nothing_is_installed(self, host: FakeHost) -> None:
+    def test_removal_changes_nothing_if_not_installed(self, host: FakeHost) -> None:
         assert make(host).absent(purge=True).changes == []
 
-    def test_files_of_others_are_kept(self, used: FakeHost) -> None:
+    def test_unrelated_files_are_kept(self, used: FakeHost) -> None:
         for name in ("notes", "baseline.json.d/file"):
             used.file(f"/var/lib/custodes/detection/{name}").parent.mkdir(exist_ok=True)
             used.file(f"/var/lib/custodes/detection/{name}").write_text("x")
@@ -344,7 +344,7 @@ class TestAbsent:
 
 
 class Killer:
-    """Ends everything after `left` programs, writes and removals; never while `left` is None."""
+    """Kills the run after `left` program calls, writes and removals. Disabled while `left` is None."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.left: int | None = None
@@ -422,7 +422,7 @@ def test_killed_removal_is_completed(
         fresh = FakeHost(tmp_path_factory.mktemp("killed"))
         make(fresh).present()
         fresh.file("/var/lib/metrics/host_detection.prom").write_text("x")
-        # With fewer options than for the installation: the existing files tell what to remove.
+        # Removal gets fewer options than installation, so the existing files determine what to remove.
         if killer.survives(after, make(fresh, config={}, credentials={}).absent, purge=True):
             break
         make(fresh, config={}, credentials={}).absent(purge=True)
@@ -431,7 +431,7 @@ def test_killed_removal_is_completed(
     assert 8 < after < 59
 
 
-def test_result_for_a_roll_out_is_short() -> None:
+def test_rollout_result_is_short() -> None:
     findings = [{"rule": "r", "severity": one, "evidence": "much"} for one in ("low", "critical", "info", "high")] * 5
     summary = service.summarize({"version": "1", "findings": findings, "blind": ["x"] * 30, "counts": {"low": 5}})
     assert [one["severity"] for one in summary["findings"]] == ["critical"] * 5 + ["high"] * 5

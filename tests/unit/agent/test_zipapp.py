@@ -63,7 +63,7 @@ def test_contains_the_imports_of_the_command_line_and_their_packages(content: by
     } <= set(held)
 
 
-def test_byte_code_is_used_and_another_python_uses_the_source(content: bytes, tmp_path: Path) -> None:
+def test_bytecode_is_used_and_other_python_versions_fall_back_to_source(content: bytes, tmp_path: Path) -> None:
     with zipfile.ZipFile(io.BytesIO(content)) as archive:
         files = {name: archive.read(name) for name in archive.namelist()}
     compiled = "custodes/agent/cli.pyc"
@@ -82,14 +82,14 @@ def test_byte_code_is_used_and_another_python_uses_the_source(content: bytes, tm
     assert outputs["same"] == outputs["other"] != ""
 
 
-def test_without_that_python_it_contains_only_sources() -> None:
+def test_contains_only_sources_if_the_interpreter_is_missing() -> None:
     held = names(zipapp.build("/nonexistent/python3"))
     assert "custodes/agent/cli.py" in held
     assert not [name for name in held if name.endswith("c")]
     assert held == names(zipapp.build(sys.executable, compiled=False))
 
 
-def test_contains_nothing_of_ansible(content: bytes) -> None:
+def test_contains_no_ansible_code(content: bytes) -> None:
     held = names(content)
     assert not [
         name for name in held if name in ("custodes/module.py", "custodes/agent/zipapp.py") or "recovery" in name
@@ -98,7 +98,7 @@ def test_contains_nothing_of_ansible(content: bytes) -> None:
         assert not [name for name in held if b"import ansible" in archive.read(name)]
 
 
-def test_imports_in_functions_count_and_names_that_are_not_modules_do_not() -> None:
+def test_imports_in_functions_are_included_and_non_modules_are_ignored() -> None:
     files = {
         "agent/cli.py": b"from . import config\ndef run():\n    from ..deep.er.code import thing\n",
         "agent/config.py": b"import os\nfrom ..files import FileError\n",
@@ -159,7 +159,9 @@ class TestModule:
         monkeypatch.setattr(zipapp, "build", build_once)
         return Runner(capsys, "agent_install", path=str(tmp_path / "custodes"), interpreter=sys.executable)
 
-    def test_check_install_repeat_check(self, install: Runner, content: bytes, tmp_path: Path) -> None:
+    def test_install_is_idempotent_and_supports_check_mode(
+        self, install: Runner, content: bytes, tmp_path: Path
+    ) -> None:
         results = install.four_runs()
         assert (tmp_path / "custodes").read_bytes() == content
         assert results[0]["diff"]["before"] == ""

@@ -118,7 +118,7 @@ def test_a_webhook_supports_token_types_and_secret_urls() -> None:
 
 
 class Anything(dict[str, str]):
-    """Has every secret. Each value is a URL, because some secrets have to be one."""
+    """Contains every secret. Each value is a URL, because some secrets must be URLs."""
 
     def __contains__(self, name: object) -> bool:
         return True
@@ -127,7 +127,7 @@ class Anything(dict[str, str]):
         return f"https://{name}.example.com"
 
 
-def test_the_guides_examples_are_valid() -> None:
+def test_examples_in_the_guide_are_valid() -> None:
     text = GUIDE.read_text()
     (block,) = re.findall(r"^```yaml\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
     (play,) = yaml.safe_load(block)

@@ -29,7 +29,7 @@ OTHER = text_of({"receivers": [{"name": "second"}]})
 
 
 class Server(Running):
-    """Loads the file on reload, except content that the test sets as `refuses`."""
+    """Loads the file on reload, but rejects the content that the test sets in `refuses`."""
 
     def __init__(self, file: Path) -> None:
         super().__init__("http://127.0.0.1:1")
@@ -94,7 +94,7 @@ def test_only_the_group_can_read_the_files_and_a_second_run_changes_nothing(site
     assert (site.run(pd="key"), site.server.reloads) == ([], 1)
 
 
-def test_a_link_instead_of_the_secrets_directory_is_not_followed(site: Site, tmp_path: Path) -> None:
+def test_a_symlinked_secrets_directory_is_not_followed(site: Site, tmp_path: Path) -> None:
     elsewhere = tmp_path / "elsewhere"
     elsewhere.mkdir(mode=0o711)
     site.run()
@@ -208,7 +208,7 @@ def test_a_missing_directory_or_group_is_refused(tmp_path: Path) -> None:
         ConfigFiles(str(tmp_path / "a.yml"), "no-such-group", lambda _path: (0, ""), None)
 
 
-def test_the_module_waits_for_a_starting_alertmanager_and_names_one_that_is_down() -> None:
+def test_the_module_waits_for_alertmanager_to_start_and_reports_if_it_is_down() -> None:
     now = [0.0]
     slept: list[float] = []
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Alertmanager and receivers, with documented and with invalid answers."""
+"""Test the Alertmanager and receiver clients with documented and invalid responses."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ MARKER = "drill-20261127T221500Z"
 
 
 class Server:
-    """Returns one answer, and records the requests."""
+    """Returns a fixed response and records the requests."""
 
     def __init__(self, body: Any, status: int = 200) -> None:
         self.answer = (status, body if isinstance(body, str) else json.dumps(body))
@@ -33,7 +33,7 @@ def alert(**labels: str) -> dict[str, Any]:
     return {"labels": labels, "annotations": {}, "startsAt": "2026-11-27T09:00:00.000Z", "status": {"state": "active"}}
 
 
-def test_active() -> None:
+def test_active_alerts_are_listed() -> None:
     server = Server([alert(alertname="VaultDown", severity="critical")])
     (found,) = Alertmanager(server, URL).active()
     assert found == {
@@ -47,12 +47,12 @@ def test_active() -> None:
 
 
 @pytest.mark.parametrize("body", ["<html>", "{}", "null"])
-def test_an_answer_that_is_not_from_alertmanager(body: str) -> None:
+def test_a_response_that_is_not_from_alertmanager(body: str) -> None:
     with pytest.raises(AlertingError, match="without a list of alerts"):
         Alertmanager(Server(body), URL).active()
 
 
-def test_post() -> None:
+def test_an_alert_is_posted() -> None:
     server = Server("")
     Alertmanager(server, URL).post({"alertname": "DR_DRILL_TEST"}, {"summary": "A drill."}, 0, 600)
     assert server.requests == [
@@ -73,7 +73,7 @@ def test_post() -> None:
         Alertmanager(Server("bad label", 400), URL).post({}, {}, 0, 1)
 
 
-def test_matching() -> None:
+def test_alerts_are_filtered_by_labels() -> None:
     given = [alert(alertname="A", severity="critical"), alert(alertname="B")]
     assert alerts.matching(given, {"severity": "critical"}) == [given[0]]
     assert alerts.matching(given, {}) == given
@@ -89,7 +89,7 @@ def test_matching() -> None:
         ("jsm", {"values": [{"id": "Q2", "acknowledged": False, "message": f"DR {MARKER}"}]}, False),
     ],
 )
-def test_arrived(kind: str, body: Any, acknowledged: bool | None) -> None:
+def test_a_delivered_alert_is_found(kind: str, body: Any, acknowledged: bool | None) -> None:
     found = Receiver(kind, Server(body), URL).arrived(MARKER, 0)
     assert found == {"id": MARKER if kind == "webhook" else "Q2", "acknowledged": acknowledged}
 
@@ -98,12 +98,12 @@ def test_arrived(kind: str, body: Any, acknowledged: bool | None) -> None:
     ("kind", "body"),
     [("webhook", "nothing"), ("pagerduty", {"incidents": []}), ("opsgenie", {"data": []}), ("jsm", {"values": []})],
 )
-def test_not_arrived(kind: str, body: Any) -> None:
+def test_an_undelivered_alert_is_not_found(kind: str, body: Any) -> None:
     assert Receiver(kind, Server(body), URL).arrived(MARKER, 0) is None
 
 
 @pytest.mark.parametrize("kind", ["pagerduty", "opsgenie", "jsm"])
-def test_an_answer_that_is_not_from_the_receiver(kind: str) -> None:
+def test_a_response_that_is_not_from_the_receiver(kind: str) -> None:
     with pytest.raises(AlertingError, match=r"answers 401: .*token"):
         Receiver(kind, Server("no", 401), URL).arrived(MARKER, 0)
     with pytest.raises(AlertingError, match="without a list"):
@@ -116,7 +116,7 @@ def test_each_receiver_gets_the_token_in_its_own_header() -> None:
     assert alerts.headers("webhook", "") == {}
 
 
-def test_waiting() -> None:
+def test_wait_for_polls_until_there_is_a_result() -> None:
     clock = iter(range(100))
     answers = iter([None, None, "there"])
     assert alerts.wait_for(lambda: next(answers), 50, lambda _seconds: None, lambda: next(clock)) == ("there", 3, "")

@@ -24,7 +24,7 @@ PATH = "/etc/prometheus/rules/x.yml"
 
 
 class Server:
-    """Returns one state after the other, and then repeats the last one."""
+    """Returns the states in order, then repeats the last one."""
 
     def __init__(self, *states: Loaded) -> None:
         self.states = list(states)
@@ -145,13 +145,13 @@ def test_targets_with_a_long_scrape_interval() -> None:
         ),
     ],
 )
-def test_a_failed_reload_by_http(answer: tuple[int, str], message: str) -> None:
+def test_a_failed_http_reload(answer: tuple[int, str], message: str) -> None:
     with pytest.raises(AlertingError, match=message):
         prometheus(reload=answer).reload()
 
 
 @pytest.mark.parametrize("answer", [(401, ""), (200, "<html>"), (200, "[]"), (404, "not found")])
-def test_another_service_on_that_port_is_reported(answer: tuple[int, str]) -> None:
+def test_another_service_on_the_prometheus_port_is_reported(answer: tuple[int, str]) -> None:
     with pytest.raises(AlertingError, match=f"/api/v1/status/flags answers {answer[0]}, which is not an answer of"):
         prometheus(flags=answer).lifecycle()
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Selecting the rules of one Prometheus from the file that has all rules."""
+"""Test the selection of rules for one Prometheus server from the full rule file."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def alerts(rules: dict[str, Any]) -> dict[str, dict[str, Any]]:
     return {rule["alert"]: rule for group in rules["groups"] for rule in group["rules"] if "alert" in rule}
 
 
-def test_all_components_give_the_source_except_for_the_heartbeats_label() -> None:
+def test_selecting_all_components_only_adds_the_heartbeat_label() -> None:
     before = copy.deepcopy(SOURCE)
     made = select(SOURCE, ALL, {}, "primary", {})
     assert before == SOURCE
@@ -34,7 +34,7 @@ def test_all_components_give_the_source_except_for_the_heartbeats_label() -> Non
     assert made == SOURCE
 
 
-def test_fewer_components_give_fewer_rules_but_always_those_of_prometheus() -> None:
+def test_fewer_components_select_fewer_rules_but_keep_the_prometheus_rules() -> None:
     assert set(alerts(select(SOURCE, [], {}, "b", {}))) < set(alerts(select(SOURCE, ["alertmanager"], {}, "b", {})))
     least = alerts(select(SOURCE, [], {}, "b", {}))
     assert {"Watchdog", "PrometheusDown", "MonitoringTargetVanished"} <= set(least)
@@ -91,7 +91,7 @@ def test_the_filter_gives_the_same_rules_and_messages() -> None:
         made(SOURCE, ["x"], "a")
 
 
-def test_the_roles_components_match_the_source() -> None:
+def test_components_of_the_role_match_the_source() -> None:
     defaults = yaml.safe_load((ROLE / "defaults" / "main.yml").read_text())
     inner = yaml.safe_load((ROLE / "vars" / "main.yml").read_text())
     given = set(defaults["monitoring_rules_components"])

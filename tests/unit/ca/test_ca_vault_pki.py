@@ -19,7 +19,7 @@ from lab.pki import Authority
 
 @functools.cache
 def root_certificate():
-    """A root that is valid for 60 days, in PEM."""
+    """Return a PEM root certificate that is valid for 60 days."""
     with tempfile.TemporaryDirectory() as folder:
         return Authority(Path(folder)).ca_file.read_text()
 
@@ -173,7 +173,7 @@ def test_default_issuer_is_not_retired():
 
 
 @pytest.mark.parametrize("reference", ["old", "id-old"])
-def test_issuer_of_a_role_is_not_retired(reference):
+def test_issuer_used_by_a_role_is_not_retired(reference):
     mount = Mount()
     mount.issuers["id-new"] = mount.row("id-new", "new")
     mount.default = "id-new"
@@ -202,7 +202,7 @@ def test_issuer_that_cannot_sign_is_not_activated(change, words):
     assert mount.posts == []
 
 
-def test_default_issuer_that_vault_does_not_store_fails():
+def test_fails_if_vault_does_not_store_the_default_issuer():
     mount = Mount()
     mount.issuers["id-new"] = mount.row("id-new", "new")
     mount.keeps = False
@@ -211,6 +211,6 @@ def test_default_issuer_that_vault_does_not_store_fails():
 
 
 @pytest.mark.parametrize("answer", [{}, {"data": None}, {"data": []}, {"data": {"issuer_id": "x"}}, "text"])
-def test_unexpected_answer_fails(answer):
+def test_unexpected_response_fails(answer):
     with pytest.raises(CaError, match=r"1\.11"):
         VaultPki(lambda *_args, **_kwargs: answer).issuer("default")

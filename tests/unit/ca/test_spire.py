@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the authorities of SPIRE with a simulated spire-server that follows its documentation."""
+"""Test SPIRE authorities against a simulated spire-server that follows the SPIRE documentation."""
 
 from __future__ import annotations
 
@@ -147,7 +147,7 @@ def test_change_without_effect_fails(server: Server) -> None:
         ((0, "[]", ""), "returned no JSON object"),
     ],
 )
-def test_unexpected_answer_fails(answer: tuple[int, str, str], words: str) -> None:
+def test_unexpected_response_fails(answer: tuple[int, str, str], words: str) -> None:
     with pytest.raises(CaError, match=words):
         Spire(lambda _command: answer).authorities()
 

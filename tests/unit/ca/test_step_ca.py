@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the client of step-ca with simulated answers. No error message may contain the token or the password."""
+"""Test the step-ca client with simulated responses. No error message may contain the token or the password."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ DRILL = {"type": "JWK", "name": "drill", "key": PUBLIC, "encryptedKey": ENCRYPTE
 
 
 class Session:
-    """Simulated session of requests that answers by path."""
+    """Simulated requests.Session that selects its response by path."""
 
     def __init__(self, **answers: Any) -> None:
         self.answers = {"health": {"status": "ok"}, **answers}

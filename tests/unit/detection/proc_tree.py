@@ -52,7 +52,7 @@ class Tree:
         user: int = 1,
         inside: int | None = None,
     ) -> Path:
-        """Add a process. Without a program it looks like a kernel thread or an ended process."""
+        """Add a process. Without a program, it looks like a kernel thread or a process that has exited."""
         folder = self.root / str(pid)
         for name in ("fd", "ns", "task"):
             (folder / name).mkdir(parents=True)

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The log on the host: each event is one line, and is written exactly once wherever a run is killed."""
+"""Test the local alert log: each event is one line, written exactly once, even if a run is killed at any point."""
 
 from __future__ import annotations
 
@@ -63,12 +63,12 @@ class TestAppend:
         assert stat.S_IMODE(path.stat().st_mode) == 0o600
         assert stat.S_IMODE(path.parent.stat().st_mode) == 0o700
 
-    def test_creates_an_empty_log_for_programs_that_follow_it(self, path: Path) -> None:
+    def test_creates_an_empty_log_for_programs_that_tail_it(self, path: Path) -> None:
         mark = append(path)
         assert path.read_bytes() == b""
         assert mark == {"path": str(path), "inode": path.stat().st_ino, "size": 0}
 
-    def test_events_in_the_log_are_skipped(self, path: Path) -> None:
+    def test_events_already_in_the_log_are_skipped(self, path: Path) -> None:
         append(path, 1, 2)
         append(path, 1, 2, 3)
         assert logged(path) == [1, 2, 3]
@@ -79,7 +79,7 @@ class TestAppend:
         append(path, 1, 2, 3)
         assert logged(path) == [1, 2, 3]
 
-    def test_incomplete_line_is_ended_and_its_event_written_again(self, path: Path) -> None:
+    def test_incomplete_line_is_terminated_and_its_event_rewritten(self, path: Path) -> None:
         append(path, 1, 2)
         with path.open("r+b") as file:
             file.truncate(path.stat().st_size - 20)
@@ -94,7 +94,7 @@ class TestAppend:
         append(path, 2)
         assert [json.loads(line)["subject"] for line in path.read_text().splitlines()] == ["s1", "s2"]
 
-    def test_id_in_the_text_of_another_event_hides_nothing(self, path: Path) -> None:
+    def test_event_is_logged_even_if_another_event_contains_its_id(self, path: Path) -> None:
         line = f'"id":"{2:032x}"'
         alerts.append(str(path), [{**events(1)[0], "evidence": {"id": f"{2:032x}", "name": line}}], LARGE, 3)
         append(path, 2)
@@ -115,7 +115,7 @@ class TestAppend:
         append(path, 2)
         assert synced == ["alerts.log"]
 
-    def test_many_events_are_one_write(self, path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_many_events_are_appended_in_one_write(self, path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         sizes: list[int] = []
         real = os.write
         monkeypatch.setattr(os, "write", lambda handle, data: sizes.append(len(data)) or real(handle, data))
@@ -141,7 +141,7 @@ class TestRefusals:
         append(path, 1, 2, 3)
         assert logged(path) == [1, 2, 3]
 
-    def test_folder_that_others_may_write(self, path: Path) -> None:
+    def test_folder_writable_by_others(self, path: Path) -> None:
         path.parent.mkdir()
         path.parent.chmod(0o777)
         with pytest.raises(DetectionError, match=r"security belongs to user ID .* mode 0777"):
@@ -166,7 +166,7 @@ class TestRefusals:
             append(path, 1)
         assert list((path.parent.parent / "elsewhere").iterdir()) == []
 
-    def test_folder_in_a_missing_folder(self, tmp_path: Path) -> None:
+    def test_missing_parent_folder(self, tmp_path: Path) -> None:
         with pytest.raises(DetectionError, match="No such file"):
             append(tmp_path / "a" / "b" / "alerts.log", 1)
 
@@ -210,11 +210,11 @@ class TestRotation:
         append(path, 7, max_bytes=100)
         assert path.with_name("alerts.log.1").stat().st_ino == inode
 
-    def test_does_not_start_with_an_empty_file(self, path: Path) -> None:
+    def test_does_not_rotate_an_empty_file(self, path: Path) -> None:
         append(path, 1, 2, 3, max_bytes=10)
         assert [file.name for file in path.parent.iterdir()] == ["alerts.log"]
 
-    def test_ends_an_incomplete_line_first(self, path: Path) -> None:
+    def test_terminates_an_incomplete_line_first(self, path: Path) -> None:
         path.parent.mkdir(0o700)
         path.write_text("torn")
         append(path, 1, max_bytes=10)
@@ -230,26 +230,26 @@ class TestRotation:
 
 
 class TestNote:
-    def test_is_a_line_with_its_time(self, path: Path) -> None:
+    def test_note_is_one_timestamped_line(self, path: Path) -> None:
         log = path.with_name("degraded-mode.log")
         alerts.note(str(log), "clean\n\x1b[31mred", NOW, LARGE, 3)
         alerts.note(str(log), "again", NOW + 300, LARGE, 3)
         assert log.read_text() == "2026-01-01T00:00:00Z clean\\x0a\\x1b[31mred\n2026-01-01T00:05:00Z again\n"
         assert stat.S_IMODE(log.stat().st_mode) == 0o600
 
-    def test_is_rotated(self, path: Path) -> None:
+    def test_note_log_is_rotated(self, path: Path) -> None:
         for number in range(9):
             alerts.note(str(path), f"run {number}", NOW, 60, 2)
         assert len(list(path.parent.iterdir())) == 3
 
 
 class TestTampered:
-    def test_appended_log_is_unmodified(self, path: Path) -> None:
+    def test_appending_is_not_tampering(self, path: Path) -> None:
         mark = append(path, 1)
         append(path, 2)
         assert alerts.tampered(str(path), mark) == []
 
-    def test_nothing_is_known_in_the_first_run_or_of_another_log(self, path: Path) -> None:
+    def test_no_tampering_is_reported_for_the_first_run_or_a_different_log(self, path: Path) -> None:
         mark = append(path, 1)
         assert alerts.tampered(str(path), {}) == []
         assert alerts.tampered(str(path.with_name("other.log")), mark) == []
@@ -288,7 +288,7 @@ class TestTampered:
         (path.parent / "new").rename(path)
         assert alerts.tampered(str(path), mark)
 
-    def test_next_change_is_another_finding(self, path: Path) -> None:
+    def test_each_change_is_a_separate_finding(self, path: Path) -> None:
         prints = set()
         for _each in range(2):
             mark = append(path, *range(_each + 1))
@@ -329,12 +329,12 @@ def test_event_with_any_content_is_one_line(name: str, value: Any) -> None:
 
 
 class Killed(BaseException):
-    """Simulates the end of the process."""
+    """Simulates a killed process."""
 
 
 @contextmanager
 def killed_at(number: int) -> Iterator[list[str]]:
-    """End the process at the given disk operation. A write at that moment is incomplete."""
+    """Kill the process at the given disk operation. A write in progress stays incomplete."""
     done: list[str] = []
 
     def wrapped(name: str, real: Callable[..., Any]) -> Callable[..., Any]:
@@ -344,7 +344,7 @@ def killed_at(number: int) -> Iterator[list[str]]:
                 if name == "write":
                     real(args[0], args[1][: len(args[1]) // 2])
                 raise Killed
-            # The kernel survives the process, so nothing that was written is lost without a sync.
+            # Only the process dies, not the kernel, so written data survives even without a sync.
             return None if name == "fsync" else real(*args, **options)
 
         return call
@@ -399,7 +399,7 @@ def check_killed(kills: list[int], max_bytes: int) -> None:
 
 
 @pytest.mark.parametrize("max_bytes", [LARGE, 700])
-def test_killed_anywhere_every_event_is_in_the_log_once(max_bytes: int) -> None:
+def test_every_event_is_logged_once_after_a_kill_at_any_point(max_bytes: int) -> None:
     steps: list[int] = []
     with tempfile.TemporaryDirectory() as name, killed_at(0) as done:
         for scan in range(len(SCANS)):
@@ -412,5 +412,5 @@ def test_killed_anywhere_every_event_is_in_the_log_once(max_bytes: int) -> None:
 
 
 @given(st.lists(st.integers(0, 25), max_size=len(SCANS) - 1), st.sampled_from([LARGE, 700, 1500]))
-def test_killed_repeatedly_every_event_is_in_the_log_once(kills: list[int], max_bytes: int) -> None:
+def test_every_event_is_logged_once_after_repeated_kills(kills: list[int], max_bytes: int) -> None:
     check_killed(kills, max_bytes)

@@ -38,7 +38,7 @@ def test_general_allowlist(entry: dict[str, str], left: bool) -> None:
     assert allowlist.apply([finding()], live) == ([finding()] if left else [])
 
 
-def test_finding_in_a_container_is_not_the_hosts() -> None:
+def test_host_entry_does_not_allow_a_finding_in_a_container() -> None:
     live, _expired = allowlist.general([{"rule": "*", "subject": "/opt/*", "reason": "Ours."}], TODAY)
     assert allowlist.apply([finding(subject="container: /opt/xmrig")], live)
 
@@ -73,7 +73,7 @@ def test_entry_applies_until_the_end_of_its_last_day() -> None:
         ([{"rule": "**", "subject": "*", "reason": "x"}], "every finding"),
     ],
 )
-def test_invalid_entry_is_named(entries: Any, message: str) -> None:
+def test_error_identifies_the_invalid_entry(entries: Any, message: str) -> None:
     with pytest.raises(ConfigError, match=message):
         allowlist.general(entries, TODAY)
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The baseline is loaded unchanged or not at all, and each change since is reported completely."""
+"""Test that only an intact baseline is loaded, and that every later change on the host is fully reported."""
 
 from __future__ import annotations
 
@@ -120,13 +120,13 @@ def test_invalid_content_is_damaged_even_with_a_valid_checksum(path: Path, conte
         load(path)
 
 
-def test_other_format_version_is_named(path: Path) -> None:
+def test_unsupported_format_version_is_reported(path: Path) -> None:
     signed(path, {"version": 99})
     with pytest.raises(BaselineDamaged, match="has format version 99; this agent needs 1"):
         load(path)
 
 
-def test_missing_and_damaged_baselines_differ(path: Path) -> None:
+def test_missing_baseline_has_its_own_error(path: Path) -> None:
     with pytest.raises(BaselineMissing, match="There is no baseline at"):
         load(path)
 
@@ -151,7 +151,7 @@ def test_baseline_that_others_could_have_written_is_rejected(path: Path, monkeyp
         load(path)
 
 
-def test_link_fifo_or_folder_in_its_place_is_damage(path: Path, tmp_path: Path) -> None:
+def test_link_fifo_or_folder_counts_as_a_damaged_baseline(path: Path, tmp_path: Path) -> None:
     write(tmp_path / "real.json", ITEMS, NOW)
     path.symlink_to("real.json")
     with pytest.raises(BaselineDamaged, match="cannot be read"):
@@ -179,7 +179,7 @@ def test_failed_write_keeps_the_old_baseline(path: Path, monkeypatch: pytest.Mon
     assert os.listdir(path.parent) == [path.name]  # noqa: PTH208
 
 
-def test_changes_name_the_differences() -> None:
+def test_changes_list_the_differences() -> None:
     link = ITEM._replace(kind="link", note="/a")
     for before, after, what in [
         (None, ITEM, ("added",)),
@@ -237,7 +237,7 @@ def test_added_job_is_reported_with_its_lines(host: Host) -> None:
     assert "secret" not in repr(finding)
 
 
-def test_changed_job_is_reported_with_both_states_and_each_change_is_another_finding(host: Host) -> None:
+def test_each_job_change_is_a_separate_finding_with_old_and_new_state(host: Host) -> None:
     host.tree.file("/etc/cron.d/old", "* * * * * root new\n", 0o666)
     first = host.one()
     assert first.summary == f"A cron job was changed (content, mode): /etc/cron.d/old ({me()}, 0666)"
@@ -285,7 +285,7 @@ def test_only_owner_and_mode_of_a_folder_count(host: Host) -> None:
     assert host.one().summary == f"A folder was changed (mode): /etc/cron.d ({me()}, 0777)"
 
 
-def test_unit_that_a_timer_begins_to_start_has_not_changed(host: Host) -> None:
+def test_new_timer_does_not_mark_its_existing_unit_as_changed(host: Host) -> None:
     host.tree.file("/etc/systemd/system/x.timer", "[Timer]\nUnit=ssh.service\nOnCalendar=hourly\n")
     finding = host.one()
     assert (finding.rule, finding.subject) == ("schedule.timer", "/etc/systemd/system/x.timer")
@@ -360,7 +360,7 @@ def test_change_by_a_package_is_accepted_in_every_run_if_configured(host: Host) 
     assert [finding.rule for finding in host.findings(accept=False)] == ["persistence.unit"]
 
 
-def test_names_that_print_alike_are_two_findings(host: Host) -> None:
+def test_names_that_print_identically_are_separate_findings(host: Host) -> None:
     for name in ("a\nb", "a\\x0ab"):
         host.tree.file(f"/etc/cron.d/{name}")
     one, other = host.findings()
@@ -368,7 +368,7 @@ def test_names_that_print_alike_are_two_findings(host: Host) -> None:
     assert one.fingerprint != other.fingerprint
 
 
-def test_hostile_name_and_content_stay_on_their_lines(host: Host) -> None:
+def test_hostile_name_and_content_cannot_inject_lines(host: Host) -> None:
     host.tree.file(f"/etc/cron.d/{os.fsdecode(bytes([0xFF]))}\x1b[2J", b"\xff\x1b[2J\0" + b"x" * 10**6 + b"\n" * 10**6)
     finding = host.one()
     assert all(text.isprintable() for text in (finding.subject, finding.summary, *finding.evidence["lines"]))
@@ -449,6 +449,6 @@ def test_excerpt_of_any_text(rule: str, text: str) -> None:
     assert len(excerpt.lines(rule, text)) <= excerpt.MOST_LINES + 1
 
 
-def test_without_a_baseline_nothing_has_changed(tree: Tree) -> None:
+def test_no_changes_are_reported_without_a_baseline(tree: Tree) -> None:
     tree.file("/etc/cron.d/x")
     assert compare(None, tree.everything(), tree.reader()) == []

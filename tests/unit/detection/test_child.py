@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Work in a child process: its result, and no remaining process, lock or unfinished work."""
+"""Test that a child process returns its result and leaves no process, lock or unfinished work behind."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ def test_child_is_stopped_when_the_block_raises() -> None:
     assert gone(children[0] or 0)
 
 
-def test_orphan_ends_on_its_own() -> None:
+def test_orphan_exits_on_its_own() -> None:
     child = Child(lambda: time.sleep(60), 0.2)
     pid = child._pid
     assert pid is not None
@@ -87,7 +87,7 @@ def test_orphan_ends_on_its_own() -> None:
 
 
 def at_work(started: Path) -> Child:
-    """Return a child whose function already runs, so that its preparation is complete."""
+    """Return a child that has finished its setup and is running its function."""
 
     def work() -> None:
         started.touch()

@@ -154,7 +154,7 @@ def test_missing_state_with_an_existing_baseline_is_not_a_first_run(host: Host) 
     assert "schedule.cron" in rules(report)
 
 
-def test_failed_scanner_is_blind_and_the_others_continue(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_scanner_is_a_blind_spot_and_the_others_continue(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     host.run()
     (host.root / "etc/cron.d/x").write_text("* * * * * root x\n")
 
@@ -203,7 +203,7 @@ def test_unwritable_state_does_not_prevent_sending(tmp_path: Path, monkeypatch: 
     assert report["problem"] == "Cannot write state.json: No space left on device."
     assert "schedule.cron" in rules(report)
     assert "schedule.cron" in "".join(bodies)
-    assert ("new", "schedule.cron") not in host.reported()  # the next run would log it once more
+    assert ("new", "schedule.cron") not in host.reported()  # the next run would log a duplicate
     assert "host_detection_last_run_success 0" in host.metrics.read_text()
     assert host.run()["problem"] is None
     assert host.reported().count(("new", "schedule.cron")) == 1
@@ -247,7 +247,7 @@ def test_manual_scan_before_the_first_run_writes_no_baseline(host: Host) -> None
     assert not host.state.exists()
 
 
-def test_last_report_is_that_of_the_last_run(host: Host) -> None:
+def test_last_report_comes_from_the_last_run(host: Host) -> None:
     assert job.last(host.settings) == {}
     report = host.run()
     assert job.last(host.settings) == json.loads(json.dumps(report))
@@ -260,7 +260,7 @@ def test_damaged_state_is_not_mistaken_for_a_host_without_runs(host: Host) -> No
         job.last(host.settings)
 
 
-def test_scans_run_while_an_operator_has_to_confirm(host: Host) -> None:
+def test_scans_run_while_waiting_for_operator_confirmation(host: Host) -> None:
     host.run()
     (host.root / "etc/cron.d/x").write_text("* * * * * root x\n")
     assert job.rebaseline(host.settings, host.now, lambda _lines: bool(host.run()), str(host.root)) is not None
@@ -272,7 +272,7 @@ def test_simultaneous_scans_are_prevented(host: Host) -> None:
         host.run()
 
 
-def test_new_baseline_lists_every_change_and_needs_a_yes(host: Host) -> None:
+def test_new_baseline_lists_every_change_and_needs_confirmation(host: Host) -> None:
     host.run()
     (host.root / "etc/cron.d/x").write_text("* * * * * root x\n")
     (host.root / "etc/cron.d/backup").unlink()
@@ -304,8 +304,8 @@ def test_command_validates_a_configuration(host: Host) -> None:
     assert "has no option alowed" in err
 
 
-def test_empty_text_disables_the_metrics(host: Host) -> None:
-    """Templates may produce one."""
+def test_empty_string_disables_the_metrics(host: Host) -> None:
+    """Templates may produce an empty string."""
     host.config["metrics_file"] = ""
     assert host.settings.metrics_file is None
 
@@ -356,7 +356,7 @@ def test_scans_of_a_failed_child_run_in_this_process(host: Host, monkeypatch: py
     assert {finding["state"] for finding in host.run()["findings"] if "miner" in finding["rule"]} == {"ongoing"}
 
 
-def test_arguments_of_the_service_are_parsed_as_by_argparse() -> None:
+def test_service_argument_parsing_matches_argparse() -> None:
     line = ["detect", "--run", "--config", "/etc/x.json"]
     quick = detect.Detect.of_service(line)
     assert quick is not None
@@ -365,6 +365,6 @@ def test_arguments_of_the_service_are_parsed_as_by_argparse() -> None:
         assert detect.Detect.of_service(other) is None
 
 
-def test_version_is_the_collections() -> None:
+def test_version_matches_the_collection_version() -> None:
     galaxy = Path(__file__).parents[3] / "galaxy.yml"
     assert f"version: {detect.VERSION}\n" in galaxy.read_text()

@@ -23,7 +23,7 @@ def report(*findings: Any, **more: Any) -> dict[str, Any]:
     return {"host": "web1", "started": "2026-01-01T00:00:00Z", "duration": 0.0523, "findings": memory.active(), **more}
 
 
-def test_clean_host_has_three_lines() -> None:
+def test_report_of_a_clean_host_has_three_lines() -> None:
     state = {
         "baseline": {"state": "compared", "written": "2025-12-01T10:00:00Z", "items": 412},
         "log_store": "ready",
@@ -85,7 +85,7 @@ def test_control_characters_do_not_reach_the_terminal(name: str) -> None:
     assert all(line.isprintable() for line in text(example).split("\n"))
 
 
-def test_failing_webhook_is_named_with_its_reason() -> None:
+def test_failing_webhook_is_reported_with_the_reason() -> None:
     destinations = {"pager": {"problem": "It answered 500.", "retry_in": 40}, "chat": {"problem": None, "retry_in": 0}}
     delivery = {"sent": 0, "waiting": 2, "rejected": 0, "dropped": 0, "destinations": destinations}
     lines = text({"host": "web-1", "delivery": delivery}).splitlines()

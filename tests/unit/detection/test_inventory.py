@@ -66,7 +66,7 @@ def refuse(monkeypatch: pytest.MonkeyPatch, name: str, path: Path, code: int) ->
 
 
 def swap_after_the_look(monkeypatch: pytest.MonkeyPatch, path: Path, make: Callable[[Path], None]) -> None:
-    """Replace a file directly after its status was read."""
+    """Replace a file immediately after the lstat call for it."""
     real = os.lstat
 
     def swap(given: Any, **more: Any) -> os.stat_result:
@@ -85,7 +85,7 @@ def test_file_is_recorded_with_content_owner_and_mode(tree: Tree, size: int) -> 
     assert look(tree, "/etc/x") == Item(RULE, "file", sha(b"x" * size), os.getuid(), os.getgid(), 0o4750, "")
 
 
-def test_huge_file_is_recorded_with_the_hash_of_its_start_and_its_size(tree: Tree) -> None:
+def test_huge_file_is_recorded_with_a_prefix_hash_and_its_size(tree: Tree) -> None:
     with tree.file("/etc/x").open("r+b") as file:
         file.truncate(2**40)
     item = look(tree, "/etc/x")
@@ -112,7 +112,7 @@ def test_growing_file_is_read_up_to_a_limit(tree: Tree, monkeypatch: pytest.Monk
     assert look(tree, "/etc/x").sha256 == sha(b"y" * inventory.HASHED)
 
 
-def test_special_file_is_an_item_and_is_not_opened(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_special_file_is_recorded_but_not_opened(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     folder = tree.folder("/etc/cron.d")
     os.mkfifo(folder / "fifo")
     monkeypatch.chdir(folder)
@@ -156,7 +156,7 @@ def test_link_is_recorded_with_its_target_and_content(tree: Tree) -> None:
 
 
 @pytest.mark.parametrize("target", ["self", "missing", "/etc/passwd/below", "../../../../..", "x/" * 2000])
-def test_broken_link_is_an_item(tree: Tree, target: str) -> None:
+def test_broken_link_is_recorded(tree: Tree, target: str) -> None:
     tree.link("/etc/cron.d/self", target)
     item = look(tree, "/etc/cron.d/self")
     assert (item.kind, item.sha256, item.note) == ("link", "", target)
@@ -174,7 +174,7 @@ def test_links_are_resolved_within_the_root(tree: Tree) -> None:
     assert list(listed(tree, "/lib/here").items) == ["/usr/lib/systemd/a.d", "/usr/lib/systemd/a.d/x"]
 
 
-def test_path_with_too_many_links_ends(tree: Tree) -> None:
+def test_symlink_loop_raises_an_error(tree: Tree) -> None:
     tree.link("/a", "b")
     tree.link("/b", "a")
     with pytest.raises(OSError, match="Too many levels of symbolic links"):
@@ -187,7 +187,7 @@ def test_missing_file_is_neither_item_nor_blind_spot(tree: Tree) -> None:
     assert listed(tree, "/etc/passwd") == empty()
 
 
-def test_file_that_vanishes_after_the_listing_does_not_exist(tree: Tree) -> None:
+def test_file_that_vanishes_after_the_listing_is_treated_as_missing(tree: Tree) -> None:
     path = tree.file("/etc/cron.d/x")
     reader, into = tree.reader(), empty()
     place, (entry,) = reader.entries(into, "/etc/cron.d")
@@ -207,7 +207,7 @@ def test_unreadable_file_is_a_blind_spot(tree: Tree, monkeypatch: pytest.MonkeyP
     assert not seen.is_unseen("/etc/cron.d/y")
 
 
-def test_unreadable_folder_is_unseen_with_its_content(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unreadable_folder_and_its_content_are_marked_unseen(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     refuse(monkeypatch, "scandir", tree.folder("/etc/cron.d"), errno.EACCES)
     seen = listed(tree, "/etc/cron.d")
     assert seen.blind == ["/etc/cron.d cannot be read: Permission denied."]
@@ -234,7 +234,9 @@ def test_entries_are_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> Non
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root gives files away")
 @pytest.mark.parametrize("bound", ["MOST_HASHED", "MOST_LISTED"])
-def test_user_cannot_prevent_the_scan_of_roots_files(tree: Tree, monkeypatch: pytest.MonkeyPatch, bound: str) -> None:
+def test_user_cannot_prevent_the_scan_of_root_owned_files(
+    tree: Tree, monkeypatch: pytest.MonkeyPatch, bound: str
+) -> None:
     monkeypatch.setattr(inventory, bound, 60)
     tree.file("/usr/bin/big", b"x" * 50)
     for number in range(40):
@@ -258,7 +260,7 @@ MOUNTS = """\
 
 @pytest.fixture
 def mounted(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> Tree:
-    """With unavailable servers: any access would block."""
+    """Simulate network mounts with unavailable servers, where any access would block."""
     tree.file("/proc/self/mountinfo", MOUNTS)
     tree.folder("/mnt/a b")
     for name in ("lstat", "open", "scandir", "readlink"):
@@ -293,7 +295,7 @@ def test_skipped_folder_is_unseen_but_not_a_blind_spot(mounted: Tree) -> None:
     assert seen.is_unseen("/home/ada/.bashrc")
 
 
-def test_names_of_any_bytes_are_kept_and_blind_spots_stay_on_one_line(
+def test_names_with_arbitrary_bytes_are_kept_and_blind_spots_stay_on_one_line(
     tree: Tree, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     name = os.fsdecode(b"a\xff\n\x1b[31m")
@@ -314,7 +316,7 @@ def test_merge_uses_the_first_item_of_a_path() -> None:
     assert (whole.blind, whole.unseen) == (["same"], {"/x", "/y"})
 
 
-def test_result_of_once_is_cached_per_reader(tree: Tree) -> None:
+def test_once_method_caches_its_result_per_reader(tree: Tree) -> None:
     calls: list[Reader] = []
     reader = tree.reader()
     assert reader.once(calls.append) is None

@@ -49,7 +49,7 @@ class Host:
 
 
 class TestEpisode:
-    def test_has_one_event_at_its_start_and_one_at_its_end(self) -> None:
+    def test_finding_has_one_start_event_and_one_end_event(self) -> None:
         host = Host()
         assert brief(host.scan(one("a"))) == [("new", "a")]
         assert host.scan(one("a")) == []
@@ -79,13 +79,13 @@ class TestEpisode:
         assert next(iter(event)) == "id"
         assert event["advice"]
 
-    def test_returning_finding_is_a_new_episode_with_new_ids(self) -> None:
+    def test_recurring_finding_is_a_new_episode_with_new_ids(self) -> None:
         host = Host()
         events = [*host.scan(one("a")), *host.scan(), *host.scan(one("a")), *host.scan()]
         assert [event["state"] for event in events] == ["new", "resolved", "new", "resolved"]
         assert len({event["id"] for event in events}) == 4
 
-    def test_returning_finding_in_the_same_second_has_new_ids(self) -> None:
+    def test_finding_that_recurs_in_the_same_second_has_new_ids(self) -> None:
         host = Host()
         events = [*host.scan(one("a"), after=0), *host.scan(after=0), *host.scan(one("a"), after=0)]
         assert len({event["id"] for event in events}) == 3
@@ -108,7 +108,7 @@ class TestEpisode:
 
 
 class TestReminder:
-    def test_comes_when_it_is_due_and_then_again(self) -> None:
+    def test_reminder_is_sent_when_due_and_repeats(self) -> None:
         host = Host()
         host.scan(one("a"))
         assert host.scan(one("a"), after=DAY - 1) == []
@@ -119,12 +119,12 @@ class TestReminder:
         assert brief(second) == [("reminded", "a")]
         assert first[0]["id"] != second[0]["id"]
 
-    def test_does_not_come_for_unseen_findings(self) -> None:
+    def test_no_reminder_is_sent_for_unseen_findings(self) -> None:
         host = Host()
         host.scan(one("a"))
         assert brief(host.scan(blind=("x",), after=DAY)) == [("new", "processes")]
 
-    def test_comes_immediately_for_a_higher_severity(self) -> None:
+    def test_reminder_is_sent_immediately_if_severity_rises(self) -> None:
         host = Host()
         host.scan(one("a", severity="medium"))
         assert brief(host.scan(one("a", severity="critical"))) == [("reminded", "a")]
@@ -140,7 +140,7 @@ class TestBlind:
         assert brief(host.scan(one("a"))) == [("resolved", "processes")]
         assert brief(host.scan()) == [("resolved", "a")]
 
-    def test_each_sentence_is_a_finding(self) -> None:
+    def test_each_blind_spot_is_a_finding(self) -> None:
         host = Host()
         events = host.scan(blind=("cannot read /x", "cannot read /y"))
         assert [(event["rule"], event["summary"]) for event in events] == [
@@ -156,7 +156,7 @@ class TestBlind:
         assert host.memory.update({"files": Scan([], [])}, host.now, "web1", DAY) == []
         assert len(host.memory.known) == 2
 
-    def test_another_scanner_may_find_it_later(self) -> None:
+    def test_finding_can_move_to_another_scanner(self) -> None:
         host = Host()
         host.scan(one("a"))
         assert host.memory.update({"new": Scan([one("a")], []), "processes": Scan([], [])}, NOW, "h", DAY) == []
@@ -191,20 +191,20 @@ class TestQuiet:
 
 
 class TestClock:
-    def test_set_back_it_delays_no_reminder_beyond_its_interval(self) -> None:
+    def test_backward_jump_delays_no_reminder_beyond_its_interval(self) -> None:
         host = Host()
         host.scan(one("a"))
         assert host.scan(one("a"), after=-365 * DAY) == []
         assert brief(host.scan(one("a"), after=DAY)) == [("reminded", "a")]
 
-    def test_set_back_it_still_ends_episodes(self) -> None:
+    def test_episodes_still_end_after_a_backward_jump(self) -> None:
         host = Host()
         host.scan(one("a"), one("b", "package.changed"))
         assert brief(host.scan(after=-365 * DAY)) == [("resolved", "a")]
         host.scan(after=DAY)
         assert host.memory.known == {}
 
-    def test_set_forward_it_causes_one_reminder(self) -> None:
+    def test_forward_jump_causes_one_reminder(self) -> None:
         host = Host()
         host.scan(one("a"))
         assert brief(host.scan(one("a"), after=3650 * DAY)) == [("reminded", "a")]
@@ -224,7 +224,7 @@ class TestFlood:
         assert events[-1]["severity"] == "critical"
         assert len(host.memory.known) == 4
 
-    def test_it_displaces_no_more_severe_finding(self) -> None:
+    def test_flood_does_not_displace_a_more_severe_finding(self) -> None:
         host = Host()
         flood = [one(f"p{number}", severity="low") for number in range(50)]
         host.scan(*flood)
@@ -270,7 +270,7 @@ class TestFile:
     def path(self, tmp_path: Path) -> Path:
         return tmp_path / "state.json"
 
-    def test_keeps_everything(self, path: Path) -> None:
+    def test_save_and_load_preserve_the_state(self, path: Path) -> None:
         host = Host()
         host.scan(one("a\n\udc80"), blind=("x",))
         host.memory.delivery, host.memory.last_run, host.memory.log = {"a": 1}, {"b": [2]}, {"c": 3}
@@ -280,7 +280,7 @@ class TestFile:
         assert stat.S_IMODE(path.stat().st_mode) == 0o600
         assert json.loads(path.read_text())["memory"]["scans"] == 1
 
-    def test_keeps_the_order_of_an_events_fields(self, path: Path) -> None:
+    def test_preserves_the_order_of_event_fields(self, path: Path) -> None:
         host = Host()
         host.scan(one("a"))
         host.memory.save(path)
@@ -289,7 +289,7 @@ class TestFile:
     def test_missing_file_is_an_empty_state(self, path: Path) -> None:
         assert vars(Memory.load(path)) == vars(Memory())
 
-    def test_file_of_root_is_an_error_for_others(self, path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_permission_error_advises_running_as_root(self, path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         def refuse(*_arguments: object) -> None:
             raise PermissionError(13, "Permission denied")
 

@@ -71,7 +71,7 @@ def test_files_of_a_package_are_explained(tree: Tree) -> None:
     assert explained(tree, differences) == {UNIT: "cron", CRON: "e2fsprogs", WANTS: "cron"}
 
 
-def test_link_of_a_package_is_explained_if_it_leads_to_the_packages_file(tree: Tree) -> None:
+def test_package_link_is_explained_if_it_points_to_the_package_file(tree: Tree) -> None:
     link = "/usr/lib/systemd/system/crond.service"
     tree.link(link, "cron.service")
     differences = added(tree, link)
@@ -84,7 +84,7 @@ def test_link_of_a_package_is_explained_if_it_leads_to_the_packages_file(tree: T
     assert explained(tree, added(tree, link)) == {}
 
 
-def test_lists_from_before_the_merge_of_lib_into_usr_count(tree: Tree) -> None:
+def test_package_lists_from_before_usrmerge_are_used(tree: Tree) -> None:
     sums(tree, "cron", {UNIT[len("/usr") :]: "unit"})
     assert explained(tree, added(tree, UNIT)) == {UNIT: "cron"}
 
@@ -138,7 +138,7 @@ def test_ld_so_preload_is_never_explained(tree: Tree) -> None:
     assert explained(tree, added(tree, "/etc/ld.so.preload")) == {}
 
 
-def test_checksums_of_ucf_count(tree: Tree) -> None:
+def test_ucf_checksums_are_used(tree: Tree) -> None:
     tree.file("/etc/ssh/sshd_config", "config")
     differences = added(tree, "/etc/ssh/sshd_config")
     assert explained(tree, differences) == {}
@@ -146,13 +146,13 @@ def test_checksums_of_ucf_count(tree: Tree) -> None:
     assert explained(tree, differences) == {"/etc/ssh/sshd_config": "ucf"}
 
 
-def test_path_with_the_same_start_is_not_explained(tree: Tree) -> None:
+def test_partial_path_match_is_not_explained(tree: Tree) -> None:
     tree.file("/etc/cron.d/e2scrub", "job")
     tree.file("/etc/cron.d/all\n x", "job")
     assert explained(tree, added(tree, "/etc/cron.d/e2scrub", "/etc/cron.d/all\n x")) == {}
 
 
-def test_places_without_package_files_are_not_looked_up(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_locations_without_package_files_are_not_looked_up(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     tree.file("/root/.bashrc", "x")
     tree.file("/var/spool/cron/crontabs/ada", "x")
     differences = added(tree, "/root/.bashrc", "/var/spool/cron/crontabs/ada")

@@ -59,20 +59,20 @@ def test_description_of_a_process(tree: Tree) -> None:
     assert tree.proc().describe("99999") == {}
 
 
-def test_user_without_a_name_is_a_number(tree: Tree) -> None:
+def test_user_without_a_name_is_shown_as_a_uid(tree: Tree) -> None:
     assert [tree.proc().user(uid) for uid in (0, 33, 4711)] == ["root", "www", "4711"]
     (tree.root / "users").unlink()
     assert tree.proc().user(0) == "0"
 
 
-def test_user_in_a_container_has_no_name_of_the_host(tree: Tree) -> None:
+def test_container_uid_is_not_resolved_to_a_host_user(tree: Tree) -> None:
     tree.process(8, "x", "/x", ["x"], uid=33, cgroup=f"/system.slice/docker-{ID}.scope", inside=5)
     facts = tree.proc().describe("8")
     assert (facts["user"], facts["container"], facts["pid_in_container"]) == ("33", "docker 0123456789ab", 5)
     assert tree.proc().place("8") == "container"
 
 
-def test_own_container_does_not_count(tree: Tree) -> None:
+def test_container_of_the_scanner_is_treated_as_the_host(tree: Tree) -> None:
     cgroup = f"/system.slice/docker-{ID}.scope"
     (tree.root / "50" / "cgroup").write_text(f"0::{cgroup}\n")
     tree.process(8, "x", "/x", ["x"], cgroup=cgroup)
@@ -112,11 +112,11 @@ def test_user_namespace_has_its_own_paths(tree: Tree) -> None:
         ("nonsense", ""),
     ],
 )
-def test_containers_by_their_control_groups(cgroup: str, container: str) -> None:
+def test_containers_are_identified_by_cgroup(cgroup: str, container: str) -> None:
     assert container_of(cgroup) == container
 
 
-def test_process_whose_first_thread_has_ended_still_has_a_program(tree: Tree) -> None:
+def test_process_still_has_a_program_after_its_main_thread_exits(tree: Tree) -> None:
     tree.process(9, "x", None)
     assert tree.proc().live_thread("9") is None
     for thread in (9, 10, 11):
@@ -176,7 +176,7 @@ def test_listeners_of_all_tables(tree: Tree) -> None:
     assert [one.loopback for one in found] == [True, False, True, False, False]
 
 
-def test_long_table_is_read_in_pieces(tree: Tree) -> None:
+def test_long_table_is_read_in_chunks(tree: Tree) -> None:
     tree.socket("tcp", ("0.0.0.0", 1000), 1000)
     table = tree.root / "net" / "tcp"
     header, line = table.read_text().splitlines(keepends=True)
@@ -198,7 +198,7 @@ def test_without_ports_reading_stops_after_the_listeners() -> None:
 
 def test_only_outgoing_connections_to_the_ports_are_returned(tree: Tree) -> None:
     tree.socket("tcp", ("0.0.0.0", 8080), 1)
-    tree.socket("tcp", ("10.0.0.1", 8080), 2, peer=("203.0.113.9", 3333))  # a client of ours, at a port of its own
+    tree.socket("tcp", ("10.0.0.1", 8080), 2, peer=("203.0.113.9", 3333))  # inbound client with source port 3333
     tree.socket("tcp", ("10.0.0.1", 41000), 3, peer=("203.0.113.9", 3333))
     tree.socket("tcp", ("10.0.0.1", 41001), 4, peer=("203.0.113.9", 3333), state="02")
     tree.socket("tcp", ("10.0.0.1", 41002), 5, peer=("203.0.113.9", 3333), state="06")
@@ -295,20 +295,20 @@ def test_passwords_in_command_lines_are_masked(command: bytes, shown: str) -> No
     assert commands.shown(command) == shown
 
 
-def test_long_command_line_is_shown_in_part() -> None:
+def test_long_command_line_is_truncated() -> None:
     assert commands.shown(b"a" * 5000).endswith("…(904 more bytes)")
 
 
 @pytest.mark.parametrize(
     "piece", [b"passw", b"--password ", b"a.a:", b"x://", b"-p", b"token=", b"\0", b"\xff", b"https://"]
 )
-def test_no_command_line_takes_long_to_mask(piece: bytes) -> None:
+def test_masking_is_fast_for_any_command_line(piece: bytes) -> None:
     # At most quadratic in 4 KiB. With a faulty pattern this would run for minutes.
     assert commands.shown(piece * (100_000 // len(piece)))
 
 
 @given(st.lists(st.binary(max_size=30).map(lambda text: text.replace(b"\0", b"")), min_size=2, max_size=8))
-def test_arguments_are_split_as_they_were_joined(given_ones: list[bytes]) -> None:
+def test_arguments_survive_a_join_and_split(given_ones: list[bytes]) -> None:
     command = b"".join(one + b"\0" for one in given_ones)
     while given_ones and not given_ones[-1]:
         given_ones.pop()
@@ -351,7 +351,7 @@ def test_real_tables_contain_a_listener_and_a_connection(family: int) -> None:
         assert proc.established("net")
 
 
-def test_process_may_end_at_any_moment() -> None:
+def test_process_may_exit_at_any_moment() -> None:
     # Threads of this process start and end while the test reads it.
     stop = threading.Event()
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The summary of a roll-out: order of the table, saved files, and unfinished hosts."""
+"""Test the rollout summary: table order, saved files and unfinished hosts."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ def test_table_of_a_large_fleet_shows_failed_hosts_first(tmp_path: Path) -> None
     assert len(lines) < summary.ROWS + 10
 
 
-def test_host_without_a_registered_result_has_failed(tmp_path: Path) -> None:
+def test_host_without_a_registered_result_counts_as_failed(tmp_path: Path) -> None:
     result = summary.add(tmp_path, summary.Batch(["a"], ["a"], {"a": None}), NOW)
     assert result["reasons"] == {"a": "The task did not run."}
 

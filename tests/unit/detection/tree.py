@@ -35,7 +35,7 @@ class Tree:
             self.folder(home)
 
     def at(self, path: str) -> Path:
-        """Return the location of a path of the host."""
+        """Return the real location of a path on the simulated host."""
         return Path(f"{self.root}{path}")
 
     def folder(self, path: str) -> Path:

@@ -63,7 +63,7 @@ def test_removed_record(which: int) -> None:
     assert re.search(rf"previous record (of drill-\d+\.json is )?drill-00{which}\.json", problem)
 
 
-def test_removal_of_the_newest_needs_a_known_hash() -> None:
+def test_detecting_removal_of_the_newest_record_needs_a_known_hash() -> None:
     assert chain.problems(FIVE[:3]) == [], "the other records are intact"
     assert "the newest records were removed" in chain.problems(FIVE[:3], FIVE[-1][1]["sha256"])[0]
 
@@ -86,7 +86,7 @@ def test_hash_does_not_cover_the_signature() -> None:
 
 
 @given(st.lists(st.dictionaries(st.text(min_size=1, max_size=5), VALUES, max_size=4), max_size=4))
-def test_any_content_keeps_its_hash_as_json(contents: list[dict[str, Any]]) -> None:
+def test_hash_of_any_content_survives_a_json_round_trip(contents: list[dict[str, Any]]) -> None:
     made = records(*contents)
     assert chain.problems([(name, json.loads(json.dumps(record))) for name, record in made]) == []
 

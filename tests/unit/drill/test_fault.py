@@ -142,7 +142,7 @@ def test_failed_rollback_script_writes_no_time(tmp_path: Path) -> None:
     assert file.read_text().endswith("Z\n")
 
 
-def test_unhealthy_service_gets_no_fault(host: Host, tmp_path: Path) -> None:
+def test_no_fault_is_injected_into_an_unhealthy_service(host: Host, tmp_path: Path) -> None:
     host.active = False
     with pytest.raises(DrillError, match=r"Nothing was injected: 'systemctl is-active --quiet loki.service'"):
         host.injector(tmp_path).inject(LOKI, 600, 5)
@@ -230,7 +230,7 @@ class TestWithoutSystemd:
         assert (tmp_path / "healthy").exists()
         assert injector.roll_back(fault, 5)["fault"]["rolled_back_by"] == "timer"
 
-    def test_roll_back_ends_the_timer_process(self, fault: faults.Fault, tmp_path: Path) -> None:
+    def test_rollback_stops_the_timer_process(self, fault: faults.Fault, tmp_path: Path) -> None:
         injector = Injector(tmp_path / "state", systemd=False)
         injector.inject(fault, 600, 5)
         state = injector.state("file")

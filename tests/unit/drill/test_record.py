@@ -173,7 +173,7 @@ class TestFindings:
         again = run_drill(folder, {"failure_reason": "No marker."}, start=100, closed=closing)
         assert [(one["id"], one["status"]) for one in again["findings"]] == [(finding["id"], "open")]
 
-    def test_used_entry_does_not_close_a_reopened_finding(self, folder: Path) -> None:
+    def test_reused_closing_entry_does_not_close_a_reopened_finding(self, folder: Path) -> None:
         (finding,) = run_drill(folder, {"failure_reason": "No marker."})["findings"]
         closing = [{"id": finding["id"], "by": "bob", "text": "Firewall opened."}]
         run_drill(folder, {"measured": 1.0}, start=100, closed=closing)

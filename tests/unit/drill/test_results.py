@@ -20,7 +20,7 @@ RECOVERY = {
 }
 
 
-def test_vault() -> None:
+def test_vault_recovery_result() -> None:
     result = results.vault(RECOVERY, "/x/recovery-1.json", 6)
     assert result["measured"] == 14.2
     assert result["measurements"] == {"rto_seconds": 14.2, "rpo_seconds": 3600.0}
@@ -35,7 +35,7 @@ def test_vault_snapshot_of_unknown_age() -> None:
     assert results.vault({**RECOVERY, "rpo_seconds": None}, "r", 1)["measurements"] == {"rto_seconds": 14.2}
 
 
-def test_logs_measure_the_slowest_host() -> None:
+def test_log_result_measures_the_slowest_host() -> None:
     markers = [{"item": "app-1", "marker": "m1"}, {"item": "app-2", "marker": "m2"}]
     found = [{"backends": {"two": {"age": 1.5}}}, {"backends": {"two": {"age": 0.0}}}]
     result = results.logs(markers, found, "two")
@@ -43,7 +43,7 @@ def test_logs_measure_the_slowest_host() -> None:
     assert result["evidence"] == ["app-1: m1 in two after 1.5 s", "app-2: m2 in two after 0 s"]
 
 
-def test_certificates() -> None:
+def test_certificate_result() -> None:
     result = results.certificates(
         [{"serial": "1"}, {"serial": "2"}],
         {"rc": 1},
@@ -54,7 +54,7 @@ def test_certificates() -> None:
     assert result["evidence"][2] == "new serial 3"
 
 
-def test_alert() -> None:
+def test_alert_result() -> None:
     arrived = {"arrived_at": 45.25, "alert_id": "Q1"}
     assert results.alert(5.0, arrived, "PrometheusDown") == {"measured": 40.25, "evidence": ["PrometheusDown: Q1"]}
 

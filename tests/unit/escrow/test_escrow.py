@@ -30,7 +30,7 @@ class Reached:
     """A stubbed connection."""
 
     def close(self) -> None:
-        """Nothing."""
+        """Do nothing."""
 
 
 def network(*open_to: tuple[str, int]) -> Callable[..., Reached]:
@@ -90,7 +90,7 @@ def test_a_signal_removes_the_work_folder(tmp_path: Path, number: signal.Signals
     assert signal.getsignal(number) == before
 
 
-def test_the_folder_of_a_killed_run_is_removed_but_not_one_in_use(tmp_path: Path) -> None:
+def test_the_folder_of_a_killed_run_is_removed_but_an_active_one_is_kept(tmp_path: Path) -> None:
     left, used = tmp_path / f"{node.PREFIX}left", tmp_path / f"{node.PREFIX}used"
     for folder in (left, used):
         folder.mkdir()
@@ -103,7 +103,7 @@ def test_the_folder_of_a_killed_run_is_removed_but_not_one_in_use(tmp_path: Path
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give folders to another user")
 def test_files_of_another_user_are_not_opened(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """In /tmp, to open another user's file can already do harm, for example if it is a tape device."""
+    """Merely opening another user's file in /tmp can do harm, for example if it is a tape device."""
     tmp_path.chmod(0o1777)
     os.chown(tmp_path, 65534, 65534)
     theirs, planted, victim = tmp_path / f"{node.PREFIX}theirs", tmp_path / f"{node.PREFIX}planted", tmp_path / "victim"
@@ -135,7 +135,7 @@ def scratch(tmp_path: Path, script: str, timeout: float = 30.0, **more: Any) -> 
     return node.ScratchNode(tmp_path / "node", str(program), {"PATH": os.environ["PATH"]}, timeout, **more)
 
 
-def test_the_error_has_the_log_of_a_vault_that_exits(tmp_path: Path) -> None:
+def test_the_error_includes_the_log_if_vault_exits(tmp_path: Path) -> None:
     wanted = r"node exited. Its log ends with: \[ERROR\] core: no seal$"
     one = scratch(tmp_path, "echo '[INFO] up'; echo '[ERROR] core: no seal'; exit 1")
     with pytest.raises(EscrowError, match=wanted), one:
@@ -159,7 +159,7 @@ def test_a_missing_vault_program(tmp_path: Path) -> None:
         one.start({})
 
 
-# ---- a run until the first Vault starts
+# ---- the steps before the first Vault server starts
 
 
 @pytest.fixture
@@ -195,7 +195,7 @@ def test_check_mode_does_not_start_vault(source: Path) -> None:
 @pytest.mark.parametrize(
     ("seal_type", "why"), [("shamir", "unseal keys work without a KMS"), ("gcpckms", "was sealed with 'gcpckms'")]
 )
-def test_a_snapshot_of_another_seal(source: Path, seal_type: str, why: str) -> None:
+def test_a_snapshot_with_a_different_seal(source: Path, seal_type: str, why: str) -> None:
     sha256 = job.describe(source)["sha256"]
     write_json(manifest_path(source), {"sha256": sha256, "seal_type": seal_type})
     with pytest.raises(EscrowError, match=why):

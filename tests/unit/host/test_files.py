@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Atomic files, also on a full disk and after a killed run."""
+"""Test atomic file writes, including on a full disk and after a killed run."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def folder(dest: Path) -> None:
 
 
 class TestNewFile:
-    def test_gets_its_name_at_the_end(self, dest: Path) -> None:
+    def test_file_is_renamed_into_place_at_the_end(self, dest: Path) -> None:
         dest.write_bytes(b"old")
         with new_file(dest) as file:
             file.write(b"new")
@@ -56,7 +56,7 @@ class TestNewFile:
         assert mode(dest) == 0o600
         assert list(dest.parent.iterdir()) == [dest]
 
-    def test_is_synced_before_it_gets_its_name(self, dest: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_file_is_synced_before_the_rename(self, dest: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         at_sync = []
         monkeypatch.setattr(os, "fsync", lambda _handle: at_sync.append(dest.exists()))
         with new_file(dest) as file:
@@ -90,7 +90,7 @@ class TestNewFile:
             disk_full()
         assert list(dest.parent.iterdir()) == []
 
-    def test_error_of_another_file_is_not_changed(self, dest: Path) -> None:
+    def test_error_about_another_file_propagates_unchanged(self, dest: Path) -> None:
         with pytest.raises(FileNotFoundError), new_file(dest):
             Path("/no/such/file").read_bytes()
 
@@ -98,7 +98,7 @@ class TestNewFile:
         with pytest.raises(FileError, match=r"Cannot write in .*/none: No such file.*Create the folder"):
             write_json(dest.parent / "none" / "x", {})
 
-    def test_folder_with_the_name_of_the_file(self, dest: Path) -> None:
+    def test_destination_is_a_folder(self, dest: Path) -> None:
         dest.mkdir()
         with pytest.raises(FileError, match=r"Cannot write .*Is a directory"):
             write_json(dest, {})
@@ -133,14 +133,14 @@ class TestPartialFileOfAKilledRun:
             signal.signal(signal.SIGALRM, before)
         assert dest.exists()
 
-    def test_with_another_name_is_kept(self, dest: Path) -> None:
+    def test_partial_file_with_another_name_is_kept(self, dest: Path) -> None:
         others = [dest.parent / name for name in (".y.snap.1.partial", "x.snap.1.partial", ".x.snap.1.part")]
         for other in others:
             other.write_bytes(b"")
         write_json(dest, {})
         assert all(other.exists() for other in others)
 
-    def test_name_is_not_a_pattern(self, dest: Path) -> None:
+    def test_name_is_not_treated_as_a_pattern(self, dest: Path) -> None:
         left = dest.parent / ".[x].snap.killed.partial"
         left.write_bytes(b"half")
         write_json(dest.parent / "[x].snap", {})
@@ -178,7 +178,9 @@ class TestReserved:
         assert dest.read_text() == "{}\n"
 
     @pytest.mark.parametrize("planted", ["link", "dangling link", "second name", "open to others", "pipe", "folder"])
-    def test_prepared_file_of_another_user_gets_no_keys(self, dest: Path, tmp_path: Path, planted: str) -> None:
+    def test_keys_are_not_written_to_a_file_prepared_by_another_user(
+        self, dest: Path, tmp_path: Path, planted: str
+    ) -> None:
         elsewhere = tmp_path / "elsewhere"
         if planted != "dangling link":
             elsewhere.touch(0o600)
@@ -198,7 +200,9 @@ class TestReserved:
         assert elsewhere.exists() is (planted != "dangling link")
         assert not elsewhere.exists() or elsewhere.read_bytes() == b""
 
-    def test_file_of_another_user_gets_no_keys(self, dest: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_keys_are_not_written_to_a_file_owned_by_another_user(
+        self, dest: Path, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
         dest.touch(0o600)
         monkeypatch.setattr(os, "geteuid", lambda: dest.stat().st_uid + 1)
         with pytest.raises(FileError, match=f"Cannot write keys to {dest}: it exists"), reserved_json(dest):
@@ -237,7 +241,7 @@ class TestReserved:
 
 
 class TestReadJson:
-    def test_written_file(self, dest: Path) -> None:
+    def test_reads_back_a_written_file(self, dest: Path) -> None:
         write_json(dest, {"b": [1], "a": None})
         assert read_json(dest) == {"a": None, "b": [1]}
         assert dest.read_text().startswith('{\n  "a": null')
@@ -262,7 +266,7 @@ class TestReadJson:
         with pytest.raises(FileError, match=f"Cannot read {dest}: it is not a regular file"):
             read_json(dest)
 
-    def test_too_large_file(self, dest: Path) -> None:
+    def test_oversized_file(self, dest: Path) -> None:
         write_json(dest, {})
         assert read_json(dest, 3) == {}
         with pytest.raises(FileError, match=f"Cannot read {dest}: it is larger than 2 bytes"):
@@ -273,6 +277,6 @@ class TestReadJson:
     ("error", "said"),
     [(OSError(errno.EACCES, "Permission denied", "/x"), "Permission denied"), (OSError("odd"), "odd")],
 )
-def test_explain(error: OSError, said: str) -> None:
+def test_explain_describes_os_errors(error: OSError, said: str) -> None:
     explain: Callable[[Any], str] = files.explain
     assert explain(error) == said

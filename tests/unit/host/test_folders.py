@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Root in a folder of another user, who plants links, folders and pipes there."""
+"""Test access by root to a folder in which another user plants symlinks, folders and pipes."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ VAULT, MALLORY = 65534, 65533
 root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to another user")
 
 
-def test_a_folder_is_written_by_its_handle(tmp_path: Path) -> None:
+def test_a_folder_is_written_through_its_file_descriptor(tmp_path: Path) -> None:
     with open_folder(tmp_path) as here:
         (tmp_path / "file").write_bytes(b"old")
         here.replace("file", b"new")
@@ -34,7 +34,7 @@ def test_a_folder_is_written_by_its_handle(tmp_path: Path) -> None:
     assert list(tmp_path.iterdir()) == []
 
 
-def test_what_is_planted_is_not_opened(tmp_path: Path) -> None:
+def test_planted_links_and_pipes_are_not_opened(tmp_path: Path) -> None:
     folder, elsewhere = tmp_path / "folder", tmp_path / "elsewhere"
     folder.mkdir()
     elsewhere.mkdir()
@@ -56,8 +56,8 @@ def test_what_is_planted_is_not_opened(tmp_path: Path) -> None:
 
 
 @root
-def test_links_are_followed_on_the_way_where_root_has_made_them(tmp_path: Path) -> None:
-    """As where /opt is a link to another disk; not where the user of Vault has made one, or could have."""
+def test_symlinks_in_a_path_are_followed_only_if_root_created_them(tmp_path: Path) -> None:
+    """Follow a link such as /opt to another disk, but not a link that the Vault user could have created."""
     disk, home = tmp_path / "disk", tmp_path / "vault"
     (disk / "data").mkdir(parents=True)
     home.mkdir()
@@ -92,7 +92,7 @@ def test_links_are_followed_on_the_way_where_root_has_made_them(tmp_path: Path) 
 
 @root
 @pytest.mark.parametrize("linked", ["data", "raft"])
-def test_raft_data_behind_a_link_of_the_user_of_vault(tmp_path: Path, linked: str) -> None:
+def test_raft_data_behind_a_symlink_planted_by_the_vault_user(tmp_path: Path, linked: str) -> None:
     home, victim = tmp_path / "vault", tmp_path / "victim"
     data = home / "data"
     (victim / "raft").mkdir(parents=True)

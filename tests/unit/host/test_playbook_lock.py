@@ -91,7 +91,7 @@ class TestAcquire:
         assert lock_file(tmp_path, "recovery").stat().st_mode & 0o777 == 0o600
         release(tmp_path, me, "recovery")
 
-    def test_again_by_the_same_playbook(self, me: Holder, tmp_path: Path) -> None:
+    def test_same_playbook_can_acquire_the_lock_again(self, me: Holder, tmp_path: Path) -> None:
         acquire(tmp_path, me, "recovery")
         acquire(tmp_path, me, "recovery")
         release(tmp_path, me, "recovery")
@@ -126,7 +126,7 @@ class TestAcquire:
             second.end()
 
     @pytest.mark.skipif(os.geteuid() != 0, reason="only root becomes another user")
-    def test_another_user_is_not_told_to_use_another_folder(self, me: Holder) -> None:
+    def test_error_does_not_advise_another_user_to_change_the_folder(self, me: Holder) -> None:
         with tempfile.TemporaryDirectory() as folder:
             Path(folder).chmod(0o755)
             run = Run(Path(folder))
@@ -154,7 +154,7 @@ class TestAcquire:
         with pytest.raises(FileError, match=r"Cannot lock .*Choose a folder"):
             acquire(tmp_path / "none", me, "recovery")
 
-    def test_ended_process_holds_no_lock(self, tmp_path: Path) -> None:
+    def test_exited_process_holds_no_lock(self, tmp_path: Path) -> None:
         ended = subprocess.Popen(["true"])
         ended.wait()
         with pytest.raises(FileError, match="Cannot keep the lock"):
@@ -171,7 +171,7 @@ class TestRelease:
 
     def test_does_nothing_for_the_lock_of_another_run(self, other: Run, me: Holder, tmp_path: Path) -> None:
         release(tmp_path, me, "recovery")
-        time.sleep(0.5)  # longer than a keeper takes to see that its file was emptied
+        time.sleep(0.5)  # longer than the keeper needs to detect its truncated file
         with pytest.raises(HeldError):
             acquire(tmp_path, me, "recovery")
 

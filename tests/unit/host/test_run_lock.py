@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Two runs of the same kind are never simultaneous."""
+"""Test that two runs of the same kind never overlap."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.files im
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.run_lock import LOCK, BusyError, locked
 
 
-def test_error_names_the_process_with_the_lock(tmp_path: Path) -> None:
+def test_error_names_the_process_that_holds_the_lock(tmp_path: Path) -> None:
     with (
         locked(tmp_path / "a" / "b", "scan"),
         pytest.raises(BusyError, match=f"Another scan is under way, process id {os.getpid()} "),
@@ -26,14 +26,14 @@ def test_error_names_the_process_with_the_lock(tmp_path: Path) -> None:
         assert stat.S_IMODE((tmp_path / "a" / "b").stat().st_mode) == 0o700
 
 
-def test_file_of_a_killed_run_does_not_matter(tmp_path: Path) -> None:
+def test_stale_file_of_a_killed_run_does_not_block_the_lock(tmp_path: Path) -> None:
     (tmp_path / LOCK).write_text("1234567890\n")
     with locked(tmp_path, "scan"):
         assert (tmp_path / LOCK).read_text() == f"{os.getpid()}\n"
 
 
-def test_full_disk_does_not_matter(tmp_path: Path) -> None:
-    """The process ID in the file is only informative."""
+def test_lock_works_on_a_full_disk(tmp_path: Path) -> None:
+    """The process ID in the file is only informational."""
     before = resource.getrlimit(resource.RLIMIT_FSIZE)
     try:
         with locked(tmp_path, "scan"):

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The name of the user in records, and a container's user without a name."""
+"""Test the user name in records, including for a container user that has no name."""
 
 from __future__ import annotations
 

@@ -16,7 +16,7 @@ import pytest
 
 PROGRAM = Path(__file__).resolve().parents[2] / "tools" / "cpu_time.py"
 SPIN = "import time\nwhile time.process_time() < 0.5: pass"
-# A daemon that leaves the session and its parent, and ends before the command does.
+# A daemon that detaches from its session and parent, and exits before the command does.
 ORPHAN = """
 import os, subprocess, sys, time
 read, write = os.pipe()

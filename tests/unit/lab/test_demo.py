@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test that a failed demo or drill shows its own page, not the one of an earlier run, and how to keep the logs."""
+"""Test that a failed demo or drill shows its own page instead of a stale one, and explains how to keep the logs."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def program(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.
 
 
 def fail_playbook(program: Any, monkeypatch: pytest.MonkeyPatch, text: str) -> None:
-    """Make the last playbook of the program fail after it wrote a page with this text, or no page without a text."""
+    """Make the program's last playbook fail. If text is given, the playbook first writes a page with that text."""
 
     def play(_progress: Any, playbook: Any) -> None:
         if text:

@@ -99,7 +99,7 @@ def test_the_local_file_is_limited_and_not_an_input() -> None:
 
 
 def test_the_read_position_is_stored_by_path() -> None:
-    """An input that is added before another one must not make Fluent Bit read the other one again."""
+    """Inserting an input must not make Fluent Bit reread the inputs that follow it."""
     one = {"type": "files", "path": "/a"}
     alone, after = (
         fluent_bit.model(options(inputs=inputs))["inputs"][-1]["db"] for inputs in ([one], [{"type": "journal"}, one])
@@ -180,7 +180,7 @@ def test_opensearch_does_not_duplicate_repeated_chunks() -> None:
     assert "generate_id" not in fluent_bit.output("secondary", {"type": "es", "host": "x", "port": 1})
 
 
-def test_a_warning_about_the_type_that_loses_single_lines() -> None:
+def test_the_es_output_type_causes_a_warning() -> None:
     outputs = {"primary": {"type": "opensearch"}, "secondary": {"type": "es"}}
     (warning,) = preflight.warnings(outputs)
     assert warning.startswith("The secondary output has the type es")
@@ -228,7 +228,7 @@ def test_options_that_would_lose_lines_are_refused(given: dict[str, Any], messag
     assert message in sentence
 
 
-def test_an_unset_token_and_two_names_of_the_same_address() -> None:
+def test_an_unset_token_and_two_hostnames_with_the_same_address() -> None:
     (sentence,) = problems(options(), {"PRIMARY_TOKEN": "x", "SECONDARY_TOKEN": ""})
     assert "SECONDARY_TOKEN, which is not set" in sentence
     (sentence,) = problems(options(), loki_example_com="10.0.0.1", logs_example_net="10.0.0.1")

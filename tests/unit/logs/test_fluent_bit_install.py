@@ -154,7 +154,7 @@ def test_values_are_quoted_for_systemd() -> None:
     assert install.environment_file({"B": 'a"b\\c$d`e', "A": "x y'z#"}) == 'A="x y\'z#"\nB="a\\"b\\\\c\\$d\\`e"\n'
 
 
-def test_a_secret_with_several_lines_is_hidden_completely() -> None:
+def test_a_multiline_secret_is_fully_masked() -> None:
     secrets = {"A": "one", "KEY": '-----BEGIN "x\\" KEY-----\nMII=abc\n-----END-----\n', "Z": "last"}
     masked = install.masked(install.environment_file(secrets) + "PLAIN=word\n")
     assert masked == "".join(f"{name}={install.MASK}\n" for name in (*secrets, "PLAIN"))
@@ -215,7 +215,7 @@ def test_a_failed_first_installation_leaves_nothing(host: Host, fails: set[str])
     with pytest.raises(LogsError, match="files were restored, and the service, which did not run before, was stopped"):
         host.configure()
     assert host.files() == {}
-    # Disabled while its unit exists. Then systemd reloads without it.
+    # The service is disabled while its unit file still exists. Then systemd reloads without the file.
     assert host.words("systemctl")[-3:] == ["stop", "disable", "daemon-reload"]
 
 
@@ -354,7 +354,9 @@ def test_invalid_options_change_nothing(host: Host, changed: dict[str, Any], mes
     "error",
     [http.client.BadStatusLine("SSH-2.0-OpenSSH_9.2"), http.client.IncompleteRead(b"x"), urllib.error.URLError("no")],
 )
-def test_another_service_on_the_metrics_port_is_not_ready(monkeypatch: pytest.MonkeyPatch, error: Exception) -> None:
+def test_another_service_on_the_metrics_port_does_not_count_as_ready(
+    monkeypatch: pytest.MonkeyPatch, error: Exception
+) -> None:
     def fail(_opener: object, _url: str, timeout: float) -> None:
         raise error
 

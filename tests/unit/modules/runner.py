@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Runs a module in this process, as Ansible would, options in, JSON out; and compares specs with documentation."""
+"""Run modules in process as Ansible would, and compare argument specs with the documentation."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class Runner:
         return result
 
     def four_runs(self, **options: Any) -> list[Result]:
-        """Run in check mode, run, and repeat both. Verify that check mode predicts the change, and idempotence."""
+        """Run in check mode and normally, then repeat both. Verify the check mode prediction and idempotence."""
         results = [self(check=check, **options) for check in (True, False, True, False)]
         assert [result.get("failed", False) for result in results] == [False] * 4, results
         assert [result["changed"] for result in results] == [True, True, False, False]
@@ -77,7 +77,7 @@ def accepted_options(spec: Spec) -> Spec:
 
 
 def validated_spec(monkeypatch: pytest.MonkeyPatch) -> Spec:
-    """Return a dict that will have the argument spec of the action plugin that runs next."""
+    """Return a dict that captures the argument spec of the next action plugin to run."""
     validated: Spec = {}
     validate = ActionBase.validate_argument_spec
 

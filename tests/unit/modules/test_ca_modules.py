@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the ca_* modules with a simulated spire-server that keeps its state in a file, and of invalid options."""
+"""Test the ca_* modules with invalid options, and with a simulated spire-server that keeps its state in a file."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def spire(tmp_path: Path) -> tuple[str, str, str]:
     return str(program), first, second
 
 
-def test_a_rotation_of_spire(spire: tuple[str, str, str], capsys: Capture) -> None:
+def test_rotates_the_spire_authority(spire: tuple[str, str, str], capsys: Capture) -> None:
     program, first, second = spire
     run = Runner(capsys, "ca_issuer", provider="spire", spire_server=program)
     info = Runner(capsys, "ca_issuer_info", provider="spire", spire_server=program)

@@ -88,7 +88,7 @@ class TestCluster:
         result = run.fails(wait_for="serving")
         assert (result["error_type"], f"{URL} is sealed" in result["msg"]) == ("VaultUnreachableError", True)
 
-    def test_redundant_requires_a_login_and_revokes_the_token(self, run: Runner, vault: FakeVault) -> None:
+    def test_waiting_for_redundant_requires_a_login_and_revokes_the_token(self, run: Runner, vault: FakeVault) -> None:
         assert "no token found" in run.fails(wait_for="redundant")["msg"]
         allow_login(vault)
         vault.on("GET", "sys/storage/raft/configuration", {"config": {"servers": []}})

@@ -77,7 +77,7 @@ def test_corrects_drift(access: Runner, server: Server, path: str, drift: dict[s
     assert server.kept[path] == good
 
 
-def test_ignores_defaults_and_order_in_the_answer_of_vault(access: Runner, server: Server) -> None:
+def test_ignores_defaults_and_order_in_the_vault_response(access: Runner, server: Server) -> None:
     access(bound_cidrs=["192.0.2.1/32", "192.0.2.2/32"])
     server.kept[ROLE].update(bind_secret_id=True, token_bound_cidrs=["192.0.2.2/32", "192.0.2.1/32"])
     assert not access(bound_cidrs=["192.0.2.1/32", "192.0.2.2/32"])["changed"]

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A simulated delivery: a host whose saved spool survives crashes, and receivers with scripted answers."""
+"""Simulate event delivery with a spool that survives crashes and receivers with scripted responses."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class Crashed(BaseException):
 
 
 def about_delivery(memory: dict[str, Any]) -> list[Finding]:
-    """Return the findings of the next scan about problems of the delivery."""
+    """Return the delivery problems that the next scan reports as findings."""
     return [found(*problem, (problem.subject,)) for problem in spool.problems(memory)]
 
 
@@ -62,7 +62,7 @@ class World:
         self._number = 0
 
     def event(self, severity: str = "high", state: str = "new", finding: str = "", **more: Any) -> dict[str, Any]:
-        """Create an event, by default of a new finding."""
+        """Create an event, by default for a new finding."""
         self._number += 1
         time = datetime.fromtimestamp(self.now, timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
         return {
@@ -80,7 +80,7 @@ class World:
         return delivery.Options.from_config({"destinations": given, **self.config}, "1.0.0")
 
     def run(self, *events: dict[str, Any], store: str = "unreachable", later: float = 300.0) -> dict[str, Any]:
-        """Do one run of the detector, then advance the time, even after a failure."""
+        """Run the detector once, then advance the time, even after a failure."""
         memory = copy.deepcopy(self.disk)
         self.calls, self.statuses, self.bodies, self.saves, self._unsaved = [], [], [], 0, []
 

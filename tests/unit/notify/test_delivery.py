@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Delivery: when events are sent, to which destinations and how often, and how failures are reported."""
+"""Test when, where and how often events are sent, and how delivery failures are reported."""
 
 from __future__ import annotations
 
@@ -42,12 +42,12 @@ def test_nothing_is_sent_while_the_log_store_is_ready(world: World) -> None:
     assert world.calls == []
 
 
-def test_always_sends_at_any_time() -> None:
+def test_always_mode_sends_regardless_of_the_log_store() -> None:
     world = World(when="always")
     assert counts(world.run(world.event(), store="ready")) == (1, 0, 0, 0)
 
 
-def test_always_keeps_events_until_a_webhook_accepts_them() -> None:
+def test_always_mode_keeps_events_until_a_webhook_accepts_them() -> None:
     world = World(when="always")
     world.replies = {"a": 500, "b": 500}
     world.run(world.event(), store="ready")
@@ -127,7 +127,7 @@ def test_next_destination_gets_events_that_the_previous_one_did_not_accept(world
     assert world.took["a"] == []
 
 
-def test_all_sends_each_event_once_to_every_destination() -> None:
+def test_all_mode_sends_each_event_once_to_every_destination() -> None:
     world = World(to="all")
     world.replies["b"] = 503
     assert counts(world.run(world.event())) == (1, 1, 0, 0)
@@ -147,7 +147,7 @@ def test_batch_has_at_most_fifty_events(world: World) -> None:
     assert [len(ids) for _name, ids in world.calls] == [50, 50, 20]
 
 
-def test_too_long_event_is_sent_without_its_evidence(world: World) -> None:
+def test_oversized_event_is_sent_without_its_evidence(world: World) -> None:
     world.run(world.event(evidence={"much": "x" * 100_000}))
     assert world.bodies[0]["events"][0]["evidence"] == {"cut": "too long to send, see alerts.log"}
 
@@ -268,7 +268,7 @@ def test_wrong_token_costs_one_request_per_batch(world: World) -> None:
     assert [name for name, _ids in world.calls] == ["a", "a", "b", "b"]
 
 
-def test_destination_that_refuses_every_single_event_is_skipped_after_some(world: World) -> None:
+def test_destination_is_skipped_after_the_maximum_number_of_refusals(world: World) -> None:
     world.replies["a"] = 400
     assert counts(world.run(*[world.event() for _number in range(200)]))[:2] == (200, 0)
     assert sum(name == "a" for name, _ids in world.calls) == delivery.MOST_REFUSALS
@@ -300,7 +300,7 @@ def test_refusal_by_the_only_destination_is_reported_to_it() -> None:
     assert world.took["a"] == ["e1"]
 
 
-def test_refused_reports_about_refusals_end_after_one_event_each() -> None:
+def test_refused_refusal_reports_do_not_cause_an_endless_loop() -> None:
     world = World()
     world.replies = {"a": 403, "b": 403}
     known: set[str] = set()
@@ -511,7 +511,7 @@ def test_number_of_expected_resolved_events_is_limited(world: World, monkeypatch
 # Reports
 
 
-def test_no_secret_is_in_report_findings_or_spool(world: World) -> None:
+def test_report_findings_and_spool_contain_no_secrets(world: World) -> None:
     world.replies = {"a": "refuse", "b": 401}
     world.run(world.event())
     problems = {name: state["problem"] for name, state in world.report["destinations"].items()}

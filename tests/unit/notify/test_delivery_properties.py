@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""With any failures of log store, receivers and power: no alert is lost silently, and none is accepted twice."""
+"""Test that no alert is silently lost or accepted twice when the log store, a receiver or the power fails."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ step = st.fixed_dictionaries(
 
 
 class Host:
-    """The parts of the detector around the delivery: it repeats events until a run completes, and reports findings."""
+    """Simulate the detector, which repeats events until a run completes and reports findings."""
 
     def __init__(self, config: dict[str, Any]) -> None:
         self.world = World(("a", "b"), hold_seconds=HOLD, **config)

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Requests for each receiver: documented format and limits, with any names in a finding."""
+"""Test that requests follow each receiver's documented format and limits, whatever names a finding contains."""
 
 from __future__ import annotations
 
@@ -82,7 +82,7 @@ def test_slack_gets_only_text_without_mentions() -> None:
     ]
 
 
-def test_pagerduty_gets_a_trigger_of_version_2() -> None:
+def test_pagerduty_gets_a_v2_trigger_event() -> None:
     request, body = sent("pagerduty")
     assert request.url == "https://events.pagerduty.com/v2/enqueue"
     assert "Authorization" not in request.headers
@@ -154,7 +154,7 @@ LONG = {"summary": "é" * 50_000, "subject": "<&>" * 50_000, "host": "h" * 5000,
 
 @pytest.mark.parametrize("kind", sorted(DEFAULTS))
 @pytest.mark.parametrize("state", ["new", "resolved"])
-def test_too_long_names_respect_every_limit(kind: str, state: str) -> None:
+def test_long_names_stay_within_every_limit(kind: str, state: str) -> None:
     _request, body = sent(kind, event(**LONG, state=state))
     if kind == "slack":
         assert len(body["text"]) <= receivers.LONGEST_TEXT
@@ -234,5 +234,5 @@ def test_invalid_destination_is_rejected_without_its_secrets(options: dict[str, 
     assert "secret" not in str(caught.value).replace("no option secret", "")
 
 
-def test_plain_http_is_only_allowed_for_this_host() -> None:
+def test_plain_http_is_only_allowed_for_localhost() -> None:
     assert destination("webhook", url="http://127.0.0.1:8080/x").url == "http://127.0.0.1:8080/x"

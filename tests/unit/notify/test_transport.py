@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""HTTP with a strict deadline, verified certificates and errors without secrets, against misbehaving servers."""
+"""Test HTTP deadlines, certificate verification and secret-free errors against misbehaving servers."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from unit.notify.webserver import Server, read_request, serving
 
 OK = b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nready"
 SHORT, LONG = 0.5, 10.0
-"""Deadlines in seconds: for requests that only the deadline ends, and for requests that must end earlier."""
+"""Deadlines in seconds: one for requests that should time out, and one for requests that should finish in time."""
 HANGS = 60.0
 """Seconds for which a hanging server keeps the connection open."""
 
@@ -187,7 +187,7 @@ def drip(piece: bytes, head: bytes = b"") -> object:
     ],
 )
 @BOTH
-def test_server_without_an_answer_does_not_block_beyond_the_deadline(treatment: Any, ask: Any) -> None:
+def test_unresponsive_server_does_not_block_beyond_the_deadline(treatment: Any, ask: Any) -> None:
     with serving(treatment) as server:
         assert failure(at(server), timeout=SHORT, ask=ask).kind in ("timeout", "protocol")
 
@@ -252,7 +252,7 @@ def test_body_is_read_up_to_a_limit() -> None:
     [b"", b"\0\xff\r\n\r\n", b"HTTP/1.1 abc\r\n\r\n", b"HTTP/1.1 2000 OK\r\n\r\n", b"x" * 100_000],
 )
 @BOTH
-def test_invalid_answer_is_an_error_without_its_content(garbage: bytes, ask: Any) -> None:
+def test_error_for_an_invalid_response_omits_its_content(garbage: bytes, ask: Any) -> None:
     with serving(garbage) as server:
         error = failure(at(server), ask=ask)
     assert error.kind == "protocol"
@@ -346,7 +346,7 @@ def copy(source: socket.socket, sink: socket.socket) -> None:
         pass
 
 
-def test_proxy_that_refuses_is_named(authority: Authority) -> None:
+def test_error_names_the_proxy_that_refused(authority: Authority) -> None:
     with serving(OK, authority.issue("good")) as server:
         with serving(b"HTTP/1.1 403 No\r\n\r\n") as via, pytest.raises(transport.HttpError) as caught:
             proxied(server, authority, f"http://127.0.0.1:{via.port}")
@@ -396,11 +396,11 @@ def test_invalid_url_is_rejected_without_being_shown(url: str) -> None:
         ("https://10.0.0.1:1/services/T0/B0/x!\"%20'", ("https", "10.0.0.1", 1, "/services/T0/B0/x!\"%20'")),
     ],
 )
-def test_parts_of_a_url(url: str, parts: tuple[object, ...]) -> None:
+def test_url_is_split_into_its_parts(url: str, parts: tuple[object, ...]) -> None:
     assert tuple(transport.parse_url(url, "x")) == parts
 
 
-def test_messages_contain_no_path_of_a_url() -> None:
+def test_messages_omit_the_url_path() -> None:
     url = transport.parse_url("https://[::1]:1/secret", "x")
     assert repr(url) == "<Url https://[::1]:1>"
 

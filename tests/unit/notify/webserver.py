@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A server on loopback that handles each connection as a test defines, including errors."""
+"""Provide a loopback server with scripted responses and errors."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ class Server:
 
 
 def read_request(sock: socket.socket) -> bytes:
-    """Read the head of a request, and as much of its body as Content-Length says."""
+    """Read the request headers and Content-Length bytes of the body."""
     data = b""
     while b"\r\n\r\n" not in data:
         part = sock.recv(65536)

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Vault's data folder: read the peers from a bbolt file, copy or move data aside, write peers.json."""
+"""Test operations on Vault's data folder: read peers from a bbolt file, copy or move data aside, write peers.json."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from unit.modules.runner import Runner
 
-# Written by Vault 1.21.0. The third peer, in the older entry, had no vote yet.
+# Vault 1.21.0 wrote this data. In the older entry, the third peer is still a non-voter.
 NEW = (
     b"latest_config\x08\xaa\x02\x12\x13\x12\x03q-1\x1a\x0c10.0.0.1:820"
     b"\x12\x14\x12\x03q-2\x1a\x0d10.0.0.2:8201latest_indexes"
@@ -46,7 +46,7 @@ def test_the_configuration_with_the_highest_index_is_used(data: Path) -> None:
     ]
 
 
-def test_a_peer_without_a_vote(tmp_path: Path) -> None:
+def test_non_voter_peer(tmp_path: Path) -> None:
     (tmp_path / "vault.db").write_bytes(OLD.replace(b"\x12\x16", b"\x12\x16"))
     assert folder.read_peers(tmp_path / "vault.db")[1] == [{"id": "q-3", "address": "10.0.0.3:8201", "non_voter": True}]
 
@@ -134,7 +134,7 @@ def test_a_move_moves_all_data_and_loses_none(data: Path) -> None:
     assert sorted(entry.name for entry in data.iterdir()) == ["aside-s", "lost+found"]
     assert files(data / "aside-s") == before
     assert not folder.keep_aside(data, "s", move=True)[0]
-    # Vault was started again in between: its new data is kept next to the first.
+    # Vault was restarted in between, so its new data is kept next to the data that was moved earlier.
     (data / "vault.db").write_bytes(b"second")
     assert folder.keep_aside(data, "s", move=True)[0]
     assert files(data / "aside-s") == {**before, "vault.db.1": b"second"}
@@ -143,7 +143,7 @@ def test_a_move_moves_all_data_and_loses_none(data: Path) -> None:
 
 
 @pytest.mark.parametrize("move", [False, True])
-def test_a_folder_without_data_of_vault_is_not_changed(tmp_path: Path, move: bool) -> None:
+def test_folder_without_vault_data_is_not_changed(tmp_path: Path, move: bool) -> None:
     (tmp_path / "passwd").write_bytes(b"of root")
     with pytest.raises(
         QuorumError, match=r"Cannot find Vault's Raft data in .*: the folder contains passwd\. Nothing was moved"

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The plan for the recovery of a lost quorum, and the reasons to refuse the recovery."""
+"""Test the quorum recovery plan and the reasons to refuse a recovery."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ def test_one_of_three_survives(state: str) -> None:
     assert decided.seal_type == "shamir"
 
 
-def test_an_auto_unseal_of_unknown_type_is_not_taken_for_shamir() -> None:
+def test_auto_unseal_of_unknown_type_is_not_mistaken_for_shamir() -> None:
     nodes = cluster("standby", "dead", "dead")
     nodes[0] = replace(nodes[0], health={**nodes[0].health, "seal": {"type": None, "recovery_seal": True}})
     assert plan(nodes, LOST, None).seal_type is None
@@ -140,7 +140,7 @@ def test_non_voters_become_voters_if_no_voter_survives() -> None:
     assert [(peer["id"], peer["non_voter"]) for peer in decided.peers] == [("vault-4", False), ("vault-5", False)]
 
 
-def test_the_loss_of_non_voters_is_no_loss_of_quorum() -> None:
+def test_losing_non_voters_does_not_lose_the_quorum() -> None:
     decided = plan(mixed("standby", "standby", "dead", "dead", "dead"), ["vault-3", "vault-4", "vault-5"], None)
     assert "A majority of the 3 voters is alive (vault-1 is standby, vault-2 is standby)" in decided.problems[0]
 
@@ -188,7 +188,7 @@ def test_hosts_that_do_not_match_exactly_one_node(nodes: list[Node], lost: list[
     assert why in " ".join(plan(nodes, lost, None).problems)
 
 
-def test_a_cluster_that_serves_needs_no_action() -> None:
+def test_serving_cluster_needs_no_action() -> None:
     assert plan(cluster("active", "serving", "serving"), LOST, None).action == NOTHING
 
 
@@ -201,7 +201,7 @@ def test_survivors_that_an_earlier_run_stopped_are_not_lost() -> None:
     assert decided.seal_type == "shamir"
 
 
-def test_after_the_survivors_have_a_leader_the_lost_nodes_only_join() -> None:
+def test_lost_nodes_only_rejoin_once_the_survivors_have_a_leader() -> None:
     decided = plan(cluster("active", "sealed", "dead"), LOST, EARLIER_PLAN)
     assert (decided.action, decided.aside, decided.rejoin) == (REJOIN, ["vault-3"], ["vault-2", "vault-3"])
     # A node that has joined can become the leader later.
@@ -225,7 +225,7 @@ def test_after_the_survivors_have_a_leader_the_lost_nodes_only_join() -> None:
         ),
     ],
 )
-def test_the_continuation_of_an_earlier_run_is_refused(nodes: list[Node], lost: list[str], why: str) -> None:
+def test_refuses_to_resume_an_earlier_run(nodes: list[Node], lost: list[str], why: str) -> None:
     decided = plan(nodes, lost, EARLIER_PLAN)
     assert why in " ".join(decided.problems)
     assert decided.aside == []
@@ -252,7 +252,7 @@ def test_a_lost_host_joins_with_an_empty_data_folder_but_not_without_one(earlier
 
 
 @pytest.mark.parametrize("seen", ["https://10.0.0.3:8200", "10.0.0.3:8201"])
-def test_a_lost_node_that_a_survivor_reaches_is_alive(seen: str) -> None:
+def test_node_declared_lost_is_alive_if_a_survivor_reaches_it(seen: str) -> None:
     away = [node(number, "dead", connected=False) for number in (2, 3)]
     for nodes in ([node(1, "standby", answering=[seen]), *away], [node(1, "standby", answering=[seen]), away[0]]):
         if len(nodes) == 2 and seen.startswith("https"):
@@ -304,7 +304,7 @@ def test_nodes_of_two_clusters_are_refused() -> None:
 
 
 @given(st.lists(st.sampled_from(sorted(STATES)), min_size=3, max_size=3), st.sets(st.sampled_from([1, 2, 3])))
-def test_only_data_of_named_nodes_that_do_not_answer_is_moved(states: list[str], named: set[int]) -> None:
+def test_moves_data_only_on_unreachable_nodes_declared_lost(states: list[str], named: set[int]) -> None:
     lost = [f"vault-{number}" for number in named]
     nodes = cluster(*states)
     for earlier_plan in (None, EARLIER_PLAN):

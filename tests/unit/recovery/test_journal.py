@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the journal, with which a later run continues a recovery."""
+"""Test the journal that lets a later run resume a recovery."""
 
 from __future__ import annotations
 
@@ -112,7 +112,7 @@ class TestJournal:
         with pytest.raises(FileError, match=r"Cannot remove .*/init\.json.*Remove the file yourself"):
             journal.close()
 
-    def test_close_keeps_keys_of_other_origin(self, tmp_path: Path) -> None:
+    def test_close_keeps_keys_that_the_recovery_did_not_create(self, tmp_path: Path) -> None:
         (tmp_path / INIT).write_text("{}")
         Journal.new(tmp_path, NODES, START).close()
         assert (tmp_path / INIT).exists()

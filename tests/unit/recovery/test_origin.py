@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the check whether the origin cluster is still running."""
+"""Test the detection of an origin cluster that is still running."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def serving(answer: bytes, context: ssl.SSLContext | None = None) -> Iterator[in
         thread = threading.Thread(target=serve, daemon=True)
         thread.start()
         yield listener.getsockname()[1]
-        # Closing alone does not end an accept that waits.
+        # Closing the socket does not interrupt a blocked accept().
         listener.shutdown(socket.SHUT_RDWR)
     thread.join(10)
 

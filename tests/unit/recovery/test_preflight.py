@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the recovery plan, by example and with random situations. It replaces only data that was confirmed by name."""
+"""Test with examples and random states that the recovery plan replaces only data that was confirmed by name."""
 
 from __future__ import annotations
 

@@ -448,7 +448,7 @@ class TestDamaged:
             assert f"it was cut short at {length} bytes" in problem(GOOD[:length])
 
     def test_detects_a_truncated_tar_in_a_complete_gzip_stream(self) -> None:
-        """A writer that lost its source produces such a file."""
+        """A writer produces such a file if its input ends early."""
         tar = archives.tar(archives.members())
         for length in range(0, len(tar), 512):
             assert "it was cut short" in problem(archives.gzip(tar[:length]))

@@ -51,7 +51,7 @@ def prefix(key: str) -> str:
 
 
 def counted(pieces: list[bytes]) -> dict[str, int] | None:
-    """Return the key counts of a state.bin in pieces, or None if it is invalid."""
+    """Return the key counts of a chunked state.bin, or None if it is invalid."""
     counter = EntryCounter(sum(map(len, pieces)))
     try:
         for piece in pieces:

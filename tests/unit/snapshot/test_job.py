@@ -49,7 +49,7 @@ def world(vault: FakeVault, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
 
 
 def add_nightly_snapshots(world: World, *labels: str, count: int = 40) -> None:
-    """Add a valid snapshot for each of the previous add_nightly_snapshots."""
+    """Add a valid snapshot for each of the previous `count` nights."""
     for label in labels:
         for day in range(1, count + 1):
             world.store(label).add(NOW - day * DAY)
@@ -107,7 +107,7 @@ class TestSuccess:
         world.run()
         assert "delete" not in world.store("a").changes()
 
-    def test_does_not_overwrite_a_snapshot_of_the_same_time(self, world: World) -> None:
+    def test_does_not_overwrite_a_snapshot_with_the_same_timestamp(self, world: World) -> None:
         world.store("b").add(NOW)
         report = world.run()
         assert report.snapshot is not None
@@ -142,7 +142,7 @@ class TestVerification:
         assert {world.run(read_back_every=0).destinations[0]["proof"] for _unused in range(3)} == {"checksum"}
 
     @pytest.mark.parametrize("checksum", [False, None])
-    def test_copy_with_other_data_fails_and_gets_no_manifest(self, world: World, checksum: bool | None) -> None:
+    def test_mismatched_copy_fails_and_gets_no_manifest(self, world: World, checksum: bool | None) -> None:
         add_nightly_snapshots(world, "a", "b")
         store = world.store("a")
 

@@ -243,7 +243,7 @@ class TestReload:
         assert done.sealed is False
         assert done.seconds["reload"] == pytest.approx(0.5)
 
-    def test_restore_of_other_shamir_keys_seals_the_leader(self, cluster: FakeVault, path: Path, clock: Clock) -> None:
+    def test_different_shamir_keys_seal_the_leader(self, cluster: FakeVault, path: Path, clock: Clock) -> None:
         self.answers_after_upload(cluster, self.health(cluster, 200, 50), self.health(cluster, 503, None))
         assert send(cluster, path, clock).sealed is True
 

@@ -21,7 +21,7 @@ HOUR = timedelta(hours=1)
 
 
 def stored(hours: float, number: int = 0, manifest: bool = True) -> Stored:
-    """Return a snapshot that is this number of hours old."""
+    """Return a snapshot with the given age in hours."""
     return Stored(f"prod-{number:06d}.snap", NOW - hours * HOUR, 10, manifest)
 
 
@@ -138,7 +138,7 @@ class TestExamples:
         nights = [stored(24 * day, day) for day in range(400)]
         expired = plan(nights, NOW, Retention(7, 1, daily=10, weekly=4, monthly=3), always)
         kept = sorted(set(range(400)) - set(self.names(expired)))
-        # 24 November 2026 is a Tuesday. The weeks before it end on the 22nd, 15th and 8th, the months on 31 and 30.
+        # November 24, 2026 is a Tuesday. Earlier weeks end on Nov 22, 15 and 8, earlier months on Oct 31 and Sep 30.
         assert kept == [*range(10), 16, 24, 55]
 
     def test_flagged_snapshots_do_not_replace_the_last_valid_one(self) -> None:
@@ -188,5 +188,5 @@ def test_refuses_invalid_rules(options: dict[str, Any], expected: str) -> None:
         Retention.from_options(options)
 
 
-def test_age_beyond_the_calendar_deletes_nothing() -> None:
+def test_age_beyond_the_supported_date_range_deletes_nothing() -> None:
     assert plan([stored(24 * 365 * 5), stored(1, 1)], NOW, Retention(10**9, 1), always) == []

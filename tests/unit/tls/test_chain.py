@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the chain verification. The verdict has to agree with a handshake of Python's ssl with the same chain."""
+"""Test that chain verification agrees with a handshake by Python's ssl module on the same chain."""
 
 from __future__ import annotations
 

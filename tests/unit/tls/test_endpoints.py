@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the parallel verification of endpoints: each endpoint has its own result and delays no other."""
+"""Test parallel endpoint verification. Each endpoint has its own result and does not delay the others."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the trust stores: changes are atomic, and neither unlisted certificates nor needed roots are removed."""
+"""Test that trust store changes are atomic and never remove unlisted certificates or required roots."""
 
 from __future__ import annotations
 
@@ -99,7 +99,7 @@ def host(tmp_path: Path) -> Host:
 
 
 class TestRoots:
-    def test_a_root(self) -> None:
+    def test_reads_a_root_certificate(self) -> None:
         (root,) = read_roots([one("example-2026", OLD)], NOW)
         assert (root.subject, root.fingerprint) == ("CN=Old", OLD.certificate.fingerprint(hashes.SHA256()).hex())
         assert root.not_after == OLD.certificate.not_valid_after_utc
@@ -313,7 +313,7 @@ class TestSystem:
 
 
 class TestExpired:
-    """An expired root is not added, and stays until it is absent."""
+    """An expired root is never added. An installed one stays until its state is set to `absent`."""
 
     def test_system(self, host: Host) -> None:
         with pytest.raises(TlsError, match=r"The root x expired on .* not added to .*local/share/ca-certificates"):
@@ -403,7 +403,7 @@ class TestBundles:
         assert host.state() == before
         assert not (tmp_path / "a.pem").exists()
 
-    def test_without_the_system(self, host: Host, tmp_path: Path) -> None:
+    def test_bundle_only_leaves_the_system_trust_store_unchanged(self, host: Host, tmp_path: Path) -> None:
         store = TrustStore(read_roots([one("old", OLD)], NOW), host.system, host.run, anchors=False)
         store.apply(store.plan([BundleFile(str(tmp_path / "app.pem"))]))
         assert host.ran == []
@@ -501,7 +501,7 @@ class TestKeystores:
         self.apply(keystore, one("old", OLD))
         for command in keytool.commands:
             assert ("-list" in command) or keystore.path not in command
-            # The directory may belong to the user of an application, who could replace a file of root by a link.
+            # An application user may own the directory and could replace a root-owned file with a link.
             worked_on = Path(command[command.index("-keystore") + 1])
             assert "-list" in command or worked_on.parent.parent != Path(keystore.path).parent
         assert Path(keystore.path).stat().st_mode & 0o777 == 0o640
@@ -575,7 +575,7 @@ class TestModule:
         monkeypatch.setattr(runner.module, "ROOT", str(tmp_path))
         return runner
 
-    def test_four_runs(self, module: Runner, host: Host, tmp_path: Path) -> None:
+    def test_check_mode_and_idempotence(self, module: Runner, host: Host, tmp_path: Path) -> None:
         bundles = [{"path": str(tmp_path / "app.pem"), "mode": "0600"}]
         _check, done, _again, _last = module.four_runs(roots=[one("old", OLD)], bundles=bundles)
         assert done["changed_files"] == [str(host.anchors / "old.crt"), str(tmp_path / "app.pem")]
@@ -612,6 +612,6 @@ class TestModule:
         now = dt.datetime.now(dt.timezone.utc).isoformat()
         seen = {"name": "www:443", "anchor": {"fingerprint_sha256": fingerprint(NEW)}, "checked_at": now}
         module.four_runs(roots=[one("old", OLD, "absent")], census=[seen])
-        # It is gone: no census is needed any longer.
+        # The root is already removed, so no census is required.
         assert not module(roots=[one("old", OLD, "absent")])["changed"]
         assert not list(host.anchors.iterdir())

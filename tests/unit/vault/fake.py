@@ -61,7 +61,7 @@ Script = Union[Answer, Callable[[Seen], Answer]]
 
 
 class Stream(io.RawIOBase):
-    """A response body in pieces. An exception among them is raised in its turn."""
+    """A chunked response body. A chunk that is an exception is raised when the reader reaches it."""
 
     def __init__(self, pieces: Iterable[bytes | BaseException]) -> None:
         self._pieces = list(pieces)
@@ -88,7 +88,7 @@ class FakeVault:
         self.seen: list[Seen] = []
         self.sessions: list[FakeSession] = []
         self._answers: dict[tuple[str, str, str | None], list[Script]] = {}
-        # The answer of a standby without a leader to a request that it must not forward.
+        # A standby with no leader returns this response to a request that it must not forward.
         self.on("GET", "sys/internal/ui/mounts", errors("local node not active but active cluster node not found"), 500)
 
     def on(

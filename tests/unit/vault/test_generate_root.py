@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the generation of root tokens from key shares, and the check whether a server allows it."""
+"""Test root token generation from key shares, and the detection of servers that do not allow it."""
 
 from __future__ import annotations
 
@@ -76,9 +76,7 @@ class TestGenerateRoot:
             generate_root(vault.client(), SHARES)
 
     @pytest.mark.parametrize(("status", "message"), [(403, "permission denied"), (405, "unsupported operation")])
-    def test_error_of_a_server_that_refuses_suggests_solutions(
-        self, vault: FakeVault, status: int, message: str
-    ) -> None:
+    def test_error_suggests_solutions_if_the_server_refuses(self, vault: FakeVault, status: int, message: str) -> None:
         vault.on("GET", "sys/generate-root/attempt", errors(message), status)
         with pytest.raises(
             VaultConfigError, match=f"{message}.*vault_recovery_auth.*disable_unauthed_generate_root"
@@ -89,7 +87,7 @@ class TestGenerateRoot:
 
 
 @pytest.mark.parametrize(("status", "allowed"), [(200, True), (403, False), (405, False), (503, None), (500, None)])
-def test_queries_whether_a_node_allows_it(vault: FakeVault, status: int, allowed: bool | None) -> None:
+def test_queries_whether_a_node_allows_generate_root(vault: FakeVault, status: int, allowed: bool | None) -> None:
     vault.on("GET", "sys/generate-root/attempt", {}, status)
     assert is_allowed(vault.client()) is allowed
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The watchdog: which failures it detects, when it reports them, and when it reports their end."""
+"""Test which failures the watchdog detects, and when it reports them as new and as resolved."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def config(**changed: Any) -> dict[str, Any]:
 
 
 class World:
-    """Prometheus, Alertmanager and a webhook that a test can break, with a run every 30 seconds."""
+    """Simulate Prometheus, Alertmanager and a webhook that can fail. The watchdog runs every 30 seconds."""
 
     def __init__(self, folder: Path) -> None:
         self.settings = Settings.from_config(config(state_directory=str(folder)))
@@ -251,7 +251,7 @@ def test_refused_alert_fails_the_runs_during_the_outage(world: World) -> None:
     assert world.look()["problem"] is None
 
 
-def test_unreadable_ca_file_is_a_reported_blind_spot(world: World, monkeypatch: Any) -> None:
+def test_unreadable_ca_file_is_reported_as_a_blind_spot(world: World, monkeypatch: Any) -> None:
     def fetch(*_arguments: Any) -> Answer:
         raise HttpError("ca", "No CA.")
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Expiry dates of certificates: the parser compared with the cryptography package, and other file contents."""
+"""Test the certificate expiry parser against the cryptography package and with other file contents."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ WHOLE = der(certificate(NOW))
     serial=st.integers(1, 2**158),
     extensions=st.integers(0, 20),
 )
-def test_date_is_the_one_in_the_certificate(seconds: int, name: str, serial: int, extensions: int) -> None:
+def test_expiry_date_matches_the_certificate(seconds: int, name: str, serial: int, extensions: int) -> None:
     end = EARLY + dt.timedelta(seconds=seconds)
     one = certificate(end, name, serial, extensions)
     assert certificates.expiries(der(one)) == [end]

@@ -1,7 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Checks of Vault, log store, Prometheus, Alertmanager, certificates: unreachable, unhealthy and unchecked differ."""
+"""Test the checks of Vault, the log store, Prometheus, Alertmanager and certificates.
+
+Unreachable, unhealthy and unchecked are distinct states.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +36,7 @@ def options(**config: Any) -> Options:
 def scan(
     config: dict[str, Any], *answers: Answer | HttpError | int, peer: Callable[..., bytes] | None = None
 ) -> tuple[Scan, str, list[str], list[float]]:
-    """Scan one target that gives these answers in order. Return the result, the requested URLs and the pauses."""
+    """Scan one target that sends these responses in order. Return the result, the requested URLs and the delays."""
     asked: list[str] = []
     slept: list[float] = []
     left = list(answers)
@@ -72,7 +75,7 @@ def test_vault_is_healthy_with_these_codes(status: int) -> None:
         (204, "is not ready"),
     ],
 )
-def test_vault_is_unhealthy_with_other_codes_which_are_explained(status: int, words: str) -> None:
+def test_other_vault_status_codes_are_unhealthy_and_explained(status: int, words: str) -> None:
     seen, _state, _asked, _slept = scan({"vault": [VAULT]}, status, status)
     (finding,) = seen.findings
     assert finding.rule == "infrastructure.unhealthy"
@@ -85,7 +88,7 @@ def test_vault_is_unhealthy_with_other_codes_which_are_explained(status: int, wo
 @pytest.mark.parametrize(
     ("kind", "path"), [("prometheus", "/-/ready"), ("alertmanager", "/-/ready"), ("vault", "/v1/sys/health")]
 )
-def test_each_kind_has_its_path_also_behind_a_prefix(kind: str, path: str) -> None:
+def test_each_kind_uses_its_path_with_or_without_a_prefix(kind: str, path: str) -> None:
     for url in (f"http://m:9090/prefix/{path[1:]}", "http://m:9090/prefix", "http://m:9090/prefix/"):
         assert scan({kind: [{"name": "m", "url": url}]}, 200)[2] == [f"http://m:9090/prefix{path}"]
 
@@ -169,7 +172,7 @@ def test_target_without_a_result_by_the_deadline_is_a_blind_spot(monkeypatch: py
     assert seen.blind == ["The log store could not be checked: no result within 0.1 seconds."]
 
 
-def test_host_without_free_threads_checks_in_sequence(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_checks_run_sequentially_if_no_thread_can_start(monkeypatch: pytest.MonkeyPatch) -> None:
     def start(_self: object) -> None:
         raise RuntimeError("can't start new thread")
 
@@ -223,7 +226,7 @@ def test_endpoint_with_an_expired_certificate_is_reported_as_expired_not_as_unre
     assert "certificate has expired" in finding.summary
 
 
-def test_endpoint_with_another_name_is_reported_unless_that_name_is_configured(authority: Authority) -> None:
+def test_hostname_mismatch_is_reported_unless_the_name_is_configured(authority: Authority) -> None:
     tls = authority.issue("elsewhere", ["vault.example"], days=20)
     (finding,) = endpoint(authority, tls).findings
     assert (finding.rule, finding.severity) == ("infrastructure.certificate", "high")
@@ -286,7 +289,7 @@ def test_scan_runs_in_this_process_if_no_child_can_be_started(monkeypatch: pytes
         assert len(running.finish()[0].blind) == 1
 
 
-def test_failed_child_process_makes_everything_blind(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_failed_child_process_makes_every_check_a_blind_spot(monkeypatch: pytest.MonkeyPatch) -> None:
     import os
 
     monkeypatch.setattr(infrastructure, "scan", lambda *_: os._exit(9))
@@ -296,7 +299,7 @@ def test_failed_child_process_makes_everything_blind(monkeypatch: pytest.MonkeyP
     assert (len(seen.blind), seen.findings, state) == (2, [], "blind")
 
 
-def test_findings_contain_no_path_of_a_url() -> None:
+def test_findings_contain_no_url_path() -> None:
     store = {"url": "https://es/secret?key=secret", "type": "http"}
     seen, *_rest = scan({"log_store": store}, 403, 403)
     assert "secret" not in str(seen)

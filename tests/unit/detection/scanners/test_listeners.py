@@ -45,7 +45,7 @@ def only(tree: Tree, *allowed: dict[str, Any], **more: Any) -> Finding:
     return result.findings[0]
 
 
-def test_built_in_entries_need_no_search_for_processes(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_built_in_entries_need_no_process_lookup(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     for inode, (protocol, port, _reason) in enumerate(DEFAULTS, start=1):
         tree.socket(protocol, ("0.0.0.0", port), inode)
         tree.socket(f"{protocol}6", ("::", port), inode + 100)
@@ -53,13 +53,13 @@ def test_built_in_entries_need_no_search_for_processes(tree: Tree, monkeypatch: 
     assert scan(tree) == Scan([], [])
 
 
-def test_without_built_in_entries_all_are_reported(tree: Tree) -> None:
+def test_all_listeners_are_reported_without_built_in_entries(tree: Tree) -> None:
     for inode, (protocol, port, _reason) in enumerate(DEFAULTS, start=1):
         tree.socket(protocol, ("0.0.0.0", port), inode)
     assert len(scan(tree, defaults=False).findings) == len(DEFAULTS)
 
 
-def test_port_of_another_protocol_is_another_port(tree: Tree) -> None:
+def test_allowed_tcp_port_does_not_allow_the_udp_port(tree: Tree) -> None:
     tree.socket("udp", ("0.0.0.0", 22), 1)
     assert only(tree).subject == "udp 0.0.0.0:22 an unknown program"
 
@@ -138,27 +138,27 @@ def test_loopback_can_be_allowed_by_name(tree: Tree) -> None:
     assert only(tree, {"address": "loopback"}).evidence["port"] == 4445
 
 
-def test_user_is_the_one_who_opened_the_socket_or_has_it_now(tree: Tree) -> None:
+def test_user_matches_the_socket_creator_or_its_current_owner(tree: Tree) -> None:
     tree.process(60, "named", "/usr/sbin/named", uid=33, sockets=[500])
     tree.socket("tcp", ("0.0.0.0", 53), 500, uid=0)
     assert scan(tree, {"user": "www"}).findings == scan(tree, {"user": "root"}).findings == []
 
 
 @pytest.mark.parametrize("more", [{"cgroup": f"/docker/{ID}"}, {"user": 2}])
-def test_program_on_another_file_system_is_another_program(tree: Tree, more: dict[str, Any]) -> None:
+def test_same_path_on_another_file_system_does_not_match(tree: Tree, more: dict[str, Any]) -> None:
     tree.process(60, "nginx", "/usr/sbin/nginx", sockets=[500], **more)
     tree.socket("tcp", ("0.0.0.0", 4444), 500)
     assert only(tree, {"program": "/usr/sbin/*"}).evidence["program"].endswith(": /usr/sbin/nginx")
     assert scan(tree, {"program": "*: /usr/sbin/nginx"}).findings == []
 
 
-def test_updated_program_is_still_the_same(tree: Tree) -> None:
+def test_updated_program_still_matches(tree: Tree) -> None:
     tree.process(60, "nginx", "/usr/sbin/nginx (deleted)", sockets=[500])
     tree.socket("tcp", ("0.0.0.0", 4444), 500)
     assert scan(tree, {"program": "/usr/sbin/nginx"}).findings == []
 
 
-def test_udp_ports_that_the_kernel_assigns_to_clients(tree: Tree) -> None:
+def test_ephemeral_udp_client_ports(tree: Tree) -> None:
     tree.socket("udp", ("0.0.0.0", 41000), 500)
     tree.socket("udp6", ("::", 20000), 501)
     assert only(tree).evidence["port"] == 20000
@@ -205,7 +205,7 @@ def test_blind_spots_are_reported(tree: Tree, monkeypatch: pytest.MonkeyPatch) -
         ({"port": 22, "reason": ""}, "reason"),
     ],
 )
-def test_invalid_entry_is_named(entry: dict[str, Any], message: str) -> None:
+def test_error_identifies_the_invalid_entry(entry: dict[str, Any], message: str) -> None:
     with pytest.raises(ConfigError, match=message):
         options(entry)
 

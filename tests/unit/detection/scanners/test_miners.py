@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Signs of miners, and harmless programs that look similar."""
+"""Test indicators of cryptocurrency miners, and harmless programs that look similar."""
 
 from __future__ import annotations
 
@@ -129,7 +129,7 @@ def test_arguments_of_miners(command: list[str | bytes]) -> None:
         [""],
     ],
 )
-def test_arguments_of_others(command: list[str | bytes]) -> None:
+def test_arguments_of_harmless_programs(command: list[str | bytes]) -> None:
     assert arguments.match(_line(command)) is None
 
 
@@ -153,7 +153,7 @@ def test_any_command_line_can_be_scanned(command: list[bytes]) -> None:
 
 
 @given(st.lists(st.text("abc/-= ", max_size=12).map(str.encode), max_size=8), st.integers(0, 8))
-def test_sign_is_found_at_any_position(command: list[bytes], at: int) -> None:
+def test_indicator_is_found_at_any_position(command: list[bytes], at: int) -> None:
     command.insert(at, b"stratum+tcp://pool.example:3333")
     assert arguments.match(b"x\0" + b"\0".join(command) + b"\0")
 

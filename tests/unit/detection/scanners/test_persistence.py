@@ -63,7 +63,7 @@ def tree(tmp_path: Path) -> Tree:
         ("/home/ada/.config/systemd/user/x.path", UNIT),
     ],
 )
-def test_each_place_has_its_rule(tree: Tree, path: str, rule: str) -> None:
+def test_each_location_has_a_rule(tree: Tree, path: str, rule: str) -> None:
     tree.file(path, "x")
     assert tree.paths(rule) == {path}
     assert rule in RULES
@@ -120,7 +120,7 @@ def test_folders_for_setuid_files_are_configurable(tree: Tree) -> None:
 
 
 @pytest.mark.parametrize("folders", [("/opt", "/opt/app/"), ("/opt/app", "/opt/")])
-def test_folder_within_another_has_its_subfolders_scanned(tree: Tree, folders: tuple[str, ...]) -> None:
+def test_subfolders_of_a_nested_folder_are_scanned(tree: Tree, folders: tuple[str, ...]) -> None:
     tree.file("/opt/app/bin/x", "x", 0o4755)
     assert "/opt/app/bin/x" in tree.persistence(*folders).items
 
@@ -134,7 +134,7 @@ def test_too_many_subfolders_are_a_blind_spot(tree: Tree, monkeypatch: pytest.Mo
     assert sum(item.rule == SETUID for item in seen.items.values()) == 2
 
 
-def test_accounts_with_uid_0_are_items(tree: Tree) -> None:
+def test_accounts_with_uid_0_are_recorded(tree: Tree) -> None:
     tree.file("/etc/passwd", f"{PASSWD}toor:x:00:0::/:/bin/sh\n#no:x:0:0::/:\nhalf:x:0\n\n:x:0:0::/:/bin/sh\n")
     assert set(tree.items(UID0)) == {"/etc/passwd:root", "/etc/passwd:toor", "/etc/passwd:"}
 
@@ -147,7 +147,7 @@ def test_accounts_beyond_the_size_limit_are_reported(tree: Tree) -> None:
 
 
 @pytest.mark.parametrize("line", ["a::0:0", "a::0:0:", "a:x:0:0:Ada", "a:x:0:0:Ada:/x"])
-def test_account_may_have_a_short_line_as_in_the_c_library(line: str) -> None:
+def test_short_passwd_line_is_accepted_as_in_libc(line: str) -> None:
     assert [account.uid for account in parse(line)] == [0]
 
 

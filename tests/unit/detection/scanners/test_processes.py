@@ -90,7 +90,7 @@ def test_miner_by_its_arguments(tree: Tree) -> None:
     assert finding.evidence["command"] == "nginx -o stratum+tcp://h:443 -p ***"
 
 
-def test_arguments_of_the_scans_ancestors_are_ignored(tree: Tree) -> None:
+def test_arguments_of_scanner_ancestors_are_ignored(tree: Tree) -> None:
     tree.process(49, "sh", "/bin/dash", ["pssh", "stratum+tcp://h:443"], ppid=1)
     shutil.rmtree(tree.root / "50")
     tree.process(50, "custodes", "/usr/bin/python3", ["custodes", "stratum+tcp://h:443"], ppid=49)
@@ -194,7 +194,7 @@ def test_imitation_of_a_kernel_thread(tree: Tree, name: str, as_title: bool) -> 
     assert (finding.rule, finding.subject) == ("process.kernel_thread_imitation", "/usr/bin/perl")
 
 
-def test_program_that_the_kernel_is_starting_has_the_name_of_a_thread(tree: Tree) -> None:
+def test_starting_program_is_not_mistaken_for_a_fake_kernel_thread(tree: Tree) -> None:
     """The scan reads the name a second time."""
 
     class Later(Proc):
@@ -210,7 +210,7 @@ def test_program_that_the_kernel_is_starting_has_the_name_of_a_thread(tree: Tree
     assert processes.scan(Later(str(tree.root)), Options.from_config({})).findings == []
 
 
-def test_process_whose_first_thread_has_ended_is_scanned_by_another_thread(tree: Tree) -> None:
+def test_process_is_scanned_through_another_thread_after_its_main_thread_exits(tree: Tree) -> None:
     tree.process(60, "a", None)
     tree.process("60/task/60", "a", None)
     tree.process("60/task/61", "a", "/opt/xmrig", ["a"])
@@ -297,7 +297,7 @@ def test_hostile_names_stay_on_one_line_and_hide_nothing(tree: Tree) -> None:
 
 
 @pytest.mark.parametrize("command", [[b"y" * 3_000_000, "--donate-level"], ["y"] * 10_001, [b"y " * 10_001]])
-def test_too_long_command_line_is_reported(tree: Tree, command: list[str | bytes]) -> None:
+def test_oversized_command_line_is_reported(tree: Tree, command: list[str | bytes]) -> None:
     tree.process(60, "a", "/opt/a", command)
     assert scan(tree) == Scan([], ["A command line is too long to be scanned completely: /opt/a"])
     tree.process(61, "a", "/opt/a", [*["y"] * 9_000, "--donate-level=1"])
@@ -313,7 +313,7 @@ def test_blind_spots_are_reported(tree: Tree, tmp_path: Path) -> None:
     assert ["Process 1 is hidden" in blind[0], "mountinfo" in blind[1], "net/tcp" in blind[2]] == [True, True, True]
 
 
-def test_program_with_an_unreadably_long_path_gets_the_other_checks(tree: Tree) -> None:
+def test_other_checks_run_if_the_program_path_is_too_long_to_read(tree: Tree) -> None:
     class Deep(Proc):
         def link(self, name: str) -> str:
             if name == "60/exe":
@@ -360,7 +360,7 @@ def test_missing_permission_is_reported_once(tree: Tree) -> None:
         ({"surprise": 1}, "surprise"),
     ],
 )
-def test_invalid_option_is_named(config: dict[str, Any], message: str) -> None:
+def test_error_identifies_the_invalid_option(config: dict[str, Any], message: str) -> None:
     with pytest.raises(ConfigError, match=message):
         Options.from_config(config)
 
@@ -373,7 +373,7 @@ def start(tmp_path: Path) -> Iterator[Callable[..., int]]:
     started = []
 
     def starter(arguments: Sequence[str | bytes], **options: Any) -> int:
-        """Start a program and wait until it runs: a Python program prints a line, others have replaced Python."""
+        """Start a program and wait until it prints a line (Python programs) or has replaced Python (all others)."""
         process = subprocess.Popen(arguments, stdin=subprocess.PIPE, stdout=subprocess.PIPE, **options)
         started.append(process)
         assert process.stdout
@@ -461,7 +461,7 @@ def test_real_program_with_the_name_of_a_kernel_thread(start: Callable[..., int]
     assert set(found(pid)) == {"process.kernel_thread_imitation"}
 
 
-def test_real_process_whose_first_thread_has_ended(start: Callable[..., int]) -> None:
+def test_real_process_after_its_main_thread_exits(start: Callable[..., int]) -> None:
     code = (
         "import ctypes, threading, time; "
         f"threading.Thread(target=lambda: (time.sleep(1), exec({WAIT!r}, {{}}))).start(); "
@@ -472,7 +472,7 @@ def test_real_process_whose_first_thread_has_ended(start: Callable[..., int]) ->
     assert set(found(pid)) == {"process.miner_arguments"}
 
 
-def test_real_tests_have_no_findings(start: Callable[..., int]) -> None:
+def test_real_test_processes_have_no_findings(start: Callable[..., int]) -> None:
     pid = start([sys.executable, "-c", WAIT])
     assert found(pid) == {}
     everything = processes.scan(Proc(), Options.from_config({}))

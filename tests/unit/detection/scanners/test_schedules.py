@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Every place for scheduled jobs is scanned, and nothing else is reported as one."""
+"""Test that every location of scheduled jobs is scanned, and that nothing else is reported as a job."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ TIMERS = [
 
 
 @pytest.mark.parametrize("folder", TIMERS)
-def test_timer_and_the_service_of_its_name_are_found(tree: Tree, folder: str) -> None:
+def test_timer_and_service_with_the_same_name_are_found(tree: Tree, folder: str) -> None:
     timer(tree, folder, "backup")
     assert tree.paths(TIMER) == {f"{folder}/backup.timer", f"{folder}/backup.service"}
 
@@ -105,7 +105,7 @@ def test_home_without_an_account_is_scanned(tree: Tree) -> None:
         ("[Timer]\nUnit=mount.target\n", "mount.target"),
     ],
 )
-def test_unit_named_by_a_timer_belongs_to_it(tree: Tree, text: str, service: str) -> None:
+def test_unit_that_a_timer_activates_belongs_to_the_timer(tree: Tree, text: str, service: str) -> None:
     tree.file("/etc/systemd/system/a.timer", text)
     tree.file(f"/usr/lib/systemd/system/{service}")
     tree.file("/usr/lib/systemd/system/ssh.service")
@@ -144,7 +144,7 @@ def test_folder_with_two_names_is_scanned_once(tree: Tree) -> None:
     assert tree.paths(TIMER) == {"/usr/lib/systemd/system/a.timer", "/usr/lib/systemd/system/a.service"}
 
 
-def test_link_to_a_scanned_unit_has_no_content_but_other_links_do(tree: Tree) -> None:
+def test_link_content_is_hashed_unless_the_target_is_a_scanned_unit(tree: Tree) -> None:
     tree.file("/usr/lib/systemd/system/real.service", "vendor's")
     tree.link("/etc/systemd/system/alias.service", "/usr/lib/systemd/system/real.service")
     tree.file("/opt/evil.service", "evil")
@@ -168,7 +168,7 @@ def test_only_timers_and_their_services_count_among_transient_units(tree: Tree) 
 
 @pytest.mark.parametrize("name", ["a.timer", "x\n.timer", os.fsdecode(b"\xff.timer"), ".timer", "@.timer", "@@.timer"])
 @pytest.mark.parametrize("content", [b"", b"Unit=\nUnit=@\n", b"\xff\0Unit=\xff@.service\n", b"Unit=" + b"a" * 100_000])
-def test_hostile_timers_are_items(tree: Tree, name: str, content: bytes) -> None:
+def test_hostile_timers_are_recorded(tree: Tree, name: str, content: bytes) -> None:
     tree.file(f"/home/ada/.config/systemd/user/{name}", content)
     assert tree.paths(TIMER) == {f"/home/ada/.config/systemd/user/{name}"}
 
@@ -185,14 +185,14 @@ def test_hostile_files_in_place_of_units_cause_no_error(tree: Tree) -> None:
     assert tree.everything().blind == []
 
 
-def test_unreadable_place_is_reported_by_the_scanner(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unreadable_location_is_reported_by_the_scanner(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     refuse(monkeypatch, "scandir", tree.folder("/var/spool/cron/crontabs"), errno.EACCES)
     seen = tree.scheduled()
     assert seen.blind == ["/var/spool/cron/crontabs cannot be read: Permission denied."]
     assert seen.is_unseen("/var/spool/cron/crontabs/ada")
 
 
-def test_without_the_accounts_no_file_counts_as_deleted(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_file_counts_as_deleted_if_accounts_are_unavailable(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     refuse(monkeypatch, "open", tree.at("/etc/passwd"), errno.EACCES)
     seen = tree.scheduled()
     assert seen.blind == ["/etc/passwd cannot be read: Permission denied."]
