@@ -56,6 +56,8 @@ def start(lab: Lab, progress: Progress) -> tuple[VaultCluster, Seed]:
     with progress.task("Start and initialize three nodes: TLS, Raft, auto-unseal by the KMS"):
         cluster = lab.cluster("prod")
         cluster.initialize(wait_voters=False)
+        # By default, a new node must be healthy for 10 s before it votes. The snapshot includes this setting.
+        cluster.client().write("sys/storage/raft/autopilot/configuration", server_stabilization_time="1s")
     with progress.task("Write secrets, policies and logins, and connect a database"):
         seeded = seed(cluster, lab)
     if not seeded.dynamic_canaries:

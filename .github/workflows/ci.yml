@@ -49,6 +49,6 @@ jobs:
       - uses: actions/setup-python@v5
         with:
           python-version: "3.13"
-      - run: make setup
+      - run: make setup PYTHON_BIN=python3.13
       - run: .venv/bin/uv pip install --no-config --python .venv/bin/python "ansible-core==2.21.*"
       - run: make unit

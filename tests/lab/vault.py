@@ -251,6 +251,9 @@ class VaultCluster:
                     "path": str(node.data),
                     "node_id": node.name,
                     "performance_multiplier": "1",
+                    # By default, autopilot promotes new nodes only every 10 s.
+                    "autopilot_reconcile_interval": "1s",
+                    "autopilot_update_interval": "500ms",
                     # Vault does not start with an empty list.
                     **({"retry_join": join} if join else {}),
                 }

@@ -38,10 +38,12 @@ if [ -x "$venv/bin/python" ] && [ -f "$stamp" ] && [ "$(cat "$stamp")" = "$(want
 fi
 
 # ansible-core 2.19 runs on Python 3.11 to 3.13. Each candidate is run, because version managers leave stubs on PATH. The result is
-# the base interpreter, because an activated .venv is about to be removed.
+# the base interpreter, because an activated .venv is about to be removed. The Python of the distribution is first: it is
+# optimized, and needs a third less CPU time than a default build of pyenv. PYTHON_BIN chooses another one.
 find_python() {
-    local candidate
-    for candidate in python3.13 python3.12 python3.11 python3; do
+    local candidate candidates=(python3.13 python3.12 python3.11 python3)
+    [[ ":$PATH:" != *:/usr/bin:* ]] || candidates=(/usr/bin/python3 "${candidates[@]}")
+    for candidate in "${PYTHON_BIN:-${candidates[@]}}"; do
         "$candidate" -c '
 import sys, ensurepip, venv
 if not (3, 11) <= sys.version_info[:2] <= (3, 13):

@@ -5,8 +5,10 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
 import re
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -45,6 +47,8 @@ def place(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeInstallations:
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("PATH", f"{place.path}:/usr/bin:/bin")
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+
+    place.on_path("micromamba", "installs nothing")
 
     def install(program: Program, target: Path, _progress: object) -> None:
         place.program(target, "OpenBao v2.6.2 (packaged)" if program is OPENBAO else "Vault v1.21.0 (built)")
@@ -214,3 +218,16 @@ def test_each_build_has_its_own_cache_entry(place: FakeInstallations) -> None:
     full = binaries.Built("vault", "HashiCorp Vault", VAULT.package, "long")
     assert full.cached != VAULT.cached
     assert os.path.commonpath([full.cached, VAULT.cached]) == str(place.folder / "cache" / "custodes-lab")
+
+
+@pytest.mark.parametrize(("content", "used"), [("pinned", True), ("tampered", False)])
+def test_uses_vault_from_conda_forge_only_with_its_checksum(
+    place: FakeInstallations, monkeypatch: pytest.MonkeyPatch, content: str, used: bool
+) -> None:
+    monkeypatch.setattr("platform.machine", lambda: "x86_64")
+    (place.path / "micromamba").write_text(
+        '#!/bin/sh\nfor one; do case $one in --root-prefix=*) bin="${one#*=}/envs/lab/bin";; esac; done\n'
+        f'mkdir -p "$bin" && printf {content} >"$bin/vault"\n'
+    )
+    installed = binaries.binary(replace(VAULT, sha256=hashlib.sha256(b"pinned").hexdigest())).read_text()
+    assert (installed == content, "(built)" in installed) == (used, not used)

@@ -40,7 +40,12 @@ def test_setup_ignores_user_settings_and_builds_nothing(tmp_path: Path) -> None:
     python.parent.mkdir()
     python.write_text(PYTHON.replace("@ROOT@", str(tmp_path)))
     python.chmod(0o755)
-    environment = {"PATH": f"{python.parent}:{os.environ['PATH']}", "LC_ALL": "xx_XX.UTF-8", "HOME": str(tmp_path)}
+    environment = {
+        "PATH": os.environ["PATH"],
+        "PYTHON_BIN": str(python),
+        "LC_ALL": "xx_XX.UTF-8",
+        "HOME": str(tmp_path),
+    }
     subprocess.run([tmp_path / "tests" / "tools" / "setup.sh"], env=environment, check=True, capture_output=True)
     pip, uv, ansible = (tmp_path / "log").read_text().splitlines()
     assert uv.startswith("uv pip install --no-config ")
