@@ -238,12 +238,13 @@ def test_boolean_role_options_use_the_bool_filter(role: str) -> None:
     if not names:
         return
     # Modules convert their own options, so a variable passed directly to a module needs no filter.
-    bare = re.compile(rf"(?<![\w'])({names})\b(?! \| bool\b)")
+    bare = re.compile(rf"(?<![\w'])(?<!set )({names})\b(?! \| bool\b)")
     found = [
         f"{file.relative_to(ROOT)}: {line.strip()}"
         for file in sorted([*folder.glob("tasks/*.yml"), *folder.glob("vars/*.yml"), *folder.glob("templates/*")])
         for line in file.read_text().splitlines()
-        if bare.search(line) and not re.fullmatch(rf' *\w+: "{{{{ ({names}) }}}}"', line)
+        if bare.search(line)
+        and not (file.parent.name == "tasks" and re.fullmatch(rf' *\w+: "{{{{ ({names}) }}}}"', line))
     ]
     assert found == []
 

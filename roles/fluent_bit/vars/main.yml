@@ -4,7 +4,7 @@ __fluent_bit_config_file: "{{ fluent_bit_config_directory }}/custodes.{{ 'yaml' 
 __fluent_bit_on_hosts: "{{ fluent_bit_manifest | length == 0 }}"
 __fluent_bit_local_file:
   path: "{{ fluent_bit_local_directory }}"
-  max_bytes: "{{ fluent_bit_local_max_bytes }}"
-  keep: "{{ fluent_bit_local_keep }}"
+  max_bytes: "{{ fluent_bit_local_max_bytes | int }}"
+  keep: "{{ fluent_bit_local_keep | int }}"
 # Relative to the directory of ansible-playbook.
 __fluent_bit_manifest: "{{ [lookup('ansible.builtin.env', 'PWD'), fluent_bit_manifest] | path_join }}"
