@@ -2,7 +2,7 @@
 # Recover a Vault cluster whose majority of nodes is permanently lost. At least one node must still have its data.
 # Runbook: docs/runbooks/disasters/vault-quorum-lost.md
 #
-#   ansible-playbook -i inventory playbooks/recover_vault_quorum.yml -e '{"vault_quorum_lost": ["vault-2", "vault-3"]}'
+#   ansible-playbook -i inventory custodes.security_dr.recover_vault_quorum -e '{"vault_quorum_lost": ["vault-2", "vault-3"]}'
 #
 # The inventory group `vault` must contain every node of the cluster, with its vault_api_addr. Without vault_quorum_lost, the
 # playbook changes nothing and names the nodes that do not answer. The recovery makes the data of the survivors authoritative
@@ -51,7 +51,8 @@
         tasks_from: preflight
 
 - name: Lock the nodes
-  hosts: vault_quorum_survivors:vault_quorum_aside:vault_quorum_rejoin
+  # A missing group would cause a warning. The pattern '!all' matches no host.
+  hosts: "{{ ['vault_quorum_survivors', 'vault_quorum_aside', 'vault_quorum_rejoin'] | select('in', groups | default([])) | default('!all', true) }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   ignore_unreachable: true
@@ -72,6 +73,7 @@
   connection: local
   gather_facts: false
   vars: *controller
+  module_defaults: *connection
   tasks:
     - name: Check the locks of the nodes
       ansible.builtin.include_role:
@@ -81,8 +83,16 @@
       vars: *lock
       when: __vault_quorum_plan.action != 'nothing'
 
+    - name: Check the cluster again, now that it is locked
+      ansible.builtin.include_role:
+        name: custodes.security_dr.vault_quorum
+        tasks_from: recheck
+        rolespec_validate: false
+      vars: *lock
+      when: __vault_quorum_plan.action == 'recover'
+
 - name: Step 3 - Move the data of the lost nodes aside
-  hosts: vault_quorum_aside
+  hosts: "{{ groups['vault_quorum_aside'] | default('!all', true) }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   any_errors_fatal: true
@@ -93,7 +103,7 @@
         tasks_from: aside
 
 - name: Step 4 - Create a cluster of the survivors
-  hosts: vault_quorum_survivors
+  hosts: "{{ groups['vault_quorum_survivors'] | default('!all', true) }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   any_errors_fatal: true
@@ -118,7 +128,7 @@
       when: not ansible_check_mode and __vault_quorum_plan.action != 'nothing'
 
 - name: Step 6 - Let the lost nodes join with empty data folders
-  hosts: vault_quorum_rejoin
+  hosts: "{{ groups['vault_quorum_rejoin'] | default('!all', true) }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   any_errors_fatal: true

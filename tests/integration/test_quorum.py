@@ -16,6 +16,7 @@ import pytest
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.playbook import FORKED_VAULT_MODULES, Origin, Playbook, accessors, make_origin
+from lab.processes import wait_for
 from lab.vault import VaultNode
 
 STEPS = [
@@ -138,15 +139,36 @@ def shamir(lab: Lab) -> Iterator[Loss]:
 
 
 @pytest.mark.vault
+def test_nodes_that_return_after_the_preflight_are_not_stopped(unsealed_by_kms: Loss, tmp_path: Path) -> None:
+    loss, cluster = unsealed_by_kms, unsealed_by_kms.origin.cluster
+    pid = loss.survivor.pid
+    for node in loss.lost:
+        node.kill()
+    run = loss.playbook(tmp_path, *loss.lost, env=FORKED_VAULT_MODULES).start()
+    run.wait_for_task("Show the planned steps")
+    run.pause()
+    cluster.start()
+    cluster.wait_active()
+    run.resume()
+    refused = run.finish()
+    assert refused.rc == 2, refused.output
+    assert "the state of the cluster has changed since the preflight" in refused.words
+    loss.assert_untouched(pid)
+    assert list(cluster.folder.glob("*/data/aside-*")) == list(cluster.folder.glob("*/recovery.lock")) == []
+
+
+@pytest.mark.vault
 def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_nodes(
     unsealed_by_kms: Loss, ansible: Ansible, tmp_path: Path
 ) -> None:
     loss, (one, two) = unsealed_by_kms, unsealed_by_kms.lost
     pid = loss.survivor.pid
     one.stop()
+    loss.origin.cluster.wait_active()
     assert "The quorum is not lost: " in loss.decision(ansible, one)["msg"]
     # A node that hangs may be alive behind a broken network.
     two.pause()
+    wait_for("the survivor is not the leader", lambda: loss.survivor.health() != 200)
     hangs = loss.decision(ansible, one, two)["msg"]
     assert f"{loss.names(two)[0]} does not answer this controller, but may be alive: Vault runs there" in hangs
     hangs = loss.decision(ansible, one, two, unseen=[one, two])["msg"]
@@ -161,7 +183,7 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
     assert refused.rc == 2, refused.output
     assert "In vault_quorum_lost: nothing" in refused.words
     first, second = sorted(loss.names(one, two))
-    assert f"""-e '{{"vault_quorum_lost": ["{first}", "{second}"]}}'""" in refused.words.replace('\\"', '"')
+    assert f"Nodes that do not answer: {first}, {second}." in refused.words
     loss.assert_untouched(pid)
     checked = loss.playbook(tmp_path, one, two, env=FORKED_VAULT_MODULES).run("--check")
     assert checked.rc == 0, checked.output

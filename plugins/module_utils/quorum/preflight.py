@@ -244,8 +244,6 @@ def _unmatched_hosts(
 
 def _lost_mismatch(lost: Sequence[str], found: Sequence[str], without_host: Sequence[Mapping[str, Any]]) -> str:
     """Return the problem that vault_quorum_lost differs from the nodes that do not answer."""
-    names = [*found, *(str(peer["id"]) for peer in without_host)]
-    command = f"-e '{{\"vault_quorum_lost\": [{', '.join(chr(34) + name + chr(34) for name in names)}]}}'"
     typed = ", ".join(lost) or "nothing"
     known = ", ".join(f"{peer['id']} at {peer['address']}" for peer in without_host)
     nowhere = (
@@ -257,7 +255,7 @@ def _lost_mismatch(lost: Sequence[str], found: Sequence[str], without_host: Sequ
     return (
         f"vault_quorum_lost must name exactly the lost nodes. Nodes that do not answer: {', '.join(found) or 'none'}. "
         f"In vault_quorum_lost: {typed}.{nowhere} Nothing was changed. The recovery discards all writes that the "
-        f"survivors have not received. If the nodes are permanently lost, run this again with {command}."
+        "survivors have not received. If the nodes are permanently lost, list them in vault_quorum_lost."
     )
 
 

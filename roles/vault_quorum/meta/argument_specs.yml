@@ -71,3 +71,7 @@ argument_specs:
     short_description: Read the canaries and write the record
     description: A step of C(playbooks/recover_vault_quorum.yml).
     options: *options
+  recheck:
+    short_description: Check that the quorum is still lost
+    description: A step of C(playbooks/recover_vault_quorum.yml).
+    options: *options

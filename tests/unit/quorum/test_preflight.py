@@ -148,7 +148,8 @@ def test_losing_non_voters_does_not_lose_the_quorum() -> None:
 def test_a_lost_node_without_a_host_is_named_by_its_node_id() -> None:
     nodes = cluster("standby", "dead")
     [problem] = plan(nodes, [], None).problems
-    assert """-e '{"vault_quorum_lost": ["vault-2", "vault-3"]}'""" in problem
+    assert "list them in vault_quorum_lost" in problem
+    assert "-e " not in problem
     decided = plan(nodes, LOST, None)
     assert (decided.action, decided.problems, decided.lost) == (RECOVER, [], ["vault-2", "vault-3"])
     assert (decided.aside, decided.rejoin, decided.peers) == (["vault-2"], ["vault-2"], PEERS[:1])

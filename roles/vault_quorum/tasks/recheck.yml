@@ -1,0 +1,29 @@
+---
+# The prompt for key shares can take minutes, and the nodes were not locked then. A lost node may have returned, or
+# another operator may have recovered the cluster.
+- name: Confirm the plan before the first change
+  block:
+    - name: Check that the quorum is still lost
+      custodes.security_dr.vault_quorum_preflight:
+        nodes: "{{ __vault_quorum_nodes }}"
+        lost: "{{ vault_quorum_lost }}"
+        earlier_plan: "{{ __vault_quorum_begun.journal.quorum | default(omit) }}"
+        survivors_served: "{{ __vault_quorum_begun.journal.serves | default(false) }}"
+        timeout: 10
+        retries: 0
+      register: __vault_quorum_now
+      failed_when: __vault_quorum_now is failed or [__vault_quorum_now.action, __vault_quorum_now.aside] != ['recover', __vault_quorum_plan.aside]
+
+  rescue:
+    - name: Unlock the nodes unless an earlier run has changed them
+      ansible.builtin.include_role:
+        name: custodes.security_dr.vault_recovery
+        tasks_from: unlock
+        rolespec_validate: false
+      when: __vault_quorum_begun.journal.quorum is not defined
+
+    - name: Fail because the state of the cluster has changed
+      ansible.builtin.fail:
+        msg: >-
+          Cannot recover the quorum: the state of the cluster has changed since the preflight. This run has changed no node.
+          {{ __vault_quorum_now.msg | default('The cluster has a leader again. Run the playbook again to check all nodes.') }}
