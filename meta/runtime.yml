@@ -30,6 +30,8 @@ plugin_routing:
       action_plugin: custodes.security_dr.vault_cluster_info
     vault_operator_init:
       action_plugin: custodes.security_dr.vault_cluster_info
+    vault_quorum_preflight:
+      action_plugin: custodes.security_dr.vault_cluster_info
     vault_raft_restore:
       action_plugin: custodes.security_dr.vault_cluster_info
     vault_raft_snapshot_find:
@@ -37,6 +39,8 @@ plugin_routing:
     vault_recovery_preflight:
       action_plugin: custodes.security_dr.vault_cluster_info
     vault_secret_info:
+      action_plugin: custodes.security_dr.vault_cluster_info
+    vault_snapshot_fetch:
       action_plugin: custodes.security_dr.vault_cluster_info
     vault_token_revoke:
       action_plugin: custodes.security_dr.vault_cluster_info

@@ -1,7 +1,7 @@
 ---
 # Deploy host detection on every host, in batches.
 #
-#   ansible-playbook -i inventory playbooks/deploy_host_detection.yml --forks 40
+#   ansible-playbook -i inventory custodes.security_dr.deploy_host_detection --forks 40
 #
 # The first batch is a single host. If too many hosts fail, the roll-out stops after the table of that batch. To continue
 # with the remaining hosts, add: --limit @host-detection-rollout/unfinished

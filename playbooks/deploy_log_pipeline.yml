@@ -1,7 +1,7 @@
 ---
 # Ship every log line of every host to two backends, and verify the delivery.
 #
-#   ansible-playbook -i inventory playbooks/deploy_log_pipeline.yml -e @log-backends.yml
+#   ansible-playbook -i inventory custodes.security_dr.deploy_log_pipeline -e @log-backends.yml
 #
 # At the end, playbooks/prove_log_pipeline.yml logs one line on every host, and searches for it in every backend. That
 # playbook describes its variables. log_pipeline_backends is required.

@@ -1,7 +1,7 @@
 ---
 # Install alerts for the security infrastructure, the routes to on-call, and a dead man's switch on a separate host.
 #
-#   ansible-playbook -i inventory playbooks/deploy_monitoring.yml
+#   ansible-playbook -i inventory custodes.security_dr.deploy_monitoring
 #
 # Configures the hosts in these groups: prometheus, a primary and a secondary (docs/guides/monitoring.md); alertmanager
 # (docs/guides/alert-routes.md); watchdog (docs/guides/watchdog.md). For other group names, set monitoring_hosts,

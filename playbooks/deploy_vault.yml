@@ -1,7 +1,7 @@
 ---
 # Installs, configures or upgrades Vault on the hosts of the inventory group `vault`.
 #
-#   ansible-playbook -i inventory playbooks/deploy_vault.yml
+#   ansible-playbook -i inventory custodes.security_dr.deploy_vault
 #
 # The playbook starts new nodes, which you then initialize or recover with recover-vault.yml. It restarts running nodes
 # one at a time, the leader last, and only while all other nodes serve requests. If a node does not come back, the

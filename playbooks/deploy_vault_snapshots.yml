@@ -1,7 +1,7 @@
 ---
 # Deploys nightly verified snapshots on the hosts of a Vault cluster, or on a backup host.
 #
-#   ansible-playbook -i inventory playbooks/deploy_vault_snapshots.yml
+#   ansible-playbook -i inventory custodes.security_dr.deploy_vault_snapshots
 #
 # vault_snapshot_hosts  Hosts on which the timer runs. Default: the inventory group `vault`. On a backup host, set
 #   vault_snapshot_only_on_leader to false.
@@ -19,7 +19,7 @@
       tags: always
       vars:
         whole: false
-        needed: ["{{ vault_snapshot_hosts | default('vault') }},localhost"]
+        needed: ["{{ 'localhost' if vault_snapshot_kubernetes_manifest | default('') else vault_snapshot_hosts | default('vault') }}"]
 
 - name: Deploy Vault snapshots to hosts
   hosts: "{{ vault_snapshot_hosts | default('vault') }}"

@@ -2,7 +2,7 @@
 # Create an escrow snapshot, which recovery key shares unseal without the KMS. Run this while the KMS is available.
 # Guide: docs/guides/vault-escrow-snapshots.md
 #
-#   ansible-playbook -i inventory playbooks/escrow_vault_snapshot.yml -e vault_escrow_snapshot=/var/backups/vault/ \
+#   ansible-playbook -i inventory custodes.security_dr.escrow_vault_snapshot -e vault_escrow_snapshot=/var/backups/vault/ \
 #     -e @escrow.yml --ask-vault-pass
 #
 # vault_escrow_snapshot  Snapshot on the controller, or a folder. In a folder, the newest intact snapshot is used.

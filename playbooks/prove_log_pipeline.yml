@@ -1,7 +1,7 @@
 ---
 # Verify log delivery: log one line on every host, and search for it in every log backend.
 #
-#   ansible-playbook -i inventory playbooks/prove_log_pipeline.yml -e @log-backends.yml
+#   ansible-playbook -i inventory custodes.security_dr.prove_log_pipeline -e @log-backends.yml
 #
 # log_pipeline_backends  the backends to search, as `backends` of the module log_marker_info. At least two.
 # log_pipeline_hosts  the hosts to check. Default: all.

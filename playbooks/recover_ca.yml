@@ -1,7 +1,7 @@
 ---
 # Recover from the loss of a certificate authority (CA) that was rebuilt with a new root, which no host trusts yet.
 #
-#   ansible-playbook -i inventory playbooks/recover_ca.yml -e ca_rotation_new=root-2027
+#   ansible-playbook -i inventory custodes.security_dr.recover_ca -e ca_rotation_new=root-2027
 #
 # Requires a running CA. The playbook adds the new root to the trust store of every host and verifies it there. Then it
 # reissues every certificate, and verifies that no client rejects a server. The lost root stays trusted, because its

@@ -1,7 +1,7 @@
 ---
 # Recovers a lost Vault cluster from a Raft snapshot.
 #
-#   ansible-playbook -i inventory playbooks/recover-vault.yml -e vault_recovery_snapshot=/var/backups/vault/
+#   ansible-playbook -i inventory custodes.security_dr.recover_vault -e vault_recovery_snapshot=/var/backups/vault/
 #
 # or -e vault_recovery_snapshot=latest with vault_recovery_store, the store's options, in the inventory or a file.
 #
@@ -36,7 +36,8 @@
         tasks_from: begin
 
 - name: Lock the nodes and read their free disk space
-  hosts: vault
+  # A missing group would cause a warning. The pattern '!all' matches no host.
+  hosts: "{{ groups['vault'] | default('!all', true) }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   ignore_unreachable: true
@@ -57,7 +58,7 @@
     ansible_pipelining: true
   module_defaults:
     group/custodes.security_dr.vault:
-      ca_cert: "{{ vault_recovery_ca_cert | default(omit, true) }}"
+      ca_cert: "{{ __vault_recovery_ca_cert | default(omit, true) }}"
       # Vault accepts these operations only in the root namespace. VAULT_NAMESPACE must not change that.
       namespace: ""
   tasks:
@@ -82,7 +83,7 @@
             rolespec_validate: false
 
         - name: Run the recovery steps, except in check mode
-          when: not ansible_check_mode
+          when: not ansible_check_mode and __vault_recovery_plan.action != 'nothing'
           block:
             - name: Step 3 - Initialize a temporary cluster on fresh nodes
               ansible.builtin.import_role:
@@ -131,6 +132,12 @@
                 name: custodes.security_dr.vault_recovery
                 tasks_from: finish
                 rolespec_validate: false
+
+        - name: Discard the journal if the cluster is already recovered
+          custodes.security_dr.vault_recovery_record:
+            state: discarded
+            directory: "{{ __vault_recovery_begun.holder.directory }}"
+          when: __vault_recovery_plan.action == 'nothing'
 
       rescue:
         - name: Write the record of the failed recovery and fail

@@ -1,7 +1,7 @@
 ---
 # Replace the root of a certificate authority (CA) without interrupting clients or servers.
 #
-#   ansible-playbook -i inventory playbooks/rotate_root_ca.yml -e ca_rotation_old=root-2026 -e ca_rotation_new=root-2027
+#   ansible-playbook -i inventory custodes.security_dr.rotate_root_ca -e ca_rotation_old=root-2026 -e ca_rotation_new=root-2027
 #
 # The playbook creates the new root and adds it to the trust store of every host. The new root signs only after every
 # host is verified to trust it. Then the playbook reissues all certificates and checks them. The old root stays trusted

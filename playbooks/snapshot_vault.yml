@@ -1,7 +1,7 @@
 ---
 # Takes a verified snapshot of a Vault cluster immediately.
 #
-#   ansible-playbook -i inventory playbooks/snapshot_vault.yml -e vault_snapshot_dest=/var/backups/vault/
+#   ansible-playbook -i inventory custodes.security_dr.snapshot_vault -e vault_snapshot_dest=/var/backups/vault/
 #
 # vault_snapshot_nodes  API addresses of the nodes. Default: vault_api_addr of the hosts in the inventory group `vault`.
 # vault_snapshot_ca_cert  PEM file with the CA certificates of the nodes. Default: VAULT_CACERT.

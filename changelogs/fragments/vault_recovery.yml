@@ -23,3 +23,10 @@ minor_changes:
   - >-
     vault_cluster_info, vault_health_info, vault_secret_info modules - read the state of a Vault cluster, wait for a state, and verify that
     secrets are readable.
+  - >-
+    list_vault_snapshots playbook - lists the snapshots of a bucket or a folder as a table.
+  - >-
+    custodes snapshot - ``--recovery-kit`` writes ``recovery.yml`` and the CA certificates from the configuration of the backup.
+  - >-
+    vault_recovery - shows the snapshot, its age, the nodes and the login before the first change. A repeated command reports that there is
+    nothing to do. A snapshot of Vault is refused on OpenBao, and the reverse, unless ``vault_recovery_other_product`` is set.

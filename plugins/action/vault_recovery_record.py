@@ -22,7 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery impo
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import client as _client  # noqa: F401
 
-STATES = ["started", "locked", "step", "finished", "failed", "unlocked"]
+STATES = ["started", "locked", "step", "finished", "failed", "discarded", "unlocked"]
 SPEC: dict[str, dict[str, Any]] = {
     "directory": {"type": "path", "required": True},
     "state": {"type": "str", "choices": STATES, "required": True},
@@ -79,6 +79,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 }
             if options["state"] == "step":
                 return recovery.step(options["step"], options["detail"], options["facts"], now)
+            if options["state"] == "discarded":
+                return recovery.discard(now)
             status = report.RECOVERED if options["state"] == "finished" else report.FAILED
             names = ("objective", "rpo_objective", "problem", "failed_task", "versions")
             given: dict[str, Any] = {name: options[name] if options[name] != "" else None for name in names}

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Which certificate authority, and how it is reached."""
+"""Options that select a certificate authority."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ requirements:
 options:
   pki_mount:
     description:
-      - Where Vault's PKI engine is mounted. The login options are those of all modules that speak to Vault.
+      - Mount path of Vault's PKI secrets engine.
     type: str
     default: pki
   spire_server:
@@ -26,6 +26,6 @@ options:
     default: spire-server
   spire_socket:
     description:
-      - SPIRE's API socket, where it is not the default one.
+      - Path of SPIRE's API socket. Defaults to that of C(spire-server).
     type: path
 """

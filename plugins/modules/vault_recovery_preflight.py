@@ -77,6 +77,18 @@ options:
         refuse it by default.
     type: bool
     default: false
+  login_method:
+    description: Auth method of the login that reads the canaries.
+    type: str
+    default: token
+  login_options:
+    description: Whether each option of that login has a value, by the name of the option.
+    type: dict
+    default: {}
+  other_product:
+    description: Whether to accept a snapshot of Vault on OpenBao, or the reverse.
+    type: bool
+    default: false
   hosts:
     description:
       - Names of the nodes that are hosts of the inventory.
@@ -109,7 +121,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 action:
-  description: V(initialize), V(continue), V(replace) or V(verify).
+  description: V(initialize), V(continue), V(replace), V(verify), or V(nothing) if the cluster is already recovered.
   returned: success
   type: str
   sample: initialize
@@ -119,6 +131,12 @@ steps:
   type: list
   elements: str
   sample: [initialize a temporary cluster on the fresh nodes]
+summary:
+  description: Snapshot, nodes, login and steps, as lines for the terminal.
+  returned: success
+  type: list
+  elements: str
+  sample: ["Login: approle"]
 checks:
   description: Checks, each with C(name), C(result) (V(passed), V(failed), V(not checked)) and C(detail).
   returned: success
@@ -167,7 +185,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.orig
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.survey import survey
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 
-SHARES = ("proof_by_shares", "replace_by_shares", "generate_root_enabled")
+FLAGS = ("proof_by_shares", "replace_by_shares", "generate_root_enabled", "other_product")
 
 
 def _origin(options: dict[str, Any]) -> tuple[str, str]:
@@ -186,7 +204,9 @@ def main() -> None:
             "origin_urls": {"type": "list", "elements": "str", "default": []},
             "origin_answers": {"type": "list", "elements": "dict", "default": []},
             "origin_isolated": {"type": "bool", "default": False},
-            **{name: {"type": "bool", "default": False} for name in SHARES},
+            **{name: {"type": "bool", "default": False} for name in FLAGS},
+            "login_method": {"type": "str", "default": "token"},
+            "login_options": {"type": "dict", "default": {}},
             "hosts": {"type": "list", "elements": "str", "default": []},
             "free_bytes": {"type": "list", "elements": "int", "default": []},
             "settle_timeout": {"type": "float", "default": 30.0},
@@ -206,7 +226,7 @@ def main() -> None:
             options["settle_timeout"],
             writes=not module.check_mode,
             origin=_origin(options),
-            **{name: options[name] for name in SHARES},
+            **{name: options[name] for name in (*FLAGS, "login_method", "login_options")},
         )
 
     module.run(action)

@@ -41,13 +41,14 @@ options:
   state:
     description:
       - V(started) locks the folder and starts a recovery, or resumes the previous one.
-      - V(locked) fails if another recovery holds a lock of O(locks), and locks O(store) if no node is locked.
+      - V(locked) fails if another recovery holds a lock of O(locks), and locks O(store).
       - V(step) records the end of a step.
       - V(finished) writes the record and deletes the journal and the temporary cluster's keys.
       - V(failed) writes the record and keeps the journal and the keys for the next run.
+      - V(discarded) deletes the journal of a run that had nothing to do. It writes no record.
       - V(unlocked) removes the lock from O(store).
     type: str
-    choices: [started, locked, step, finished, failed, unlocked]
+    choices: [started, locked, step, finished, failed, discarded, unlocked]
     required: true
   nodes:
     description:

@@ -51,6 +51,10 @@ options:
       - Maximum number of snapshots to try, newest first. Skipped flagged snapshots do not count.
     type: int
     default: 3
+  seal_type:
+    description:
+      - Seal type of the snapshots to consider, as in their manifests. V(shamir) selects escrow snapshots.
+    type: str
 """
 
 EXAMPLES = r"""
@@ -165,6 +169,7 @@ def main() -> None:
             "name": {"type": "str", "default": LATEST},
             "dest": {"type": "path", "required": True},
             "candidates": {"type": "int", "default": 3},
+            "seal_type": {"type": "str"},
         },
         vault=False,
     )
@@ -174,7 +179,13 @@ def main() -> None:
         stores = [open_store(store) for store in options["stores"]]
         now = datetime.now(timezone.utc)
         fetched = fetch(
-            stores, options["name"], Path(options["dest"]), options["candidates"], now, check=module.check_mode
+            stores,
+            options["name"],
+            Path(options["dest"]),
+            options["candidates"],
+            now,
+            module.check_mode,
+            options["seal_type"],
         )
         for warning in fetched.warnings:
             module.warn(warning)

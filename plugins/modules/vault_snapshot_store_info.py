@@ -61,6 +61,12 @@ snapshots:
       flagged: null
       problem: null
       manifest: {index: 4211, cluster_name: prod}
+table:
+  description: The same copies as lines for the terminal, newest first.
+  returned: success
+  type: list
+  elements: str
+  sample: ["prod-20261124T020000Z.snap  1h 12m  47 KiB  awskms  verified"]
 stores:
   description: Each store, with the number of its snapshots, the number of those that were never verified there, their
     size in bytes, and protections that the store does not have.

@@ -28,8 +28,8 @@ from lab.receiver import Receiver
 
 
 @pytest.fixture(scope="module")
-def lokis(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Loki, Loki, str]]:
-    folder = tmp_path_factory.mktemp("lokis")
+def loki_servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Loki, Loki, str]]:
+    folder = tmp_path_factory.mktemp("loki_servers")
     authority = Authority(folder / "pki")
     pair = Loki(folder / "one", authority=authority), Loki(folder / "two", authority=authority)
     for loki in pair:
@@ -84,8 +84,8 @@ def test_removing_the_pipeline_verifies_no_delivery(tmp_path: Path) -> None:
     assert "an outage of 1800 s at 100000 bytes per second needs 180000000" in done.words
 
 
-def test_the_module_waits_for_a_late_line(lokis: tuple[Loki, Loki, str], ansible: Ansible) -> None:
-    one, two, ca_file = lokis
+def test_the_module_waits_for_a_late_line(loki_servers: tuple[Loki, Loki, str], ansible: Ansible) -> None:
+    one, two, ca_file = loki_servers
     marker = f"drill-{uuid.uuid4()}"
     push(one, ca_file, f"a line with {marker} in it")
     before = queries(two, ca_file)
@@ -104,8 +104,8 @@ def test_the_module_waits_for_a_late_line(lokis: tuple[Loki, Loki, str], ansible
     assert queries(two, ca_file) >= before + 2
 
 
-def test_a_missing_line_and_an_unavailable_backend(lokis: tuple[Loki, Loki, str], ansible: Ansible) -> None:
-    one, _two, ca_file = lokis
+def test_a_missing_line_and_an_unavailable_backend(loki_servers: tuple[Loki, Loki, str], ansible: Ansible) -> None:
+    one, _two, ca_file = loki_servers
     down = {"name": "down", "type": "loki", "url": "https://127.0.0.1:1", "ca_cert": ca_file}
     marker = f"drill-{uuid.uuid4()}"
     failed, optional = ansible.run(
@@ -122,8 +122,8 @@ def test_a_missing_line_and_an_unavailable_backend(lokis: tuple[Loki, Loki, str]
     assert optional["summary"].startswith("down not after ")
 
 
-def test_a_slow_backend_does_not_delay_the_others(lokis: tuple[Loki, Loki, str], ansible: Ansible) -> None:
-    one, two, ca_file = lokis
+def test_a_slow_backend_does_not_delay_the_others(loki_servers: tuple[Loki, Loki, str], ansible: Ansible) -> None:
+    one, two, ca_file = loki_servers
     marker = f"drill-{uuid.uuid4()}"
     push(one, ca_file, marker)
     two.pause()
@@ -135,9 +135,9 @@ def test_a_slow_backend_does_not_delay_the_others(lokis: tuple[Loki, Loki, str],
     assert "timed out" in result["backends"]["two"]["problem"]
 
 
-def test_a_logged_query_does_not_match(lokis: tuple[Loki, Loki, str], ansible: Ansible) -> None:
+def test_a_logged_query_does_not_match(loki_servers: tuple[Loki, Loki, str], ansible: Ansible) -> None:
     """Loki logs its queries, and its own log is shipped to it."""
-    one, _two, ca_file = lokis
+    one, _two, ca_file = loki_servers
     marker = f"drill-{uuid.uuid4()}"
     logged = f'level=info msg=query query="{{job=\\"fluent-bit\\"}} |~ `{pattern(marker)}`"'
     push(one, ca_file, logged)
@@ -150,8 +150,10 @@ def test_a_logged_query_does_not_match(lokis: tuple[Loki, Loki, str], ansible: A
     assert [run["backends"]["one"]["found"] for run in (first, second, third)] == [False, False, True]
 
 
-def test_an_unknown_certificate_authority_and_a_wrong_address(lokis: tuple[Loki, Loki, str], ansible: Ansible) -> None:
-    one, _two, ca_file = lokis
+def test_an_unknown_certificate_authority_and_a_wrong_address(
+    loki_servers: tuple[Loki, Loki, str], ansible: Ansible
+) -> None:
+    one, _two, ca_file = loki_servers
     marker, token = f"drill-{uuid.uuid4()}", "t0ken-of-the-test"
     unknown = {**backend("one", one, ca_file), "token": token}
     del unknown["ca_cert"]

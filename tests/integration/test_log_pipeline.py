@@ -73,7 +73,7 @@ class Pipeline:
         self.folder = folder
         self.log = folder / "app.log"
         self.primary, self.secondary = Loki(folder / "one"), Loki(folder / "two")
-        self.lokis = [self.primary] if secondary else [self.primary, self.secondary]
+        self.loki_servers = [self.primary] if secondary else [self.primary, self.secondary]
         self.port = free_port()
         loki = {"type": "loki", "host": "127.0.0.1", "tls": False}
         self.options: dict[str, Any] = {
@@ -104,7 +104,7 @@ class Pipeline:
         }
 
     def __enter__(self) -> Pipeline:
-        for server in (*self.lokis, self.fluent_bit):
+        for server in (*self.loki_servers, self.fluent_bit):
             server.start()
         return self
 
@@ -115,7 +115,7 @@ class Pipeline:
     def write(self, padding: int = 0) -> Writer:
         """Start to log, and return once lines arrive."""
         writer = Writer(self.log, padding)
-        wait_for("lines in every backend", lambda: all(map(self.lines, self.lokis)), 30)
+        wait_for("lines in every backend", lambda: all(map(self.lines, self.loki_servers)), 30)
         return writer
 
     @staticmethod
@@ -146,7 +146,7 @@ class Pipeline:
 
     def duplicates(self) -> list[int]:
         """Return the number of duplicate lines in each Loki."""
-        return [sum(times - 1 for times in self.lines(loki).values()) for loki in self.lokis]
+        return [sum(times - 1 for times in self.lines(loki).values()) for loki in self.loki_servers]
 
     def local_lines(self) -> Counter[int]:
         """Return the numbers of the lines in the local file and its rotated files."""
@@ -252,13 +252,13 @@ def test_many_files_and_a_long_outage_of_one_backend(tmp_path: Path, capsys: pyt
 
 def test_an_outage_of_both_backends_loses_no_line(pipeline: Pipeline, capsys: pytest.CaptureFixture[str]) -> None:
     writer = pipeline.write()
-    for loki in pipeline.lokis:
+    for loki in pipeline.loki_servers:
         loki.kill()
     time.sleep(OUTAGE)
-    for loki in pipeline.lokis:
+    for loki in pipeline.loki_servers:
         loki.start()
     count = writer.stop()
-    complete = [round(pipeline.wait_complete(loki, count), 1) for loki in pipeline.lokis]
+    complete = [round(pipeline.wait_complete(loki, count), 1) for loki in pipeline.loki_servers]
     wait_for("all lines in the local file", lambda: set(pipeline.local_lines()) == set(range(count)), 10)
     duplicates = pipeline.duplicates()
     show(
@@ -284,7 +284,7 @@ def test_killing_fluent_bit_loses_no_line(pipeline: Pipeline, capsys: pytest.Cap
     pipeline.primary.start()
     time.sleep(2)
     count = writer.stop()
-    complete = [round(pipeline.wait_complete(loki, count), 1) for loki in pipeline.lokis]
+    complete = [round(pipeline.wait_complete(loki, count), 1) for loki in pipeline.loki_servers]
     wait_for("all lines in the local file", lambda: set(pipeline.local_lines()) == set(range(count)), 10)
     duplicates = pipeline.duplicates()
     show(

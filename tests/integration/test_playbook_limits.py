@@ -75,6 +75,12 @@ def test_limited_run_fails_if_it_does_nothing(playbook: str, tmp_path: Path) -> 
         assert "Cannot run this playbook" in results["roles"][1]
 
 
+def test_snapshots_are_not_reported_as_deployed_without_hosts(tmp_path: Path) -> None:
+    code, words = run(tmp_path, str(ROOT / "playbooks/deploy_vault_snapshots.yml"), "-e", "vault_snapshot_hosts=typo")
+    assert code != 0
+    assert "it needs a host of typo" in words
+
+
 def test_role_fails_without_its_playbook(tmp_path: Path) -> None:
     # Use one play for all roles, because Ansible stops after a play in which every host failed.
     role = {"ansible.builtin.include_role": {"name": "custodes.security_dr.{{ inventory_hostname.split('-', 1)[1] }}"}}

@@ -17,9 +17,19 @@ from typing import Any
 import hvac
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.recovery_kit import write_kit
 from lab import Lab
 from lab.binaries import server
-from lab.playbook import FORKED_VAULT_MODULES, RESTART, RESTART_STANDBYS, Finished, Origin, accessors, make_origin
+from lab.playbook import (
+    FORKED_VAULT_MODULES,
+    RESTART,
+    RESTART_STANDBYS,
+    Finished,
+    Origin,
+    Playbook,
+    accessors,
+    make_origin,
+)
 
 STEPS = [
     "Choose the snapshot",
@@ -171,8 +181,10 @@ def test_check_mode_reports_the_plan_and_changes_nothing(total: Total) -> None:
     assert total.checked.rc == 0, total.checked.output
     assert "initialize a temporary cluster on the fresh nodes" in total.checked.words
     # Check mode cannot detect that the newest snapshot is damaged.
-    assert f"{newest(total.origin)} (taken " in total.checked.words
-    assert "of cluster prod; it is not downloaded yet, and an older one is used" in total.checked.words
+    assert f"Snapshot: s3://{BUCKET}/prod/{newest(total.origin)} (cluster prod)" in total.checked.words
+    assert "If it is damaged, the recovery uses an older one" in total.checked.words
+    assert "Login: approle" in total.checked.words
+    assert set(re.findall(r"changed=(\d+)", total.checked.words)) == {"0"}
     assert set(total.checked_health) == {501}
     assert not total.checked_left
 
@@ -212,7 +224,7 @@ def test_record_has_all_steps_and_checks(total: Total) -> None:
     assert record["redundant"] is (len(total.origin.cluster.nodes) > 2)
     assert {check["name"]: check["result"] for check in record["checks"]} == {
         "every node answers": "passed",
-        "every node runs the snapshot's version of Vault or a newer one": "passed",
+        "every node runs the snapshot's product, in its version or a newer one": "passed",
         "the nodes have the snapshot's seal type": "passed",
         "free space on every node": "passed",
         "the origin cluster is not running": "passed",
@@ -307,6 +319,24 @@ def serving(total: Total) -> Origin:
     return total.origin
 
 
+def test_repeated_command_has_nothing_to_do(
+    total: Total, serving: Origin, store: dict[str, Any], tmp_path: Path
+) -> None:
+    """The operator uses the recovery kit of the backup host, without an inventory."""
+    folder, kit = total.finished.directory, tmp_path / "kit"
+    write_kit(str(kit), {"url": serving.cluster.addresses[0], "ca_cert": str(serving.cluster.ca_file)}, [store])
+    variables = {"vault_recovery_nodes": serving.cluster.addresses, "vault_recovery_directory": str(folder)}
+    playbook = Playbook(variables, folder, env={**FORKED_VAULT_MODULES, "PWD": str(kit)})
+    before = sorted(folder.iterdir())
+    again = playbook.run("-e", f"@{kit}/recovery.yml", "custodes.security_dr.list_vault_snapshots")
+    assert again.rc == 0, again.output
+    assert re.search(rf"{serving.snapshot.name} 0h \d+m \d+ KiB \w+ verified", again.words)
+    assert again.words.count("Nothing to do: this cluster was recovered from this snapshot") == 1
+    assert "host pattern" not in again.words
+    assert sorted(folder.iterdir()) == before
+    assert serving.cluster.client(token=serving.root_token).read("kv1/later") is not None
+
+
 @pytest.mark.parametrize(("confirm", "check"), [("", ("--check",)), ("staging", ())])
 def test_does_not_replace_data_without_the_name_of_the_cluster(
     serving: Origin, tmp_path: Path, confirm: str, check: tuple[str, ...]
@@ -319,7 +349,7 @@ def test_does_not_replace_data_without_the_name_of_the_cluster(
         assert "holds the data of the cluster 'prod' (vault_recovery_confirm is 'staging')" in finished.words
     else:
         assert "already serves the cluster 'prod' that the snapshot was taken of" in finished.words
-        assert "the cluster is recovered: there is nothing to do" in finished.words
+        assert "If its data is correct, there is nothing to do" in finished.words
     assert "vault_recovery_confirm=" not in finished.words
     for node in serving.cluster.nodes:
         client = serving.cluster.client(node, serving.root_token)

@@ -124,6 +124,22 @@ def test_snapshot_is_not_restored_while_its_origin_is_live(origin: Origin, tmp_p
         node.start()
 
 
+def test_origin_that_returns_after_the_preflight_stops_the_restore(lab: Lab, origin: Origin, tmp_path: Path) -> None:
+    copy = lab.cluster("late", nodes=1)
+    origin.cluster.stop()
+    run = recovery(origin, copy.nodes[0], tmp_path).start()
+    run.wait_for_task(PLANNED)
+    run.pause()
+    origin.cluster.start()
+    origin.cluster.wait_active()
+    run.resume()
+    failed = run.finish()
+    copy.stop()
+    assert failed.rc == 2, failed.output
+    assert "which the snapshot was taken from, answers again at" in failed.record["problem"]
+    assert failed.record["restore"] is None
+
+
 def test_restore_targets_the_copy_even_if_it_advertises_the_origin_address(
     lab: Lab, origin: Origin, tmp_path: Path
 ) -> None:

@@ -23,16 +23,23 @@ def test_documented_command_is_valid(command: Command) -> None:
 @pytest.mark.parametrize(
     ("text", "why"),
     [
-        ("ansible-playbook playbooks/recover-everything.yml", "could not be found"),
-        ("ansible-playbook playbooks/recover-vault.yml --chek", "unrecognized arguments"),
-        ("ansible-playbook playbooks/recover-vault.yml -e vault_recovery_snapshto=latest", "vault_recovery_snapshto"),
-        ("""ansible-playbook playbooks/recover-vault.yml -e '{"vault_recovery_node": []}'""", "vault_recovery_node "),
-        ("ansible-playbook playbooks/dr_drill.yml --tags vault,lgos", "the tag lgos"),
+        ("ansible-playbook custodes.security_dr.recover_everything", "could not be found"),
+        ("ansible-playbook custodes.security_dr.recover_vault --chek", "unrecognized arguments"),
+        (
+            "ansible-playbook custodes.security_dr.recover_vault -e vault_recovery_snapshto=latest",
+            "vault_recovery_snapshto",
+        ),
+        (
+            """ansible-playbook custodes.security_dr.recover_vault -e '{"vault_recovery_node": []}'""",
+            "vault_recovery_node ",
+        ),
+        ("ansible-playbook custodes.security_dr.dr_drill --tags vault,lgos", "the tag lgos"),
         ("ansible localhost -m custodes.security_dr.drill_repotr -a folder=/x", "no module"),
         ("ansible localhost -m custodes.security_dr.drill_report -a 'folder=/x htlm=/y'", "no option htlm"),
         ("ansible localhost -m custodes.security_dr.drill_report -a html=/y", "needs folder"),
         ("ansible-doc -t role custodes.security_dr.vault_recovrey", "vault_recovrey"),
         ("custodes detect --lst", "unrecognized arguments"),
+        ("ansible-playbook playbooks/recover-vault.yml", "works from any folder"),
         ("custodes restore", "invalid choice"),
         ("vault operator raft autopilot sate", "no sub-command"),
         ("vault operator raft snapshot inspect -fromat=json FILE", "no option -fromat"),

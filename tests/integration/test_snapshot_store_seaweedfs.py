@@ -24,7 +24,7 @@ _numbers = itertools.count()
 
 Open = Callable[..., Store]
 
-both_sizes = pytest.mark.parametrize("data", [SMALL, LARGE], ids=["at once", "in parts"])
+both_sizes = pytest.mark.parametrize("data", [SMALL, LARGE], ids=["in one request", "in parts"])
 
 
 @pytest.fixture

@@ -103,7 +103,7 @@ def assert_nothing_is_left(moto: Moto, bucket: str, store: Store) -> None:
     assert uploads(moto, bucket) == []
 
 
-@pytest.mark.parametrize("data", [b"", SMALL, LARGE], ids=["empty", "at once", "in parts"])
+@pytest.mark.parametrize("data", [b"", SMALL, LARGE], ids=["empty", "in one request", "in parts"])
 def test_written_snapshot_is_stored(moto: Moto, bucket: str, data: bytes) -> None:
     store = opened(moto, bucket)
 
@@ -154,7 +154,7 @@ def test_damaged_manifest_is_not_accepted(moto: Moto, bucket: str) -> None:
             store.read_manifest(NAME)
 
 
-@pytest.mark.parametrize("data", [SMALL, LARGE], ids=["at once", "in parts"])
+@pytest.mark.parametrize("data", [SMALL, LARGE], ids=["in one request", "in parts"])
 def test_objects_have_the_configured_properties(moto: Moto, bucket: str, data: bytes) -> None:
     store = opened(
         moto, bucket, kms_key_id=moto.key_id, storage_class="STANDARD_IA", tags={"owner": "a = b", "service": "vault"}
@@ -171,7 +171,7 @@ def test_objects_have_the_configured_properties(moto: Moto, bucket: str, data: b
         assert {tag["Key"]: tag["Value"] for tag in tags} == {"owner": "a = b", "service": "vault"}
 
 
-@pytest.mark.parametrize("data", [SMALL, LARGE], ids=["at once", "in parts"])
+@pytest.mark.parametrize("data", [SMALL, LARGE], ids=["in one request", "in parts"])
 @pytest.mark.parametrize(("asked", "set_"), [(None, "aws:kms"), ("AES256", "AES256"), ("none", None)])
 def test_objects_use_the_configured_encryption(
     moto: Moto, bucket: str, data: bytes, asked: str | None, set_: str | None
@@ -265,7 +265,7 @@ def test_transient_faults_are_retried(moto: Moto, bucket: str, faulty: FaultyS3,
     assert content(store) == data
 
 
-@pytest.mark.parametrize("data", [SMALL, LARGE], ids=["at once", "in parts"])
+@pytest.mark.parametrize("data", [SMALL, LARGE], ids=["in one request", "in parts"])
 @pytest.mark.parametrize("operation", ["PutObject", "UploadPart", "CompleteMultipartUpload"])
 def test_lost_response_does_not_fail_the_upload(
     moto: Moto, bucket: str, faulty: FaultyS3, data: bytes, operation: str

@@ -48,6 +48,8 @@ UNCHECKED = {
     "make": "the Makefile's targets are this project's own tests",
     "pip": "it installs this project's requirements",
     "ansible-galaxy": "the artefact's own test runs it",
+    "ansible-vault": "it needs a password",
+    "aws": "not part of the project's environment",
     "ansible-builder": "not part of the project's environment",
     "ansible-navigator": "not part of the project's environment",
     "ansible-pull": "it needs a repository of the user's",
@@ -167,9 +169,9 @@ def _ansible(name: str) -> str:
 def _playbook(arguments: Sequence[str]) -> Iterator[str]:
     """Check the playbook, the options and tags with ansible-playbook, and that the playbook has each variable."""
     yield from _unparsed(arguments)
-    playbooks = [one for one in arguments if one.startswith("playbooks/")]
+    playbooks = [f"playbooks/{one.removeprefix(COLLECTION)}.yml" for one in arguments if one.startswith(COLLECTION)]
     if not playbooks:
-        yield "no playbook of this collection is named"
+        yield "no playbook is named by its qualified name, which works from any folder"
     broken = [output for playbook in playbooks for code, output in [_listed(playbook)] if code]
     if broken:
         yield from broken

@@ -195,6 +195,8 @@ class Playbook:
             "PWD": str(self._home),
             "LANG": "C.UTF-8",
             "ANSIBLE_HOME": str(self._home / ".ansible"),
+            # Otherwise, Ansible prints the name of a task only at its end, which is too late for `wait_for_task`.
+            "ANSIBLE_DISPLAY_SKIPPED_HOSTS": "true",
             **kept,
             **self.env,
         }
@@ -296,7 +298,12 @@ def take_snapshot(cluster: VaultCluster, folder: Path, *, manifest: bool = True)
         health = leader.request("GET", "sys/health").json()
         seal = leader.request("GET", "sys/seal-status").json()
         origin = manifests.Origin(
-            health["cluster_name"], health["cluster_id"], health["version"], seal["type"], leader.address
+            health["cluster_name"],
+            health["cluster_id"],
+            health["version"],
+            seal["type"],
+            leader.address,
+            product=cluster.server.product,
         )
         manifests.write_manifest(file, info, origin, now)
     return file

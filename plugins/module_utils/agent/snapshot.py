@@ -34,6 +34,7 @@ class Snapshot:
         what = parser.add_mutually_exclusive_group(required=True)
         what.add_argument("--once", action="store_true", help="take one snapshot now")
         what.add_argument("--check-config", action="store_true", help="only validate the configuration")
+        what.add_argument("--recovery-kit", metavar="FOLDER", help="create a folder with recovery.yml for this backup")
         parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
         parser.add_argument("--json", action="store_true", help="print the whole report as one JSON object")
         parser.add_argument(
@@ -61,12 +62,15 @@ class Snapshot:
                 "and requests there, or run the role vault_snapshot again."
             )
         config = read_config(options.config, environ)
-        if options.check_config:
+        if not options.once:
             try:
-                Settings.from_config(config, environ)
+                settings = Settings.from_config(config, environ)
             except CustodesError as error:
                 raise ConfigError(f"{options.config}: {error}") from error
-            out.write(f"{options.config} is valid.\n")
+            if options.check_config:
+                out.write(f"{options.config} is valid.\n")
+            else:
+                out.write(_recovery_kit(options.recovery_kit, settings.vault, config["destinations"]))
             return OK
         if options.accept_flagged:
             config["accept_flagged"] = True
@@ -77,6 +81,22 @@ class Snapshot:
         result = report.to_dict()
         out.write(json.dumps(result, sort_keys=True) + "\n" if options.json else snapshot_text(result))
         return OK if report.ok else FAILED
+
+
+def _recovery_kit(folder: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> str:
+    """Write the recovery kit, and return the next steps for the operator. Raises ConfigError."""
+    from ..snapshot.recovery_kit import write_kit  # noqa: PLC0415
+
+    try:
+        warnings = write_kit(folder, vault, destinations)
+    except CustodesError as error:
+        raise ConfigError(str(error)) from error
+    return "".join(f"Warning: {warning}\n" for warning in warnings) + (
+        f"Created {folder}. It may contain the credentials of the snapshot store. Next:\n"
+        "  1. Move the folder to the Ansible controller, and complete the lines with TODO in recovery.yml.\n"
+        "  2. Encrypt the file: ansible-vault encrypt recovery.yml\n"
+        "  3. Keep the folder and its password with the key shares, outside of Vault.\n"
+    )
 
 
 def _end(_number: int, _frame: Optional[FrameType]) -> None:

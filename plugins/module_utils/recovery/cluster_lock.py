@@ -3,13 +3,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Refuse a recovery while another one, from any controller, holds a lock of the same cluster.
 
-The locks are on the nodes. If no node can be locked, each recovery writes a lock to the snapshot store: a manifest
-without a snapshot. Afterwards it reads all locks. So if two recoveries start simultaneously, at least one of them finds
-the lock of the other and fails. This needs no atomic operation of the store.
+The locks are on the nodes and in the snapshot store, because a controller may have access to only one of them. The lock
+in the store is a manifest without a snapshot. A recovery writes its lock, then reads all locks. If two recoveries start
+simultaneously, at least one finds the lock of the other and fails. This needs no atomic operation of the store.
 """
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta, timezone
 from typing import Any
@@ -32,7 +33,7 @@ def lock_cluster(
     *,
     writes: bool,
 ) -> dict[str, Any]:
-    """Check the locks of the nodes, and lock the snapshot store if no node is locked.
+    """Check the locks of the nodes, and lock the snapshot store.
 
     Args:
         holder: identity of this recovery.
@@ -53,16 +54,23 @@ def lock_cluster(
         other = held[0]["other"]
         hosts = [str(result["item"]) for result in held if result["other"]["id"] == other["id"]]
         raise _refusal(other, f"{held[0]['path']} on {', '.join(hosts)}")
-    if any(result.get("locked") for result in results):
-        return {"store": False}
+    on_nodes = any(result.get("locked") for result in results)
+    if on_nodes and store.get("type") == "s3":
+        # The bucket may be lost too, and a recovery from a folder must not wait for it.
+        store = {**store, "timeout": 5, "retries": 0}
     problems = [f"{result['item']}: {result.get('problem') or result.get('msg') or 'no answer'}" for result in results]
     why = problems[0] if problems else "no node is a host of the inventory group 'vault'"
     try:
-        if store:
+        if store.get("path") and not os.path.isdir(store["path"]):
+            # Writing the lock would create a mistyped folder.
+            why = f"{why.rstrip('.')}; {store['path']} does not exist"
+        elif store:
             lock_store(open_store(store), holder, nodes, force_unlock, datetime.now(timezone.utc), writes=writes)
             return {"store": writes}
     except FileError as error:
         why = f"{why.rstrip('.')}; {error}"
+    if on_nodes:
+        return {"store": False}
     warning = f"Cannot lock the cluster against a recovery from another controller: {why.rstrip('.')}."
     return {"store": False, "warnings": [warning]}
 

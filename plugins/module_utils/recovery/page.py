@@ -15,7 +15,7 @@ from typing import Any
 from ..report import charts
 from ..report.charts import Bar, duration
 from ..report.page import Page, drawing
-from .report import RECOVERED, verdict
+from .report import RECOVERED, step_detail, verdict
 
 REDUNDANT = "Tolerates the loss of a node"
 """Name of the step that waits until the cluster tolerates the loss of a node."""
@@ -207,18 +207,10 @@ def _steps(record: Record) -> list[dict[str, Any]]:
             "run": step["run"],
             "began": _offset(record, step["started_at"]),
             "seconds": step["seconds"],
-            "detail": ", ".join(
-                f"{name.replace('_', ' ')} {_detail(value)}" for name, value in step["detail"].items() if value
-            ),
+            "detail": step_detail(step),
         }
         for step in record["steps"][:MOST]
     ]
-
-
-def _detail(value: object) -> str:
-    if isinstance(value, list):
-        return " ".join(map(str, value))
-    return duration(value) if isinstance(value, float) else str(value)
 
 
 def _timeline(record: Record) -> str:

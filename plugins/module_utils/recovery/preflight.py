@@ -9,25 +9,20 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from ..snapshot.manifest import known_seal_type
 from ..vault import generate_root
-from ..vault.products import answers_reads_on_standby, numbers
+from ..vault.products import answers_reads_on_standby
 from .origin import FAILED, NOT_CHECKED, PASSED
+from .requirements import check_seal, check_space, check_version, login_problems
 
-INITIALIZE, CONTINUE, REPLACE, VERIFY = "initialize", "continue", "replace", "verify"
+INITIALIZE, CONTINUE, REPLACE, VERIFY, NOTHING = "initialize", "continue", "replace", "verify", "nothing"
 """Actions of a plan.
 
 - INITIALIZE: initialize fresh nodes and restore the snapshot.
 - CONTINUE: continue with a cluster that this recovery initialized.
 - REPLACE: replace a cluster that holds data.
 - VERIFY: only verify the cluster, because the snapshot is already restored.
+- NOTHING: do nothing, because a previous run recovered this cluster from this snapshot.
 """
-
-ROOM = 3
-"""During a restore, the disk holds the restored database, the uploaded snapshot and Raft's copy of it."""
-
-NO_ANSWER = "no node answers"
-UNKNOWN_SEAL = "an auto-unseal"
 
 STEPS = {
     INITIALIZE: ["initialize a temporary cluster on the fresh nodes"],
@@ -59,6 +54,9 @@ class Situation:
         replace_by_shares: whether the safety snapshot of a cluster that is replaced also needs such a token.
         generate_root: whether the active node can generate such tokens. None if it could not be queried.
         generate_root_enabled: the operator confirmed that the nodes' configuration allows it.
+        login_method, login_options: see `requirements.login_problems`.
+        other_product: the operator accepts a snapshot of Vault on OpenBao, or the reverse.
+        recovered_cluster_id: ID of the cluster that a finished recovery recently restored from this snapshot.
     """
 
     nodes: Sequence[Mapping[str, Any]]
@@ -77,6 +75,10 @@ class Situation:
     replace_by_shares: bool = False
     generate_root: bool | None = None
     generate_root_enabled: bool = False
+    login_method: str = "token"
+    login_options: Mapping[str, bool] = field(default_factory=dict)
+    other_product: bool = False
+    recovered_cluster_id: str | None = None
 
 
 @dataclass(frozen=True)
@@ -112,8 +114,10 @@ class Plan:
 
 def plan(situation: Situation) -> Plan:
     """Return the plan. Changes nothing."""
+    if _is_recovered(situation):
+        return Plan(NOTHING, problems=[], checks=[], steps=[], seal_type=None, versions=[])
     checks: list[dict[str, str]] = []
-    problems: list[str] = []
+    problems = login_problems(situation.login_method, situation.login_options)
 
     def check(name: str, failed: Sequence[str], unknown: str | None, passed: str) -> None:
         problems.extend(failed)
@@ -143,11 +147,11 @@ def plan(situation: Situation) -> Plan:
     check("every node answers", unreachable + removed, None, f"{len(nodes)} nodes")
     reachable = [node for node in nodes if node["reachable"]]
 
-    _check_versions(check, reachable, manifest.get("vault_version"))
+    check(*check_version(reachable, manifest, situation.other_product))
     seals = [node["seal"] or {} for node in reachable]
     seal_types = {str(seal["type"]) for seal in seals if seal.get("type")}
-    _check_seal(check, seals, known_seal_type(manifest))
-    _check_space(check, situation)
+    check(*check_seal(reachable, manifest))
+    check(*check_space(situation.free, situation.snapshot.get("state_size")))
     action = None
     if not unreachable:
         action, refusal = _decide(situation, reachable)
@@ -173,20 +177,15 @@ def plan(situation: Situation) -> Plan:
     steps = [] if action is None else [*STEPS[action]]
     if action in (INITIALIZE, CONTINUE, REPLACE):
         steps.append("wait until every node is a Raft peer")
-        taken = f"taken {situation.snapshot.get('taken_at')} of cluster {manifest.get('cluster_name') or 'not known'}"
-        if situation.snapshot.get("verified") is False:
-            taken += "; it is not downloaded yet, and an older one is used if it does not verify"
-        steps.append(f"restore {situation.snapshot.get('path')} ({taken}) on the leader")
+        steps.append(f"restore {situation.snapshot.get('path')} on the leader")
     standby_reads = len(nodes) > 1 and any(_reads_on_standby(node) for node in reachable)
     if action is not None:
-        steps += ["wait until every node serves requests", "read the canaries and write the record"]
         if standby_reads:
             steps.append(
                 "restart OpenBao on every node after the restore, because its standbys answer reads with the mounts "
                 "from before the restore (restart the nodes yourself if their hosts are not in the inventory)"
             )
-        if unknown:
-            steps.append(f"note: {said}")
+        steps += ["wait until every node serves requests", "read the canaries and write the record"]
     versions = sorted({str(node["version"]) for node in reachable if node["version"]})
     return Plan(
         action=action,
@@ -199,6 +198,14 @@ def plan(situation: Situation) -> Plan:
         standby_reads=standby_reads,
         leader=next((str(node["url"]) for node in reachable if node["http_status"] == 200), None),
     )
+
+
+def _is_recovered(situation: Situation) -> bool:
+    """Return whether the operator repeats the command of a finished recovery, and all of its nodes still serve."""
+    wanted = situation.recovered_cluster_id
+    if not wanted or situation.confirm:
+        return False
+    return all(node["serving"] and node["cluster_id"] == wanted for node in situation.nodes)
 
 
 def _reads_on_standby(node: Mapping[str, Any]) -> bool:
@@ -279,10 +286,9 @@ def _decide(situation: Situation, nodes: Sequence[Mapping[str, Any]]) -> tuple[s
         return REPLACE, None
     if origin and ids == [origin] and not situation.confirm:
         return None, (
-            f"{initialized[0]['url']} already serves the cluster '{name}' that the snapshot was taken of. If the "
-            "newest recovery-TIME.json in the recovery folder has the status recovered, the cluster is recovered: "
-            "there is nothing to do. Only to replace its data with the older snapshot, set vault_recovery_confirm to "
-            "the name of the cluster. Everything that was written since the snapshot is lost then."
+            f"{initialized[0]['url']} already serves the cluster '{name}' that the snapshot was taken of. If its data "
+            "is correct, there is nothing to do. To replace its data with the snapshot, set vault_recovery_confirm to "
+            "the name of the cluster. You then lose everything that was written since the snapshot."
         )
     typed = f" (vault_recovery_confirm is '{situation.confirm}')" if situation.confirm else ""
     return None, (
@@ -290,61 +296,3 @@ def _decide(situation: Situation, nodes: Sequence[Mapping[str, Any]]) -> tuple[s
         "data, run the playbook again with the cluster's name in vault_recovery_confirm. The playbook takes a safety "
         "snapshot first."
     )
-
-
-def _check_versions(check: Any, nodes: Sequence[Mapping[str, Any]], wanted: str | None) -> None:
-    name = "every node runs the snapshot's version of Vault or a newer one"
-    if not wanted:
-        check(name, [], "the snapshot has no manifest with its version", "")
-        return
-    older = [
-        f"{node['url']} runs Vault {node['version']}, but the snapshot is from Vault {wanted}: install that version "
-        "or a newer one."
-        for node in nodes
-        if node["version"] and numbers(node["version"]) < numbers(wanted)
-    ]
-    check(name, older, None if nodes else NO_ANSWER, wanted)
-
-
-def _check_seal(check: Any, seals: Sequence[Mapping[str, Any]], wanted: str | None) -> None:
-    name = "the nodes have the snapshot's seal type"
-    # Vault up to 1.14 and OpenBao up to 2.3 report an auto-unseal, but not its type.
-    found = {str(seal.get("type") or UNKNOWN_SEAL) for seal in seals}
-    known = found - {UNKNOWN_SEAL}
-    if len(known) > 1 or (UNKNOWN_SEAL in found and "shamir" in found):
-        problem = f"The nodes have different seal types ({', '.join(sorted(found))}): correct their configuration."
-        check(name, [problem], None, "")
-    elif not wanted:
-        check(name, [], "the snapshot has no manifest with its seal type", "")
-    elif found and wanted not in found and (known or wanted == "shamir"):
-        check(
-            name,
-            [
-                (
-                    f"The snapshot was sealed with '{wanted}', but the nodes have a '{next(iter(found))}' seal and "
-                    f"cannot decrypt it. Configure a '{wanted}' seal with the same key on every node. If the KMS is "
-                    "permanently lost, restore an escrow snapshot instead (vault_recovery_seal=shamir)."
-                )
-            ],
-            None,
-            "",
-        )
-    elif found and wanted not in found:
-        check(name, [], f"the nodes do not report the type of their auto-unseal; the snapshot's type is {wanted}", "")
-    else:
-        check(name, [], None if found else NO_ANSWER, wanted)
-
-
-def _check_space(check: Any, situation: Situation) -> None:
-    name = "free space on every node"
-    needed = ROOM * int(situation.snapshot.get("state_size") or 0)
-    if not situation.free:
-        check(name, [], "the nodes are not hosts in the inventory, or could not be queried", "")
-        return
-    short = [
-        f"{node} has {free // 2**20} MiB free for Vault's data, but the restore needs {needed // 2**20} MiB: free up "
-        "disk space."
-        for node, free in sorted(situation.free.items())
-        if free < needed
-    ]
-    check(name, short, None, f"{needed // 2**20} MiB needed")

@@ -88,7 +88,7 @@ class Recovery:
         if self.writes:
             journal.begin_run(now)
         held = asdict(lock.current_holder())
-        result = {"changed": True, "resumed": left is not None, "journal": journal.data}
+        result = {"changed": self.writes, "resumed": left is not None, "journal": journal.data}
         result["holder"] = {
             "id": journal.data["lock_id"],
             "user": held["user"],
@@ -112,7 +112,7 @@ class Recovery:
             if noted:
                 journal.note(**noted)
             journal.add(name, detail, now)
-        return {"changed": True, "journal": journal.data}
+        return {"changed": self.writes, "journal": journal.data}
 
     def end(self, ending: Ending, now: datetime) -> dict[str, Any]:
         """Write the record and its page, and release the lock. The journal stays if the recovery failed.
@@ -126,7 +126,7 @@ class Recovery:
         if ending.status == RECOVERED and self.writes:
             self._check_proof(journal)
         record = build_record(journal, ending, now)
-        result = {"changed": True, "journal": journal.data, "record": record, "summary": summary_lines(record)}
+        result = {"changed": self.writes, "journal": journal.data, "record": record, "summary": summary_lines(record)}
         # Only a run with this folder can resume the recovery.
         result["keeps_lock"] = ending.status != RECOVERED and journal.has_changed_something()
         if not self.writes:
@@ -143,6 +143,13 @@ class Recovery:
         if problem is None:
             return {**result, "record_files": [str(file) for file in (*files, page)]}
         return {**result, "record_files": [str(file) for file in files], "warnings": [problem]}
+
+    def discard(self, now: datetime) -> dict[str, Any]:
+        """End a run that had nothing to do, without a record. Raises FileError."""
+        journal = self._journal(now)
+        if self.writes and not journal.has_changed_something():
+            journal.close()
+        return {"changed": False, "journal": journal.data}
 
     def _check_proof(self, journal: Journal) -> None:
         """Raise RecoveryError unless this run read the canaries and holds the lock.

@@ -64,6 +64,7 @@ def build_record(journal: Journal, ending: Ending, now: datetime) -> dict[str, A
         "started_at": data["started_at"],
         "finished_at": now.isoformat(timespec="milliseconds"),
         "nodes": data["nodes"],
+        "cluster_id": data.get("restored_cluster_id") or (snapshot.get("manifest") or {}).get("cluster_id"),
         "runs": data["runs"],
         "operator": f"{user_name()}@{platform.node()}",
         "versions": {**ending.versions, **({"server": server} if server else {})},
@@ -102,6 +103,17 @@ def duration(seconds: float | None) -> str:
     if days:
         return f"{days} d {hours} h"
     return f"{hours} h {minutes} min" if hours else f"{minutes} min {rest} s"
+
+
+def step_detail(step: Mapping[str, Any]) -> str:
+    """Return the details of a step as text, without the empty ones."""
+    return ", ".join(f"{name.replace('_', ' ')}: {_text(value)}" for name, value in step["detail"].items() if value)
+
+
+def _text(value: object) -> str:
+    if isinstance(value, list):
+        return " ".join(map(str, value))
+    return duration(value) if isinstance(value, float) else str(value)
 
 
 def _troubled(record: Mapping[str, Any]) -> list[Mapping[str, Any]]:
@@ -178,7 +190,7 @@ def markdown(record: Mapping[str, Any]) -> str:
     lines += [f"| {_cell(name)} | {_cell(value)} |" for name, value in rows]
     lines += ["", "## Steps", "", "| step | started | seconds | detail |", "| --- | --- | ---: | --- |"]
     for step in record["steps"]:
-        detail = ", ".join(f"{name} {value}" for name, value in step["detail"].items())
+        detail = step_detail(step)
         lines.append(f"| {_cell(step['name'])} | {step['started_at']} | {step['seconds']:.1f} | {_cell(detail)} |")
     lines += [
         "",

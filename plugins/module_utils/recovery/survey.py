@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
@@ -17,10 +18,11 @@ from ..vault.cluster import read_cluster
 from ..vault.generate_root import is_allowed
 from ..vault.health import NodeHealth
 from ..vault.operator import is_valid
+from .briefing import describe_plan, describe_recovered
 from .errors import RecoveryError
-from .journal import INIT, Journal
-from .origin import NOT_CHECKED
-from .preflight import INITIALIZE, Situation, plan
+from .journal import ABANDONED_AFTER, INIT, Journal
+from .preflight import INITIALIZE, NOTHING, Situation, plan
+from .report import RECOVERED
 
 
 def survey(
@@ -34,19 +36,15 @@ def survey(
     sleep: Callable[[float], None] = time.sleep,
     monotonic: Callable[[], float] = time.monotonic,
     now: Callable[[], datetime] = lambda: datetime.now(timezone.utc),
-    origin: tuple[str, str] = (NOT_CHECKED, "the origin cluster was not queried"),
-    proof_by_shares: bool = False,
-    replace_by_shares: bool = False,
-    generate_root_enabled: bool = False,
+    **options: Any,
 ) -> dict[str, Any]:
-    """Return the plan of the recovery, as `Plan.to_dict`, and the path of the temporary cluster's keys.
+    """Return the plan of the recovery, as `Plan.to_dict`, its summary, and the path of the temporary keys.
 
     Args:
         clients: a client for each node, without a login.
         free: free bytes for Vault's data by host, if known.
         settle_timeout: timeout in seconds of the wait for a leader, if nodes are initialized and unsealed.
-        origin: whether the origin cluster is running, as `origin.judge` returns it.
-        proof_by_shares, replace_by_shares, generate_root_enabled: see `Situation`.
+        options: other fields of `Situation`.
         writes: False for check mode, which renames no file.
 
     Raises:
@@ -68,26 +66,25 @@ def survey(
     leader = next((client for client, node in zip(clients, nodes) if node.http_status == 200), None)
     if root_token and leader is not None:
         own_token = is_valid(VaultClient(leader.connection, root_token))
-    decision = plan(
-        Situation(
-            nodes=[node.to_dict() for node in nodes],
-            snapshot=snapshot,
-            own_token=own_token,
-            has_init_file=root_token is not None,
-            lost_init=ours and root_token is None and init_file.exists(),
-            restore=restore,
-            temporary_cluster_id=journal.data.get("temporary_cluster_id") if journal else None,
-            restored_cluster_id=journal.data.get("restored_cluster_id") if journal else None,
-            restored_sha256=(journal.data.get("snapshot") or {}).get("sha256") if journal and restore else None,
-            confirm=confirm,
-            free=free,
-            origin=origin,
-            proof_by_shares=proof_by_shares,
-            replace_by_shares=replace_by_shares,
-            generate_root=is_allowed(leader) if leader and (proof_by_shares or replace_by_shares) else None,
-            generate_root_enabled=generate_root_enabled,
-        )
+    by_shares = options.get("proof_by_shares") or options.get("replace_by_shares")
+    finished = {} if journal and journal.has_changed_something() else _recent_record(directory, snapshot, now())
+    situation = Situation(
+        nodes=[node.to_dict() for node in nodes],
+        snapshot=snapshot,
+        own_token=own_token,
+        has_init_file=root_token is not None,
+        lost_init=ours and root_token is None and init_file.exists(),
+        restore=restore,
+        temporary_cluster_id=journal.data.get("temporary_cluster_id") if journal else None,
+        restored_cluster_id=journal.data.get("restored_cluster_id") if journal else None,
+        restored_sha256=(journal.data.get("snapshot") or {}).get("sha256") if journal and restore else None,
+        recovered_cluster_id=finished["cluster_id"] if {n.url for n in nodes} == {*finished.get("nodes", ())} else None,
+        confirm=confirm,
+        free=free,
+        generate_root=is_allowed(leader) if leader and by_shares else None,
+        **options,
     )
+    decision = plan(situation)
     if decision.problems:
         raise RecoveryError(
             "Cannot recover this cluster. This run has changed nothing:\n- " + "\n- ".join(decision.problems)
@@ -108,7 +105,23 @@ def survey(
                 restored_cluster_id=None,
                 initializing=None,
             )
-    return {"changed": False, **decision.to_dict(), "init_file": str(init_file)}
+    repeated = decision.action == NOTHING
+    summary = describe_recovered(finished, now()) if repeated else describe_plan(situation, decision, now())
+    return {"changed": False, **decision.to_dict(), "summary": summary, "init_file": str(init_file)}
+
+
+def _recent_record(directory: Path, snapshot: Mapping[str, Any], now: datetime) -> dict[str, Any]:
+    """Return the record of the last restore if it succeeded with this snapshot in this incident, else an empty dict."""
+    sha256 = snapshot.get("sha256") or (snapshot.get("manifest") or {}).get("sha256")
+    # A damaged record must not prevent a recovery.
+    with suppress(FileError, OSError, LookupError, TypeError, ValueError):
+        for file in sorted(directory.glob("recovery-*.json"), reverse=True):
+            record = read_json(file)
+            if record["restore"]:
+                recent = now - datetime.fromisoformat(record["finished_at"]) < ABANDONED_AFTER
+                same = record["snapshot"]["sha256"] == sha256 and record["cluster_id"]
+                return record if record["status"] == RECOVERED and recent and same else {}
+    return {}
 
 
 def _root_token(init_file: Path) -> str | None:

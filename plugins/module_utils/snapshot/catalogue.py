@@ -115,8 +115,27 @@ def overview(stores: Sequence[Store], limit: int, now: datetime) -> dict[str, An
     return {
         "latest": latest,
         "snapshots": sorted(described, key=lambda one: (not one["verified"], one["flagged"] is not None)),
+        "table": _table(described, len(copies), now),
         "stores": [_state(store, copies, problems.get(store.label)) for store in stores],
     }
+
+
+def _table(described: Sequence[dict[str, Any]], total: int, now: datetime) -> list[str]:
+    """Return one line for each copy, newest first. The name of a snapshot contains its cluster and its time."""
+    rows = [["SNAPSHOT", "AGE", "SIZE", "SEAL", "STATUS", "STORE"]]
+    for one in sorted(described, key=lambda one: one["taken_at"], reverse=True):
+        days, minutes = divmod((now - datetime.fromisoformat(one["taken_at"])) // timedelta(minutes=1), 24 * 60)
+        age = "future" if days < 0 else f"{days}d {minutes // 60}h" if days else f"{minutes // 60}h {minutes % 60}m"
+        size = f"{one['size'] / 2**20:.1f} MiB" if one["size"] >= 2**20 else f"{one['size'] / 2**10:.0f} KiB"
+        manifest = one["manifest"] or {}
+        status = "escrow" if manifest.get("escrow_of") else "verified" if one["verified"] else "no manifest"
+        status = "unreadable manifest" if one["problem"] else "flagged" if one["flagged"] else status
+        rows.append([one["name"], age, size, manifest.get("seal_type") or "unknown", status, one["store"]])
+    if len({one["store"] for one in described}) < 2:
+        rows = [row[:-1] for row in rows]
+    widths = [max(map(len, column)) for column in zip(*rows)]
+    lines = ["  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip() for row in rows]
+    return [*lines, f"{len(described)} of {total} snapshots"]
 
 
 def _state(store: Store, copies: list[Copy], problem: str | None) -> dict[str, Any]:

@@ -15,6 +15,7 @@ from typing import Any
 from ..host.files import FileError, new_file
 from ..vault.client import VaultClient
 from ..vault.health import read_health
+from ..vault.products import product_of
 from .archive import SnapshotInfo, SnapshotReader
 from .errors import SnapshotCorruptError, SnapshotError
 from .fetch import find
@@ -51,9 +52,9 @@ def origin_of(leader: VaultClient) -> Origin:
     # The listener may redact the version, but autopilot reports it.
     versions = [one["version"] for one in autopilot.get("servers", []) if one["id"] == autopilot["leader"]]
     version = health.version or next(iter(versions), None)
-    return Origin(
-        health.cluster_name, health.cluster_id, version, (health.seal or {}).get("type"), leader.connection.url
-    )
+    seal_type = (health.seal or {}).get("type")
+    product = health.product or product_of(version, {})
+    return Origin(health.cluster_name, health.cluster_id, version, seal_type, leader.connection.url, product=product)
 
 
 def file_name(origin: Origin, taken_at: datetime) -> str:

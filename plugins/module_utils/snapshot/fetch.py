@@ -28,10 +28,6 @@ class _RejectedError(Exception):
     """This copy cannot be used, but another one may be valid."""
 
 
-class _NotWantedError(Exception):
-    """This copy does not match the request."""
-
-
 class _CannotWriteError(Exception):
     """The file cannot be written, so no other copy would help."""
 
@@ -78,7 +74,13 @@ class Fetched:
 
 
 def fetch(
-    stores: Sequence[Store], name: str, dest: Path, candidates: int, now: datetime, check: bool = False
+    stores: Sequence[Store],
+    name: str,
+    dest: Path,
+    candidates: int,
+    now: datetime,
+    check: bool = False,
+    seal_type: str | None = None,
 ) -> Fetched:
     """Download a snapshot to `dest`, verify it, and write its manifest. The files have mode 0600.
 
@@ -91,6 +93,7 @@ def fetch(
             requested by its name is the only candidate.
         now: the time of this host.
         check: choose without downloading.
+        seal_type: consider only snapshots whose manifest has this seal type.
 
     Raises:
         SnapshotError: there is no valid candidate. The message lists each copy and the reason.
@@ -107,7 +110,9 @@ def fetch(
         return fetched
 
     chosen = _choose(copies, name, now)
-    fetched, rejected = _first_usable(chosen, obtain, candidates, named=name.endswith(SUFFIX), before=name == PREVIOUS)
+    fetched, rejected = _first_usable(
+        chosen, obtain, candidates, named=name.endswith(SUFFIX), before=name == PREVIOUS, seal_type=seal_type
+    )
     if fetched is None:
         raise SnapshotError(_nothing(name, copies, rejected, unreachable))
     return fetched
@@ -136,28 +141,19 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
         copies = [Copy(store, entry) for entry in store.listing()]
     else:
         copies = [Copy(store, Stored(path.name, taken_at(path.name, status.st_mtime), status.st_size, False))]
-    passed_over = 0
 
     def obtain(copy: Copy, manifest: dict[str, Any] | None) -> Fetched:
-        nonlocal passed_over
         file = path / copy.entry.name if is_folder else path
         if not is_folder:
             manifest = read_manifest(file)
-        if is_folder and seal_type not in (None, (manifest or {}).get("seal_type")):
-            passed_over += 1
-            raise _NotWantedError
         try:
             return Fetched(copy, file, manifest, verify(file), changed=False)
         except OSError as error:
             raise _RejectedError(f"{file} cannot be read: {explain(error)}") from error
 
     chosen = newest_first(copies, now, proven=False)
-    fetched, rejected = _first_usable(chosen, obtain, candidates, named=not is_folder)
+    fetched, rejected = _first_usable(chosen, obtain, candidates, named=not is_folder, seal_type=seal_type)
     if fetched is None:
-        if passed_over:
-            rejected.append(
-                {"name": f"{passed_over} more", "store": str(path), "problem": f"the seal type is not {seal_type}"}
-            )
         raise SnapshotError(_nothing(str(path), copies, rejected, []))
     return fetched
 
@@ -169,6 +165,7 @@ def _first_usable(
     *,
     named: bool,
     before: bool = False,
+    seal_type: str | None = None,
 ) -> tuple[Fetched | None, list[dict[str, str]]]:
     """Return the first valid copy, and the copies that were rejected before it.
 
@@ -178,9 +175,11 @@ def _first_usable(
         candidates: maximum number of snapshots to try.
         named: the operator requested this snapshot by its name, so it is also accepted if it is flagged.
         before: skip the newest snapshot that is not flagged.
+        seal_type: skip snapshots with another seal type, unless they are named.
     """
     rejected: list[dict[str, str]] = []
     tried: set[str] = set()
+    other_seals: list[Copy] = []
     skipped = ""
     for copy in chosen:
         name = copy.entry.name
@@ -189,6 +188,9 @@ def _first_usable(
         try:
             # A file that is set by its path may have a name that is not valid in a store.
             manifest = copy.manifest() if is_name(name) else None
+            if not named and seal_type not in (None, (manifest or {}).get("seal_type")):
+                other_seals.append(copy)
+                continue
             flagged = (manifest or {}).get("flagged")
             if flagged and not named:
                 # Flagged snapshots do not count as tried, because many of them may be newer than the last valid one.
@@ -198,8 +200,6 @@ def _first_usable(
                 skipped = name
                 continue
             fetched = obtain(copy, manifest)
-        except _NotWantedError:
-            continue
         except (FileError, SnapshotError, _RejectedError) as error:
             tried.add(name)
             rejected.append(_reject(copy, str(error)))
@@ -208,6 +208,10 @@ def _first_usable(
         else:
             fetched.rejected = rejected
             return fetched, rejected
+    if other_seals:
+        rejected.append(
+            {**_reject(other_seals[0], f"the seal type is not {seal_type}"), "name": f"{len(other_seals)} more"}
+        )
     return None, rejected
 
 

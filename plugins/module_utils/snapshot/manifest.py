@@ -17,7 +17,7 @@ from typing import IO, Any
 
 from ..host.files import damaged, parse_json, read_json, write_json
 from ..host.user import user_name
-from ..vault.products import reports_seal_type
+from ..vault.products import VAULT, product_of, reports_seal_type
 from .archive import SnapshotInfo, verify_file
 from .errors import SnapshotMismatchError
 
@@ -43,6 +43,7 @@ class Origin:
     seal_type: str | None = None
     node: str | None = None
     seal_key_id: str | None = None
+    product: str | None = None
 
 
 def manifest_path(snapshot: Path) -> Path:
@@ -66,6 +67,7 @@ def build_manifest(
         "taken_by": taken_by(),
         "cluster_name": origin.cluster_name,
         "cluster_id": origin.cluster_id,
+        "product": origin.product,
         "vault_version": origin.vault_version,
         "seal_type": origin.seal_type,
         "seal_key_id": origin.seal_key_id,
@@ -84,6 +86,14 @@ def write_manifest(snapshot: Path, info: SnapshotInfo, origin: Origin, taken_at:
     manifest = build_manifest(snapshot.name, info, origin, taken_at)
     write_json(manifest_path(snapshot), manifest)
     return manifest
+
+
+def known_product(manifest: Mapping[str, Any]) -> str | None:
+    """Return the product of a snapshot's origin, ``Vault`` or ``OpenBao``. None if it is unknown.
+
+    Old manifests have only the version. Only Vault has versions before 2.0, but both products have later ones.
+    """
+    return manifest.get("product") or (VAULT if product_of(manifest.get("vault_version"), {}) == VAULT else None)
 
 
 def known_seal_type(manifest: Mapping[str, Any]) -> str | None:
@@ -185,7 +195,7 @@ _NUMBER = (_is_number, "a whole number of 64 bits")
 _FIELDS: Mapping[str, tuple[Callable[[object], bool], str]] = {
     **dict.fromkeys(("format", "index", "term", "size"), _NUMBER),
     **dict.fromkeys(("name", "cluster_name", "cluster_id", "vault_version", "seal_type", "seal_key_id"), _TEXT),
-    **dict.fromkeys(("node", "sha256"), _TEXT),
+    **dict.fromkeys(("node", "sha256", "product"), _TEXT),
     "taken_at": (_is_time, "a time in ISO 8601 with its time zone"),
     "taken_by": (_is_taken_by, "an object of texts"),
     "key_counts": (_is_counts, "an object of whole numbers"),

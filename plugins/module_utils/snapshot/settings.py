@@ -82,7 +82,9 @@ class Settings:
             raise ConfigError("The config needs state_directory, a folder for the lock and the state.")
         vault = dict(config.get("vault") or {})
         for name, variable in _FROM_ENVIRONMENT.items():
-            vault[name] = vault.get(name) or environ.get(variable)
+            # An empty namespace is the root namespace. No empty option falls back to the environment.
+            if vault.get(name) is None:
+                vault[name] = environ.get(variable)
         return cls(
             vault=vault,
             connection=Connection.from_options(vault),

@@ -5,15 +5,18 @@ vault_recovery_nodes: >-
 vault_recovery_ca_cert: "{{ lookup('ansible.builtin.env', 'VAULT_CACERT') }}"
 vault_recovery_namespace: ""
 
-# A snapshot file or a folder of snapshots. With vault_recovery_store: "latest", the name of a snapshot in the store, or
+# Path of a snapshot or of a folder. Or a snapshot in vault_recovery_store: "latest", "previous", its name, or
 # a time. A time selects the newest snapshot that was taken at or before it.
 vault_recovery_snapshot: ""
 # Snapshot store: the options of one store of the module vault_snapshot_fetch, such as type, bucket and prefix.
 vault_recovery_store: {}
 vault_recovery_snapshot_candidates: 3
-# Seal type of the snapshots to consider in a folder: "shamir" for escrow snapshots, which need no KMS. The nodes need
+# Seal type of the snapshots to consider: "shamir" for escrow snapshots, which need no KMS. The nodes need
 # the same seal type.
 vault_recovery_seal: ""
+
+# Set to true to restore a snapshot of Vault on OpenBao, or the reverse. Test that pair of versions first.
+vault_recovery_other_product: false
 
 # Name of the cluster whose data may be replaced. Confirms that the operator wants to replace it.
 vault_recovery_confirm: ""

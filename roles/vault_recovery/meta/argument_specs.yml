@@ -26,8 +26,8 @@ argument_specs:
         default: ""
       vault_recovery_snapshot:
         description:
-          - Path on the controller of a snapshot, or of a folder of C(*.snap) files.
-          - With O(vault_recovery_store), V(latest), the name of a snapshot in the store, or a time in ISO 8601. A time
+          - Path on the controller of a snapshot, or of a folder of C(*.snap) files. A value with a slash is always a path.
+          - With O(vault_recovery_store), V(latest), V(previous), the name of a snapshot in the store, or a time in ISO 8601. A time
             selects the newest snapshot that was taken at or before it.
         type: str
         default: ""
@@ -45,10 +45,14 @@ argument_specs:
         default: 3
       vault_recovery_seal:
         description:
-          - Seal type of the snapshots to consider in a folder, as in their manifests. V(shamir) selects escrow
+          - Seal type of the snapshots to consider, as in their manifests. V(shamir) selects escrow
             snapshots, which nodes without a seal stanza can use if the KMS is unavailable.
         type: str
         default: ""
+      vault_recovery_other_product:
+        description: Whether to restore a snapshot of Vault on OpenBao, or the reverse. Test that pair of versions first.
+        type: bool
+        default: false
       vault_recovery_confirm:
         description: Name of the cluster whose data may be replaced. Only required if the cluster holds data.
         type: str
@@ -182,6 +186,10 @@ argument_specs:
   preflight:
     short_description: Check the cluster and plan the recovery
     description: A step of C(playbooks/recover-vault.yml).
+    options: *options
+  plan:
+    short_description: Plan the recovery without a prompt or a record
+    description: A step of the rehearsal in C(playbooks/dr_drill.yml).
     options: *options
   initialize:
     short_description: Initialize a temporary cluster

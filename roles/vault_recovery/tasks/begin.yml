@@ -1,38 +1,38 @@
 ---
-- name: Check that the nodes and the snapshot are set
+- name: Check the variables of the recovery
   ansible.builtin.assert:
-    that:
-      - vault_recovery_nodes is not string and vault_recovery_nodes | length > 0
-      - vault_recovery_snapshot | length > 0 and (vault_recovery_snapshot != 'latest' or vault_recovery_store | length > 0)
-      - vault_recovery_directory | length > 0
-      - vault_recovery_key_shares is not string and vault_recovery_target_key_shares is not string
-    fail_msg: >-
-      Cannot start the recovery: a required option is missing or has the wrong type. Nothing was changed. Set the
-      cluster's nodes (vault_api_addr of each host in the inventory group 'vault', or vault_recovery_nodes) and
-      vault_recovery_snapshot, a snapshot file or a folder. The value 'latest' also needs vault_recovery_store.
-      vault_recovery_nodes, vault_recovery_key_shares and vault_recovery_target_key_shares have to be lists.
-      vault_recovery_directory must not be empty.
+    that: __vault_recovery_mistakes | length == 0
+    fail_msg: "Cannot start the recovery: {{ __vault_recovery_mistakes | map(attribute='msg') | join(' ') }} Nothing was changed."
     quiet: true
-
-- name: Check that every host of the group vault has vault_api_addr
-  ansible.builtin.assert:
-    that: vault_recovery_nodes | select | length == vault_recovery_nodes | length
-    fail_msg: >-
-      Cannot start the recovery: these hosts of the inventory group 'vault' have no vault_api_addr:
-      {{ groups['vault'] | default([]) | map('extract', hostvars)
-      | rejectattr('vault_api_addr', 'defined') | map(attribute='inventory_hostname') | join(', ') }}.
-      Nothing was changed. Set vault_api_addr (https://HOST:PORT) for each of them, or list the nodes in
-      vault_recovery_nodes.
-    quiet: true
-
-- name: Check the option names in vault_recovery_auth
-  ansible.builtin.assert:
-    that: vault_recovery_auth.keys() | difference(__vault_recovery_auth_options) | length == 0
-    fail_msg: >-
-      Cannot start the recovery: vault_recovery_auth has unknown options:
-      {{ vault_recovery_auth.keys() | difference(__vault_recovery_auth_options) | join(', ') }}. Valid options are
-      {{ __vault_recovery_auth_options | join(', ') }}. Nothing was changed.
-    quiet: true
+  vars:
+    __vault_recovery_mistakes: "{{ __vault_recovery_rules | selectattr('broken') }}"
+    __vault_recovery_unknown: "{{ vault_recovery_auth.keys() | difference(__vault_recovery_auth_options) }}"
+    __vault_recovery_lists:
+      [vault_recovery_nodes, vault_recovery_key_shares, vault_recovery_target_key_shares, vault_recovery_canaries, vault_recovery_dynamic_canaries]
+    __vault_recovery_strings: >-
+      {{ __vault_recovery_lists | zip(q('ansible.builtin.vars', *__vault_recovery_lists)) | selectattr(1, 'string') | map('first') }}
+    __vault_recovery_rules:
+      - broken: "{{ vault_recovery_nodes | length == 0 }}"
+        msg: There are no nodes. Use an inventory (-i) with the group 'vault', or list their addresses in vault_recovery_nodes.
+      - broken: "{{ vault_recovery_nodes | reject | length > 0 }}"
+        msg: >-
+          These hosts of the inventory group 'vault' have no vault_api_addr:
+          {{ __vault_recovery_hosts | zip(__vault_recovery_addresses) | rejectattr(1) | map('first') | join(', ') }}.
+          Set vault_api_addr (https://HOST:PORT) for each of them, or list the nodes in vault_recovery_nodes.
+      - broken: "{{ not vault_recovery_snapshot }}"
+        msg: vault_recovery_snapshot is not set. Set it to the path of a snapshot or a folder, or to 'latest' with vault_recovery_store.
+      - broken: "{{ vault_recovery_snapshot in ['latest', 'previous'] and not vault_recovery_store }}"
+        msg: >-
+          The snapshot '{{ vault_recovery_snapshot }}' needs vault_recovery_store. Set the store, or set vault_recovery_snapshot to the path of a
+          snapshot or a folder.
+      - broken: "{{ not vault_recovery_directory }}"
+        msg: vault_recovery_directory is empty. Set it to a folder on the controller.
+      - broken: "{{ __vault_recovery_strings | length > 0 }}"
+        msg: "{{ __vault_recovery_strings | join(' and ') }} must be a list. -e NAME=VALUE always sets a string, so use a file of variables or JSON."
+      - broken: "{{ __vault_recovery_unknown | length > 0 }}"
+        msg: >-
+          vault_recovery_auth has unknown options: {{ __vault_recovery_unknown | join(', ') }}.
+          Valid options are {{ __vault_recovery_auth_options | join(', ') }}.
 
 - name: Lock the recovery folder and start the journal
   custodes.security_dr.vault_recovery_record:

@@ -5,8 +5,10 @@
     name: "{{ vault_recovery_snapshot }}"
     dest: "{{ __vault_recovery_directory }}"
     candidates: "{{ vault_recovery_snapshot_candidates }}"
+    seal_type: "{{ vault_recovery_seal | default(omit, true) }}"
   register: __vault_recovery_fetched
-  when: vault_recovery_store | length > 0
+  changed_when: __vault_recovery_fetched is changed and not ansible_check_mode
+  when: __vault_recovery_from_store
 
 - name: Find the newest valid snapshot in the folder
   custodes.security_dr.vault_raft_snapshot_find:
@@ -14,7 +16,7 @@
     candidates: "{{ vault_recovery_snapshot_candidates }}"
     seal_type: "{{ vault_recovery_seal | default(omit, true) }}"
   register: __vault_recovery_found
-  when: vault_recovery_store | length == 0
+  when: not __vault_recovery_from_store
 
 - name: Record the chosen snapshot
   custodes.security_dr.vault_recovery_record:
@@ -26,5 +28,5 @@
       chosen: "{{ __vault_recovery_chosen }}"
     detail:
       snapshot: "{{ __vault_recovery_chosen.path }}"
-      index: "{{ __vault_recovery_chosen.index | default((__vault_recovery_chosen.manifest or {}).index | default('unknown')) }}"
-      not_used: "{{ __vault_recovery_chosen.rejected | map(attribute='name') | list }}"
+      raft_index: "{{ __vault_recovery_chosen.index | default((__vault_recovery_chosen.manifest or {}).index | default('unknown')) }}"
+      passed_over: "{{ __vault_recovery_chosen.rejected | map(attribute='name') | list }}"

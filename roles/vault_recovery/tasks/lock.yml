@@ -10,5 +10,6 @@
   become: true
   loop: "{{ __vault_recovery_lock_hosts }}"
   register: __vault_recovery_lock
+  changed_when: __vault_recovery_lock is changed and not ansible_check_mode
   ignore_unreachable: true
   failed_when: false

@@ -1,7 +1,7 @@
 ---
 - name: Lock the cluster against a recovery from another controller
   block:
-    - name: Check the locks on the nodes, or lock the snapshot store if no node could be locked
+    - name: Check the locks on the nodes, and lock the snapshot store
       custodes.security_dr.vault_recovery_record:
         state: locked
         directory: "{{ __vault_recovery_directory }}"

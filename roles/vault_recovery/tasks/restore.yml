@@ -1,4 +1,11 @@
 ---
+- name: Check that the origin cluster has not returned since the preflight
+  ansible.builtin.include_tasks: origin_again.yml
+  when:
+    - __vault_recovery_origin_urls | length > 0 and not vault_recovery_origin_isolated | bool
+    # A cluster that is replaced with its own snapshot is the origin.
+    - __vault_recovery_origin_id not in ['', __vault_recovery_plan.cluster_id]
+
 # The journal has this entry before the restore starts, because a later run must know that the restore may have
 # happened.
 - name: Record the start of the restore

@@ -22,7 +22,7 @@
     group/custodes.security_dr.vault: "{{ __vault_recovery_options | combine(__vault_recovery_login) }}"
   vars:
     __vault_recovery_options:
-      ca_cert: "{{ vault_recovery_ca_cert | default(omit, true) }}"
+      ca_cert: "{{ __vault_recovery_ca_cert | default(omit, true) }}"
       namespace: ""
     __vault_recovery_login: >-
       {{ vault_recovery_auth | default({'token': __vault_recovery_root.token | default(omit)}, true) }}

@@ -14,13 +14,17 @@ __vault_recovery_node_hosts: >-
 # The key shares from the variable, or from the prompt.
 __vault_recovery_key_shares: >-
   {{ vault_recovery_key_shares | default((__vault_recovery_prompt | default({})).user_input | default('') | split, true) }}
+# A path overrides the store, so one file of variables serves both cases.
+__vault_recovery_from_store: "{{ vault_recovery_store | length > 0 and '/' not in vault_recovery_snapshot }}"
 # The chosen snapshot, with the snapshots that were rejected before it.
-__vault_recovery_chosen: "{{ __vault_recovery_found if vault_recovery_store | length == 0 else __vault_recovery_fetched }}"
+__vault_recovery_chosen: "{{ __vault_recovery_fetched if __vault_recovery_from_store else __vault_recovery_found }}"
 __vault_recovery_failed: "{{ ansible_failed_result.results | default([ansible_failed_result]) }}"
 # Relative paths are relative to the folder in which ansible-playbook was started. Modules would use the playbook's
 # folder.
 __vault_recovery_directory: "{{ [lookup('ansible.builtin.env', 'PWD'), vault_recovery_directory | expanduser] | path_join }}"
 __vault_recovery_snapshot: "{{ [lookup('ansible.builtin.env', 'PWD'), vault_recovery_snapshot | expanduser] | path_join }}"
+__vault_recovery_ca_cert: "{{ [lookup('ansible.builtin.env', 'PWD'), vault_recovery_ca_cert | expanduser] | path_join if vault_recovery_ca_cert else '' }}"
+__vault_recovery_origin_id: "{{ (__vault_recovery_chosen.manifest or {}).cluster_id | default('', true) }}"
 # Addresses at which the origin cluster may still run: the node that the snapshot was taken from, and every host in the
 # group `vault`.
 __vault_recovery_origin_urls: >-
@@ -51,11 +55,11 @@ __vault_recovery_why: >-
   {{ 'a node missed the key change' if __vault_recovery_missed else '' if __vault_recovery_restarted
   else 'standbys answer reads' if __vault_recovery_plan.standby_reads | default(false)
   else 'a node that was left out joins later' if __vault_recovery_joins and __vault_recovery_plan.standby_reads is defined else '' }}
-__vault_recovery_ca: "{{ lookup('ansible.builtin.file', vault_recovery_ca_cert) if vault_recovery_ca_cert | length > 0 else '' }}"
+__vault_recovery_ca: "{{ lookup('ansible.builtin.file', __vault_recovery_ca_cert) if vault_recovery_ca_cert | length > 0 else '' }}"
 # Each answer, with the host that sent the query.
 __vault_recovery_origin_answers: >-
   {%- set answers = [] -%}
-  {%- for one in __vault_recovery_asked.results | default([]) if one.answers is defined -%}
+  {%- for one in (__vault_recovery_asked | default({})).results | default([]) if one.answers is defined -%}
   {%- set _ = answers.extend(one.answers | map('combine', {'from': one.item})) -%}
   {%- endfor -%}
   {%- set _ = answers.extend((__vault_recovery_asked_here | default({})).answers | default([]) | map('combine', {'from': 'the controller'})) -%}

@@ -54,7 +54,7 @@ def test_records_a_recovery_that_fails_and_continues(folder: str) -> None:
 
 
 def test_check_mode_writes_nothing(folder: str) -> None:
-    assert task(True, directory=folder, state="started", nodes=NODES)["changed"] is True
+    assert task(True, directory=folder, state="started", nodes=NODES)["changed"] is False
     task(True, directory=folder, state="step", step="Restore")
     assert "record_files" not in task(True, directory=folder, state="finished")
     assert not Path(folder).exists()

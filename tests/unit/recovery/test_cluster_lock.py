@@ -101,3 +101,12 @@ def test_lock_in_the_store_expires(tmp_path: Path, monkeypatch: pytest.MonkeyPat
     assert lock(recovery("3"), store=store) == {"store": True}
     monkeypatch.setattr(FilesystemStore, "write_manifest", refuse)
     assert "expires after 24 hours: AccessDenied" in unlock_cluster(recovery("3"), store, writes=True)["warnings"][0]
+
+
+def test_controllers_with_and_without_ssh_lock_each_other_out(tmp_path: Path) -> None:
+    store = {"type": "filesystem", "path": str(tmp_path)}
+    for first, second in (([LOCKED], []), ([], [LOCKED])):
+        lock(recovery("1"), *first, store=store)
+        with pytest.raises(RecoveryError, match="another recovery of this cluster is in progress"):
+            lock(recovery("2"), *second, store=store)
+        unlock_cluster(recovery("1"), store, writes=True)

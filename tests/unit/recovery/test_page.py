@@ -58,7 +58,7 @@ DATA: dict[str, Any] = {
     "nodes": NODES,
     "runs": 1,
     "steps": [
-        step("Choose the snapshot", 0, 2, not_used=["prod-newer.snap"]),
+        step("Choose the snapshot", 0, 2, passed_over=["prod-newer.snap"]),
         step("Restore the snapshot", 2, 8, peers=3.25, leader=NODES[0]),
         step("Tolerates the loss of a node", 10, 10, problem=""),
     ],
@@ -117,7 +117,7 @@ def test_successful_recovery() -> None:
         "until every node could read every canary 10 s 15 min ✓ met",
         "changes in this period are lost 1 h 1 d 2 h ✓ met",
         "from the start of the first run until autopilot reported fault tolerance 20 s - ✓ yes",
-        "Restore the snapshot 2.0 s 8.0 s peers 3.2 s, leader https://vault-1:8200",
+        "Restore the snapshot 2.0 s 8.0 s peers: 3.2 s, leader: https://vault-1:8200",
         "Secret vault-1:8200 vault-2:8200 vault-3:8200 secret/dr/canary kv2, fields: value ✓ readable ✓ readable",
         "database/creds/readonly https://vault-1:8200 ✓ issued - yes",
         "prod-20261124T020000Z.snap Store s3://backups/prod Taken at 2026-11-24 02:00:00 UTC Taken by ops on vault-2",

@@ -6,23 +6,27 @@
 from __future__ import annotations
 
 from dataclasses import asdict, replace
+from datetime import datetime, timezone
 from typing import Any
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.briefing import describe_plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.preflight import (
     CONTINUE,
     INITIALIZE,
+    NOTHING,
     REPLACE,
-    ROOM,
     VERIFY,
     Plan,
     Situation,
     plan,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.requirements import ROOM
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
 from hypothesis import given
 from hypothesis import strategies as st
 
+NOW = datetime(2026, 11, 24, 3, 30, tzinfo=timezone.utc)
 SEAL = {"type": "awskms"}
 URL, OTHER, THIRD = (f"https://vault-{number}:8200" for number in (1, 2, 3))
 
@@ -172,7 +176,8 @@ def test_refuses_if_the_origin_is_running() -> None:
     alive = decide([fresh()], origin=("failed", "It is alive."))
     assert (alive.action, alive.problems) == (None, ["It is alive."])
     unknown = decide([fresh()], origin=("not checked", "It is sealed."))
-    assert (unknown.action, unknown.steps[-1]) == (INITIALIZE, "note: It is sealed.")
+    assert unknown.action == INITIALIZE
+    assert "Not checked: the origin cluster is not running (It is sealed.)" in describe_plan(GOOD, unknown, NOW)
 
 
 OPENBAO = {"version": "2.6.2", "product": "OpenBao"}
@@ -195,7 +200,7 @@ OPENBAO = {"version": "2.6.2", "product": "OpenBao"}
 def test_refuses_if_a_required_root_token_cannot_be_generated(
     target: dict[str, Any], facts: dict[str, Any], refused: bool
 ) -> None:
-    decision = decide([target], **facts)
+    decision = decide([target], other_product=True, **facts)
     assert (decision.action is None) is refused
     assert any("a root token from key shares" in problem for problem in decision.problems) is refused
 
@@ -212,7 +217,7 @@ def test_refuses_if_a_required_root_token_cannot_be_generated(
 )
 def test_restarts_openbao_if_standbys_answer_reads(nodes: list[dict[str, Any]], restarted: bool) -> None:
     seal = nodes[0]["seal"]["type"]
-    decision = decide(nodes, snapshot={**SNAPSHOT, "manifest": {"vault_version": "1.21.0", "seal_type": seal}})
+    decision = decide(nodes, snapshot={**SNAPSHOT, "manifest": {"seal_type": seal}})
     assert (decision.problems, decision.standby_reads) == ([], restarted)
     assert any("restart OpenBao on every node" in step for step in decision.steps) is restarted
 
@@ -311,3 +316,62 @@ def test_random_situations_never_lose_unconfirmed_data(situation: Situation) -> 
     if decision.action == VERIFY:
         assert situation.restore is not None
     assert decision.action is not None or decision.steps == []
+
+
+@pytest.mark.parametrize(
+    ("manifest", "server", "expected"),
+    [
+        (
+            {"vault_version": "1.21.0"},
+            ("OpenBao", "2.6.2"),
+            "runs OpenBao 2.6.2, but the snapshot is from Vault 1.21.0",
+        ),
+        ({"vault_version": "2.6.2", "product": "OpenBao"}, ("Vault", "1.21.0"), "is from OpenBao 2.6.2"),
+        ({"vault_version": "2.0.1", "product": "Vault"}, ("OpenBao", "2.6.2"), "is from Vault 2.0.1"),
+    ],
+)
+def test_refuses_a_snapshot_of_the_other_product(
+    manifest: dict[str, str], server: tuple[str, str], expected: str
+) -> None:
+    nodes, snapshot = [fresh(product=server[0], version=server[1])], {**SNAPSHOT, "manifest": manifest}
+    (problem,) = decide(nodes, snapshot=snapshot).problems
+    assert expected in problem
+    assert decide(nodes, snapshot=snapshot, other_product=True).action == INITIALIZE
+
+
+@pytest.mark.parametrize(
+    ("method", "options", "expected"),
+    [
+        ("token", {"role_id": True, "secret_id": True}, "neither a token nor an auth_method"),
+        ("token", {"token": False}, "no value for token"),
+        ("aprole", {"auth_method": True}, "unknown auth_method 'aprole'"),
+        ("userpass", {"auth_method": True, "username": True}, "needs password"),
+    ],
+)
+def test_refuses_a_login_that_cannot_work(method: str, options: dict[str, bool], expected: str) -> None:
+    (problem,) = decide([fresh()], login_method=method, login_options=options).problems
+    assert expected in problem
+
+
+@pytest.mark.parametrize(
+    ("nodes", "confirm", "action"),
+    [
+        ([serving()], "", NOTHING),
+        ([serving()], "prod", REPLACE),
+        ([fresh()], "", INITIALIZE),
+        ([serving(cluster_id="id-2")], "", None),
+        ([serving(), sealed(OTHER)], "", None),
+    ],
+)
+def test_nothing_to_do_only_while_the_recovered_cluster_serves(
+    nodes: list[dict[str, Any]], confirm: str, action: str | None
+) -> None:
+    assert decide(nodes, confirm=confirm, recovered_cluster_id="id-1").action == action
+
+
+def test_summary_has_the_age_the_rejected_snapshots_and_the_required_throughput() -> None:
+    snapshot = {**SNAPSHOT, "size": 900_000_000, "rejected": [{"name": "newer.snap", "problem": "it is truncated"}]}
+    situation = replace(GOOD, snapshot=snapshot, login_method="approle")
+    text = "\n".join(describe_plan(situation, plan(situation), NOW))
+    for expected in ("1 h 30 min ago", "Passed over newer.snap: it is truncated", "30 MB/s", THIRD, "Login: approle"):
+        assert expected in text

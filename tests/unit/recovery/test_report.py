@@ -202,7 +202,7 @@ class TestMarkdown:
         page = markdown(record(secrets=[{**DATA["secrets"][0], "readable": False, "problem": "There is nothing."}]))
         assert page.startswith("# Vault recovery of 2026-11-24T03:00:00")
         assert "| Recovery time (RTO) | 14.2 s (objective 15 min 0 s, met) |" in page
-        assert "| Restore | 2026-11-24T03:00:00.000+00:00 | 1.2 | leader https://vault-1:8200 |" in page
+        assert "| Restore | 2026-11-24T03:00:00.000+00:00 | 1.2 | leader: https://vault-1:8200 |" in page
         assert "| secret/a | https://vault-1:8200 | NO | a, b | There is nothing. |" in page
         assert "| every node answers | passed | 1 nodes |" in page
         assert page.endswith("|\n")

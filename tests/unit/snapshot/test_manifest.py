@@ -75,6 +75,7 @@ def test_writes_all_fields(snapshot: Path) -> None:
         "taken_by": {"host": platform.node(), "user": getpass.getuser()},
         "cluster_name": "prod",
         "cluster_id": "id-1",
+        "product": None,
         "vault_version": "1.21.0",
         "seal_type": "awskms",
         "seal_key_id": None,

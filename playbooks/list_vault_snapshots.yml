@@ -1,0 +1,47 @@
+---
+# List the snapshots that recover_vault can restore, newest first. Changes nothing.
+#
+#   ansible-playbook custodes.security_dr.list_vault_snapshots -e @recovery.yml --ask-vault-pass
+#   ansible-playbook custodes.security_dr.list_vault_snapshots -e vault_recovery_snapshot=/var/backups/vault/
+#
+# vault_recovery_store, vault_recovery_snapshot  The store, or the path of a folder, as for recover_vault.
+# vault_snapshot_list_limit  Maximum number of snapshots. Default: 35.
+# vault_snapshot_list_json  Set to true to print JSON with the manifests instead of the table.
+
+- name: Check that --limit leaves out no host that is needed
+  hosts: all:localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Check the hosts of this run
+      ansible.builtin.import_tasks: tasks/check_limit.yml
+      tags: always
+      vars:
+        needed: [localhost]
+
+- name: List the snapshots of Vault
+  hosts: localhost
+  strategy: ansible.builtin.linear
+  connection: local
+  gather_facts: false
+  vars:
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"
+    __vault_snapshot_folder:
+      type: filesystem
+      path: "{{ [lookup('ansible.builtin.env', 'PWD'), vault_recovery_snapshot | expanduser] | path_join }}"
+    __vault_snapshot_store: "{{ __vault_snapshot_folder if '/' in vault_recovery_snapshot | default('') else vault_recovery_store | default({}) }}"
+  tasks:
+    - name: Fail if there is neither a store nor a folder
+      ansible.builtin.fail:
+        msg: "Cannot list snapshots: set vault_recovery_store, or set vault_recovery_snapshot to the path of a folder, such as ./snapshots/."
+      when: __vault_snapshot_store | length == 0
+
+    - name: Read the list of snapshots and their manifests
+      custodes.security_dr.vault_snapshot_store_info:
+        stores: "{{ [__vault_snapshot_store] }}"
+        limit: "{{ vault_snapshot_list_limit | default(35) }}"
+      register: __vault_snapshot_list
+
+    - name: Show the snapshots
+      ansible.builtin.debug:
+        msg: "{{ __vault_snapshot_list.snapshots | to_nice_json if vault_snapshot_list_json | default(false) | bool else __vault_snapshot_list.table }}"

@@ -1,0 +1,72 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Describe a planned recovery to the operator: snapshot, nodes, login and steps."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from datetime import datetime
+from typing import Any
+
+from .origin import NOT_CHECKED
+from .preflight import Plan, Situation
+from .report import duration
+
+READ_TIMEOUT = 30
+"""Vault's default for the http_read_timeout of a listener, in seconds. Vault aborts an upload that takes longer."""
+
+PERMISSIONS = (
+    "The login must exist in the snapshot, so it is first used after the restore. Its policy needs:",
+    "  read on the canaries. Without it, the data is restored, but the run fails.",
+    "  read on sys/storage/raft/autopilot/state. Without it, the fault tolerance stays unknown.",
+    "  update on sys/leases/revoke. Without it, the credentials of dynamic canaries stay valid until they expire.",
+)
+
+
+def describe_plan(situation: Situation, plan: Plan, now: datetime) -> list[str]:
+    """Return the plan as lines for the terminal."""
+    lines = list(_snapshot(situation.snapshot, now))
+    lines += [f"Node {node['url']}: {node['state']}, {_server(node)}" for node in situation.nodes]
+    if situation.proof_by_shares:
+        lines.append("Login: a root token that the key shares generate. The playbook revokes it at the end.")
+    else:
+        lines += [f"Login: {situation.login_method}", *PERMISSIONS]
+    lines += [f"Not checked: {one['name']} ({one['detail']})" for one in plan.checks if one["result"] == NOT_CHECKED]
+    return [*lines, "Plan:", *(f"  {number}. {step}" for number, step in enumerate(plan.steps, 1))]
+
+
+def describe_recovered(record: Mapping[str, Any], now: datetime) -> list[str]:
+    """Return the message for an operator who repeats the command of the finished recovery with this record."""
+    message = (
+        f"Nothing to do: this cluster was recovered from this snapshot {_age(record['finished_at'], now)} ago, by "
+        f"{record['operator']}. Every node serves requests. To restore the snapshot again and lose all newer data, "
+        "set vault_recovery_confirm to the name of the cluster."
+    )
+    return [message]
+
+
+def _snapshot(snapshot: Mapping[str, Any], now: datetime) -> Iterator[str]:
+    cluster = (snapshot.get("manifest") or {}).get("cluster_name") or "unknown"
+    where = f"{snapshot['store']}/{snapshot['name']}" if snapshot.get("store") else snapshot.get("path")
+    yield f"Snapshot: {where} (cluster {cluster})"
+    if taken_at := snapshot.get("taken_at"):
+        yield f"Taken: {taken_at}, {_age(taken_at, now)} ago. Data that was written since then is lost."
+    if snapshot.get("verified") is False:
+        yield "Check mode does not download the snapshot. If it is damaged, the recovery uses an older one."
+    megabytes = (snapshot.get("size") or (snapshot.get("manifest") or {}).get("size") or 0) / 1e6
+    if megabytes > READ_TIMEOUT:
+        yield (
+            f"Upload: {megabytes:.0f} MB. With Vault's default http_read_timeout of {READ_TIMEOUT} s, the controller "
+            f"needs {megabytes / READ_TIMEOUT:.0f} MB/s to the leader. On a slower link, increase that timeout first."
+        )
+    for one in snapshot.get("rejected") or []:
+        yield f"Passed over {one['name']}: {one['problem']}"
+
+
+def _server(node: Mapping[str, Any]) -> str:
+    return " ".join(filter(None, [node["product"], node["version"]])) or "unknown version"
+
+
+def _age(time: str, now: datetime) -> str:
+    return duration((now - datetime.fromisoformat(time)).total_seconds())

@@ -1,0 +1,128 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Check the requirements of a recovery: product, version, seal, disk space, and the options of the login."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple, Optional
+
+from ..snapshot.manifest import known_product, known_seal_type
+from ..vault.auth import METHODS
+from ..vault.products import VAULT, numbers
+
+ROOM = 3
+"""During a restore, the disk holds the restored database, the uploaded snapshot and Raft's copy of it."""
+
+NO_ANSWER = "no node answers"
+UNKNOWN_SEAL = "an auto-unseal"
+
+Nodes = Sequence[Mapping[str, Any]]
+"""Health of the nodes that answer, as `NodeHealth.to_dict` returns it."""
+
+
+class Check(NamedTuple):
+    """Result of a preflight check.
+
+    Attributes:
+        name: the requirement, for the record.
+        problems: reasons to refuse the recovery, one sentence each.
+        unknown: reason why the requirement could not be checked.
+        detail: text for the record if the check passed.
+    """
+
+    name: str
+    problems: Sequence[str] = ()
+    unknown: Optional[str] = None
+    detail: str = ""
+
+
+def check_version(nodes: Nodes, manifest: Mapping[str, Any], other_product: bool) -> Check:
+    """Check the product and its version. With `other_product`, the operator accepts a snapshot of another product."""
+    name = "every node runs the snapshot's product, in its version or a newer one"
+    product, version = known_product(manifest), manifest.get("vault_version")
+    source = f"{product or 'version'} {version or ''}".strip()
+    other = next((node for node in nodes if product and node["product"] not in (None, product)), None)
+    if other is not None:
+        difference = f"{other['url']} runs {other['product']} {other['version']}, but the snapshot is from {source}"
+        if other_product:
+            return Check(name, unknown=f"{difference}; vault_recovery_other_product accepts this")
+        advice = (
+            f"Install {product}. If you have tested this pair of versions, set vault_recovery_other_product to true."
+        )
+        return Check(name, [f"{difference}. The two products store their data differently. {advice}"])
+    if not version:
+        return Check(name, unknown="the snapshot has no manifest with its version")
+    older = [
+        f"{node['url']} runs {node['product'] or VAULT} {node['version']}, but the snapshot is from {source}: install "
+        "that version or a newer one."
+        for node in nodes
+        if node["version"] and numbers(node["version"]) < numbers(version)
+    ]
+    unknown = None if product else f"the manifest has the version {version}, but not the product"
+    return Check(name, older, unknown if nodes else NO_ANSWER, source)
+
+
+def check_seal(nodes: Nodes, manifest: Mapping[str, Any]) -> Check:
+    """Check that the nodes have the type of seal that encrypted the snapshot."""
+    name, wanted = "the nodes have the snapshot's seal type", known_seal_type(manifest)
+    # Vault up to 1.14 and OpenBao up to 2.3 report an auto-unseal, but not its type.
+    found = {str((node["seal"] or {}).get("type") or UNKNOWN_SEAL) for node in nodes}
+    known = found - {UNKNOWN_SEAL}
+    if len(known) > 1 or (UNKNOWN_SEAL in found and "shamir" in found):
+        types = ", ".join(sorted(found))
+        return Check(name, [f"The nodes have different seal types ({types}): correct their configuration."])
+    if not wanted:
+        return Check(name, unknown="the snapshot has no manifest with its seal type")
+    if not found or wanted in found:
+        return Check(name, unknown=None if found else NO_ANSWER, detail=wanted)
+    if not known and wanted != "shamir":
+        unknown = f"the nodes do not report the type of their auto-unseal; the snapshot's type is {wanted}"
+        return Check(name, unknown=unknown)
+    advice = (
+        "Remove the seal stanza from the configuration of every node, and restart Vault."
+        if wanted == "shamir"
+        else f"Configure a '{wanted}' seal with the same key on every node. If that key is permanently lost, you need "
+        "an escrow snapshot, and this is not one. Choose the folder or prefix that is in vault_escrow_stores."
+    )
+    problem = f"The snapshot was sealed with '{wanted}', but the nodes have a '{min(known or found)}' seal"
+    return Check(name, [f"{problem} and cannot decrypt it. {advice}"])
+
+
+def check_space(free: Mapping[str, int], state_size: Optional[int]) -> Check:
+    """Compare the free bytes of each host with the bytes of the database in the snapshot."""
+    name = "free space on every node"
+    if not free:
+        return Check(name, unknown="the nodes are not hosts in the inventory, or could not be queried")
+    if state_size is None:
+        return Check(name, unknown="the snapshot is not downloaded yet")
+    needed = ROOM * state_size
+    short = [
+        f"{host} has {size // 2**20} MiB free for Vault's data, but the restore needs {needed // 2**20} MiB: free up "
+        "disk space."
+        for host, size in sorted(free.items())
+        if size < needed
+    ]
+    return Check(name, short, detail=f"{needed // 2**20} MiB needed")
+
+
+def login_problems(method: str, options: Mapping[str, bool]) -> list[str]:
+    """Return the mistakes in vault_recovery_auth. The login itself is possible only after the restore.
+
+    Args:
+        method: value of ``auth_method``.
+        options: whether each option has a value, by its name. Empty if there is no login.
+    """
+    if not options:
+        return []
+    if empty := [name for name, has_value in options.items() if not has_value and name != "namespace"]:
+        return [f"vault_recovery_auth has no value for {', '.join(empty)}. Set a value, or remove the option."]
+    if method == "token":
+        if options.keys() & {"auth_method", "token", "token_path", "token_file"}:
+            return []
+        return [f"vault_recovery_auth has neither a token nor an auth_method. Add one of: {', '.join(METHODS)}."]
+    if method not in METHODS:
+        return [f"vault_recovery_auth has the unknown auth_method '{method}'. Use one of: token, {', '.join(METHODS)}."]
+    missing = [name for name in METHODS[method][0] if name not in options]
+    return [f"vault_recovery_auth with auth_method {method} needs {' and '.join(missing)}."] if missing else []

@@ -1,0 +1,112 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Write the files that a recovery needs, from the configuration of the backup."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from ..host.files import FileError, explain, read_regular
+
+VAULT_CA, STORE_CA = "vault-ca.pem", "store-ca.pem"
+LONGEST_BUNDLE = 4 * 2**20
+"""Maximum size in bytes of a file of CA certificates."""
+
+_ONLY_FOR_BACKUPS = {"required", "retention", "vault_region", "object_lock_mode", "object_lock_days", "storage_class"}
+
+ANSIBLE_CFG = """\
+[defaults]
+display_skipped_hosts = false
+callback_result_format = yaml
+interpreter_python = auto_silent
+localhost_warning = false
+
+[inventory]
+inventory_unparsed_warning = false
+"""
+
+VARIABLES = """\
+---
+# Variables to recover the cluster of {url}. Run this command in the folder of this file:
+#
+#   ansible-playbook -i inventory custodes.security_dr.recover_vault -e @recovery.yml --ask-vault-pass
+
+vault_recovery_snapshot: latest
+{source}
+
+# TODO: List secrets that exist in Vault. The recovery reads them at every node.
+vault_recovery_canaries: []
+
+# TODO: Set a login that can read the canaries and sys/storage/raft/autopilot/state. Without it, the playbook
+# generates a root token from key shares. Vault 2, and OpenBao since 2.5.3, refuse that by default.
+# vault_recovery_auth: {{auth_method: approle, role_id: ROLE_ID, secret_id: SECRET_ID}}
+
+# If the new nodes are not in the inventory group `vault`, list all of their addresses:
+# vault_recovery_nodes: [{url}]
+"""
+
+
+def write_kit(folder: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> list[str]:
+    """Create a folder (0700) with recovery.yml, the CA certificates and an ansible.cfg (0600).
+
+    The kit has the first bucket of the backup, or else its first folder. It includes the credentials of that bucket,
+    but not the backup's login to Vault, which cannot read canaries.
+
+    Args:
+        folder: must not exist.
+        vault: connection options of the backup.
+        destinations: validated store options, with their credentials.
+
+    Returns:
+        Warnings about things that the kit cannot contain.
+
+    Raises:
+        FileError: the folder exists, or a file cannot be read or written.
+    """
+    chosen = next((one for one in destinations if one["type"] != "filesystem"), destinations[0])
+    store = {name: value for name, value in chosen.items() if value is not None and name not in _ONLY_FOR_BACKUPS}
+    certificates = {STORE_CA: store.pop("ca_cert", None), VAULT_CA: vault.get("ca_cert")}
+    lines = ["vault_recovery_store:", *(f"  {name}: {_yaml(value)}" for name, value in store.items())]
+    for option, name in (("  ca_cert", STORE_CA), ("vault_recovery_ca_cert", VAULT_CA)):
+        if certificates[name]:
+            lines.append(f"{option}: \"{{{{ lookup('ansible.builtin.env', 'PWD') }}}}/{name}\"")
+    variables = VARIABLES.format(url=json.dumps(vault["url"]), source="\n".join(lines))
+    try:
+        files = {name: read_regular(path, LONGEST_BUNDLE) for name, path in certificates.items() if path}
+        _create(folder, {**files, "ansible.cfg": ANSIBLE_CFG.encode(), "recovery.yml": variables.encode()})
+    except FileExistsError as error:
+        raise FileError(f"Cannot create {folder}: it exists. Nothing was changed. Choose a new folder.") from error
+    except OSError as error:
+        raise FileError(f"Cannot write the recovery kit: {error.filename or folder}: {explain(error)}.") from error
+    return list(_warnings(store))
+
+
+def _yaml(value: object) -> str:
+    """Return a value as YAML. Ansible must not evaluate braces in a password as a template."""
+    text = json.dumps(value)
+    return f"!unsafe {text}" if "{" in text else text
+
+
+def _create(folder: str, files: Mapping[str, bytes]) -> None:
+    os.mkdir(folder, 0o700)
+    # The owner of the parent folder could replace the new folder, for example with a link to /etc/ansible.
+    handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
+    try:
+        for name, content in files.items():
+            with open(os.open(name, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600, dir_fd=handle), "wb") as file:
+                file.write(content)
+    finally:
+        os.close(handle)
+
+
+def _warnings(store: Mapping[str, Any]) -> Iterator[str]:
+    if store["type"] == "filesystem":
+        yield f"The backup has no bucket. The controller needs a copy of {store['path']}, which is lost with this host."
+    elif "session_token" in store:
+        yield "The session token of the bucket expires. Replace the credentials in recovery.yml with permanent ones."
+    elif "secret_key" not in store:
+        yield "The backup uses the AWS role or profile of this host. The controller needs its own access to the bucket."
