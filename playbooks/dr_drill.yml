@@ -1,8 +1,8 @@
 ---
 # Run the quarterly disaster recovery drill: stop services, check that the others continue, measure the recovery, and record the result.
 #
-#   ansible-playbook -i inventory playbooks/dr_drill.yml -e @drill.yml -e dr_drill_operator=alice
-#   ansible-playbook -i inventory playbooks/dr_drill.yml -e @drill.yml -e dr_drill_operator=alice \
+#   ansible-playbook -i inventory custodes.security_dr.dr_drill -e @drill.yml -e dr_drill_operator=alice
+#   ansible-playbook -i inventory custodes.security_dr.dr_drill -e @drill.yml -e dr_drill_operator=alice \
 #     -e dr_drill_mode=drill -e dr_drill_confirm=production --tags logs,alerting \
 #     -e '{"dr_drill_window": {"begin": "2026-11-27T20:00Z", "end": "2026-11-27T22:00Z"}}'
 #
@@ -46,37 +46,37 @@
         name: custodes.security_dr.dr_drill
         tasks_from: part
       vars: {dr_drill_part: vault}
-      when: dr_drill_part in __dr_drill_scope and __dr_drill_abort_reason is not defined
+      when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
       tags: vault
 
     - name: Part 2 - Logs - stop the primary backend, and find a line of every host in the secondary backend
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: logs}
-      when: dr_drill_part in __dr_drill_scope and __dr_drill_abort_reason is not defined
+      when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
       tags: logs
 
     - name: Part 3 - Certificates - stop the CA, start it again, and renew a certificate
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: certificates}
-      when: dr_drill_part in __dr_drill_scope and __dr_drill_abort_reason is not defined
+      when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
       tags: certificates
 
     - name: Part 4 - Alerting - send DR_DRILL_TEST, and wait until it is at the receiver
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: alerting}
-      when: dr_drill_part in __dr_drill_scope and __dr_drill_abort_reason is not defined
+      when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
       tags: alerting
 
     - name: Part 5 - Host detection - disconnect a host from its log store, and simulate an intruder
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: host_detection}
-      when: dr_drill_part in __dr_drill_scope and __dr_drill_abort_reason is not defined
+      when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
       tags: host_detection
 
     - name: Part 6 - Monitoring - stop the primary Prometheus server, and wait for the alert of the secondary server
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: monitoring}
-      when: dr_drill_part in __dr_drill_scope and __dr_drill_abort_reason is not defined
+      when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
       tags: monitoring
 
     - name: Write the record and the report

@@ -1,7 +1,7 @@
 ---
 # Schedule a weekly rehearsal of the drill with a systemd timer on the controller.
 #
-#   ansible-playbook -i inventory playbooks/schedule_dr_drill.yml -e @schedule.yml
+#   ansible-playbook -i inventory custodes.security_dr.schedule_dr_drill -e @schedule.yml
 #
 # dr_drill_schedule_hosts        hosts that run the rehearsal. Default: the inventory group dr_drill_controller.
 # dr_drill_schedule_command      command of the rehearsal: ansible-playbook with its arguments, as a list.

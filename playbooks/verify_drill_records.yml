@@ -1,7 +1,7 @@
 ---
 # Verify that the records of the drills were not modified.
 #
-#   ansible-playbook playbooks/verify_drill_records.yml -e dr_drill_records=/var/lib/dr-drills
+#   ansible-playbook custodes.security_dr.verify_drill_records -e dr_drill_records=/var/lib/dr-drills
 #
 # dr_drill_records           folder of the records.
 # dr_drill_known_sha256      hash of a record that you stored elsewhere, such as in the ticket of the last drill. Without it or signatures,

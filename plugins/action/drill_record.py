@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record 
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import textfile
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 
-STATES = ["started", "part_started", "part_finished", "finished", "aborted", "verified"]
+STATES = ["started", "finished", "aborted", "verified"]
 SPEC: dict[str, dict[str, Any]] = {
     "folder": {"type": "path", "required": True},
     "state": {"type": "str", "choices": STATES, "required": True},
@@ -39,39 +39,12 @@ SPEC: dict[str, dict[str, Any]] = {
         "default": [],
         "options": {name: {"type": "str", "required": True} for name in ("id", "by", "text")},
     },
-    "part": {"type": "str"},
-    "title": {"type": "str"},
-    "objective": {
-        "type": "dict",
-        "options": {
-            "description": {"type": "str", "required": True},
-            "maximum": {"type": "float", "required": True},
-            "unit": {"type": "str", "default": "s"},
-        },
-    },
-    "result": {
-        "type": "dict",
-        "options": {
-            "measured": {"type": "float"},
-            "measurements": {"type": "dict", "default": {}},
-            "fault": {"type": "dict"},
-            "evidence": {"type": "list", "elements": "str", "default": []},
-            "deviations": {"type": "list", "elements": "str", "default": []},
-            "findings": {"type": "list", "elements": "str", "default": []},
-            "failure_reason": {"type": "str"},
-            "skip_reason": {"type": "str"},
-            "owner": {"type": "str"},
-            "due_days": {"type": "int"},
-        },
-    },
     "abort_reason": {"type": "str"},
     "known_sha256": {"type": "str"},
     "metrics_file": {"type": "path"},
 }
 REQUIRED_IF = [
     ("state", "started", ["drill"]),
-    ("state", "part_started", ["part", "title", "objective"]),
-    ("state", "part_finished", ["part", "result"]),
     ("state", "aborted", ["abort_reason"]),
 ]
 
@@ -99,10 +72,6 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         if state == "started":
             details = {**options["drill"], "versions": {"collection": VERSION, **options["drill"]["versions"]}}
             return drill.start(details, options["closed_findings"], now)
-        if state == "part_started":
-            return drill.start_part(options["part"], options["title"], options["objective"], now)
-        if state == "part_finished":
-            return drill.finish_part(options["part"], options["result"], now)
         result = drill.finish(options["abort_reason"] if state == "aborted" else None, now)
         if options["metrics_file"] and not self._task.check_mode:
             try:

@@ -34,7 +34,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 _value:
-  description: Value for O(custodes.security_dr.drill_record#module:result).
+  description: Value for O(custodes.security_dr.drill_part#module:result).
   type: dict
 """
 

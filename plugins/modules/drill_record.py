@@ -11,8 +11,8 @@ module: drill_record
 short_description: Keep tamper-evident records of disaster recovery drills
 version_added: 1.0.0
 description:
-  - Used by C(playbooks/dr_drill.yml). It takes a lock that prevents a second drill, saves the start and the end of
-    each part to disk, and writes one record for each drill, C(drill-ID.json) with mode 0600.
+  - Used by C(playbooks/dr_drill.yml). It takes a lock that prevents a second drill, and writes one record for
+    each drill, C(drill-ID.json) with mode 0600. M(custodes.security_dr.drill_part) adds the parts.
   - Each record has the hash of the previous record. With O(state=verified), the module fails if a record was modified,
     removed, added or reordered.
   - If a drill is killed, the next drill writes its record, with the outcome C(aborted).
@@ -39,12 +39,10 @@ options:
   state:
     description:
       - V(started) takes the lock and starts a record. The record includes the open findings of the previous drill.
-      - V(part_started) and V(part_finished) save the start and the result of a part. A part that fails or misses its
-        objective creates a finding.
       - V(finished) writes the record of a completed drill, V(aborted) the record of an aborted drill.
       - V(verified) verifies the hashes of all records.
     type: str
-    choices: [started, part_started, part_finished, finished, aborted, verified]
+    choices: [started, finished, aborted, verified]
     required: true
   drill:
     description: Details of the drill, for O(state=started).
@@ -102,86 +100,6 @@ options:
           - Description of the resolution.
         type: str
         required: true
-  part:
-    description:
-      - Name of the part, for O(state=part_started) and O(state=part_finished).
-    type: str
-  title:
-    description:
-      - Title of the part in the record, for O(state=part_started).
-    type: str
-  objective:
-    description:
-      - Objective of the part, for O(state=part_started).
-    type: dict
-    suboptions:
-      description:
-        description:
-          - Description of the measured value, such as C(time until the alert is at the receiver).
-        type: str
-        required: true
-      maximum:
-        description:
-          - Maximum value. If the measured value is larger, the part fails.
-        type: float
-        required: true
-      unit:
-        description:
-          - Unit of the measured value and of the maximum.
-        type: str
-        default: s
-  result:
-    description:
-      - Result of the part, for O(state=part_finished).
-    type: dict
-    suboptions:
-      measured:
-        description:
-          - Measured value in the unit of the objective.
-        type: float
-      measurements:
-        description:
-          - Additional measured values by name, such as C(rto_seconds) and C(rpo_seconds).
-        type: dict
-        default: {}
-      fault:
-        description:
-          - Injected fault, as returned by M(custodes.security_dr.drill_fault).
-        type: dict
-      evidence:
-        description:
-          - Evidence that an auditor can check.
-        type: list
-        elements: str
-        default: []
-      deviations:
-        description:
-          - Deviations from the plan.
-        type: list
-        elements: str
-        default: []
-      findings:
-        description:
-          - Problems that must be resolved although the part passed.
-        type: list
-        elements: str
-        default: []
-      failure_reason:
-        description:
-          - Reason why the part failed.
-        type: str
-      skip_reason:
-        description:
-          - Reason why the part was skipped.
-        type: str
-      owner:
-        description:
-          - Owner of the findings of this part. Defaults to the operator.
-        type: str
-      due_days:
-        description:
-          - Number of days until the findings are due. Defaults to 30.
-        type: int
   abort_reason:
     description: Reason why the drill was aborted, for O(state=aborted).
     type: str
@@ -208,7 +126,7 @@ EXAMPLES = r"""
 RETURN = r"""
 drill:
   description: Current state of the drill.
-  returned: when O(state) is V(started), V(part_started) or V(part_finished)
+  returned: when O(state=started)
   type: dict
   sample: {id: 20261127T221500Z, mode: drill, parts: [], findings: []}
 killed_record:
@@ -216,11 +134,6 @@ killed_record:
   returned: when O(state=started)
   type: str
   sample: drill-20260827T090000Z.json
-part:
-  description: Part as saved in the record.
-  returned: when O(state=part_finished)
-  type: dict
-  sample: {name: logs, verdict: passed, measured: 1.2}
 record:
   description: Record of the drill.
   returned: when O(state) is V(finished) or V(aborted)

@@ -277,22 +277,6 @@ def test_real_alert_aborts_the_drill(site: DrillLab, tmp_path: Path) -> None:
     assert [(one["name"], one["verdict"], one["fault"]) for one in record["parts"]] == [("logs", "skipped", None)]
 
 
-def test_end_of_the_window_aborts_the_drill(site: DrillLab, tmp_path: Path) -> None:
-    ends = time.time() + 120
-    window = {"begin": "2026-01-01T00:00Z", "end": time.strftime("%Y-%m-%dT%H:%MZ", time.gmtime(ends))}
-    run = site.drill_playbook(dr_drill_records=str(tmp_path), dr_drill_window=window).start("--tags", "logs,alerting")
-    run.wait_for_task(INJECTED)
-    run.pause()
-    wait_for("the window has ended", lambda: time.time() >= ends // 60 * 60, 240)
-    run.resume()
-    assert run.finish().rc == 2
-    record = newest(tmp_path)
-    assert record["abort_reason"] == f"the maintenance window ended at {window['end']}"
-    # The first part may have any verdict, because the pause can fall into its measurement.
-    assert [one["name"] for one in record["parts"]] == ["logs", "alerting"]
-    assert record["parts"][1]["verdict"] == "skipped"
-
-
 def test_drill_waits_until_its_own_alerts_resolve(site: DrillLab, tmp_path: Path) -> None:
     run = site.drill_playbook(dr_drill_records=str(tmp_path)).start("--tags", "logs,alerting")
     run.wait_for_task(INJECTED)

@@ -10,7 +10,7 @@ Format of a record: docs/reference/schemas/drill-record.schema.json.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any, Optional
@@ -24,6 +24,8 @@ from .times import seconds, stamp
 SCHEMA_VERSION = 1
 JOURNAL = "open.json"
 """Journal of the drill that is running, or of a drill that was killed."""
+PENDING = "pending_result"
+"""Key in the journal for the result of the running part."""
 LOCK = "drill"
 
 PASSED, FAILED, SKIPPED, ABORTED = "passed", "failed", "skipped", "aborted"
@@ -125,6 +127,13 @@ class Drill:
         self._save(drill)
         return {"changed": True, "drill": drill}
 
+    def update_part(self, change: Callable[[Json], Json]) -> Json:
+        """Apply `change` to the result of the running part, and return it. Raises FileError, DrillError."""
+        drill = self._drill()
+        result = drill[PENDING] = change(drill.get(PENDING, {}))
+        self._save(drill)
+        return result
+
     def finish_part(self, name: str, result: Mapping[str, Any], now: datetime) -> Json:
         """Add the result of a part to the journal.
 
@@ -143,8 +152,9 @@ class Drill:
         if part is None:
             raise DrillError(
                 f"Cannot finish the part {name}: it was not started in {self.folder / JOURNAL}. Start it first, with "
-                "state: part_started."
+                "state: started."
             )
+        drill.pop(PENDING, None)
         part.update(
             finished_at=stamp(now),
             measured=result.get("measured"),
@@ -184,7 +194,7 @@ class Drill:
         whole_scope = {part["name"] for part in parts} == set(drill["scope"])
         passed = outcome == "completed" and whole_scope and all(part["verdict"] == PASSED for part in parts)
         record = {
-            **drill,
+            **{name: value for name, value in drill.items() if name != PENDING},
             "parts": parts,
             "finished_at": stamp(now),
             "outcome": outcome,

@@ -33,9 +33,9 @@
       {{ __dr_drill_arrived.problem }} Check the log and the routes of Alertmanager (docs/guides/alert-routes.md).
   when: not __dr_drill_rehearsal and not __dr_drill_arrived.arrived
 
-- name: Save the result of the alerting part
-  ansible.builtin.set_fact:
-    __dr_drill_result: "{{ 'alert' | custodes.security_dr.drill_result(since=__dr_drill_sent.sent, arrived=__dr_drill_arrived, description='DR_DRILL_TEST') }}"
+- name: Record the result of the alerting part
+  custodes.security_dr.drill_part:
+    result: "{{ 'alert' | custodes.security_dr.drill_result(since=__dr_drill_sent.sent, arrived=__dr_drill_arrived, description='DR_DRILL_TEST') }}"
   when: not __dr_drill_rehearsal
 
 - name: Wait until a person acknowledges DR_DRILL_TEST
@@ -51,6 +51,7 @@
   when: not __dr_drill_rehearsal and dr_drill_alerting_acknowledged | bool
 
 - name: Save the time until the acknowledgment
-  ansible.builtin.set_fact:
-    __dr_drill_result: "{{ __dr_drill_result | combine({'measurements': {'acknowledged_seconds': __dr_drill_acknowledged.seconds}}) }}"
+  custodes.security_dr.drill_part:
+    result:
+      measurements: {acknowledged_seconds: "{{ __dr_drill_acknowledged.seconds }}"}
   when: not __dr_drill_rehearsal and dr_drill_alerting_acknowledged | bool

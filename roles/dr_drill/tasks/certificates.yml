@@ -69,9 +69,9 @@
           command of dr_drill_certificates_renew reloads the server.
       when: __dr_drill_new | length == 0
 
-    - name: Save the result of the certificates part
-      ansible.builtin.set_fact:
-        __dr_drill_result: "{{ 'certificates' | custodes.security_dr.drill_result(**__dr_drill_values) }}"
+    - name: Record the result of the certificates part
+      custodes.security_dr.drill_part:
+        result: "{{ 'certificates' | custodes.security_dr.drill_result(**__dr_drill_values) }}"
       vars:
         __dr_drill_values:
           before: "{{ __dr_drill_before.certificates }}"

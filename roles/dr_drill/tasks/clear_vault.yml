@@ -31,11 +31,6 @@
   no_log: true
   failed_when: false
 
-- name: Determine whether the data belongs to a drill
-  ansible.builtin.set_fact:
-    __dr_drill_ours: "{{ __dr_drill_is_ours }}"
-    __dr_drill_left: "{{ __dr_drill_full }}"
-
 - name: Delete the data of the drill's cluster
   when: __dr_drill_ours
   vars:
@@ -84,19 +79,17 @@
       custodes.security_dr.vault_health_info:
         url: "{{ item }}"
       loop: "{{ __dr_drill_vault_nodes }}"
-      register: __dr_drill_held
-      until: __dr_drill_held.initialized | default(none) is false
+      register: __dr_drill_emptied
+      until: __dr_drill_emptied.initialized | default(none) is false
       retries: 20
       delay: 1
       failed_when: false
 
-    - name: Save the nodes that are not empty
-      ansible.builtin.set_fact:
-        __dr_drill_left: "{{ __dr_drill_full }}"
-
 - name: Report the data that was not deleted
-  ansible.builtin.set_fact:
-    __dr_drill_problem: "{{ [__dr_drill_problem, __dr_drill_kept] | select | join(' ') }}"
+  custodes.security_dr.drill_part:
+    result:
+      failure_reason: "{{ __dr_drill_kept }}"
+  register: __dr_drill_not_emptied
   vars:
     __dr_drill_kept: >-
       Not emptied: {{ __dr_drill_left | map(attribute='item') | zip(__dr_drill_left_ids) | map('join', ' in cluster ') | join(', ') }}. Clusters that a
@@ -112,7 +105,7 @@
       if __dr_drill_closed | length > 0 else '' }}
   when: __dr_drill_left | length > 0
 
-- name: Remove the file that tells the next drill about restored data
+- name: Remove the mark of the DR cluster
   ansible.builtin.file:
     path: "{{ __dr_drill_restored }}"
     state: absent

@@ -2,8 +2,8 @@
 - name: Write the record of the drill
   custodes.security_dr.drill_record:
     folder: "{{ __dr_drill_folder }}"
-    state: "{{ 'aborted' if __dr_drill_abort_reason is defined else 'finished' }}"
-    abort_reason: "{{ __dr_drill_abort_reason | default(omit) }}"
+    state: "{{ 'aborted' if __dr_drill_abort_reason else 'finished' }}"
+    abort_reason: "{{ __dr_drill_abort_reason | default(omit, true) }}"
     metrics_file: "{{ dr_drill_metrics_file | default(omit, true) }}"
   register: __dr_drill_record
 
@@ -57,9 +57,9 @@
 - name: Fail if the drill has not passed
   ansible.builtin.fail:
     msg: >-
-      The {{ dr_drill_mode }} {{ 'was aborted' if __dr_drill_abort_reason is defined else 'completed' }} and has not passed.
+      The {{ dr_drill_mode }} {{ 'was aborted' if __dr_drill_abort_reason else 'completed' }} and has not passed.
       {{ __dr_drill_open | map(attribute='text') | join(' ') }}
-      {{ 'Reason: ' ~ (__dr_drill_abort_reason | regex_replace('[.]$', '')) ~ '.' if __dr_drill_abort_reason is defined else '' }}
+      {{ 'Reason: ' ~ (__dr_drill_abort_reason | regex_replace('[.]$', '')) ~ '.' if __dr_drill_abort_reason else '' }}
       The record is {{ __dr_drill_record.record_file }}.
   vars:
     __dr_drill_failed: "{{ __dr_drill_record.record.parts | rejectattr('verdict', 'equalto', 'passed') | map(attribute='name') | list }}"

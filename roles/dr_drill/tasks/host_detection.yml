@@ -61,9 +61,9 @@
           custodes detect --last and of journalctl -u custodes-detection.service.
       when: not __dr_drill_arrived.arrived
 
-    - name: Save the result of the host detection part
-      ansible.builtin.set_fact:
-        __dr_drill_result: "{{ 'alert' | custodes.security_dr.drill_result(**__dr_drill_values) }}"
+    - name: Record the result of the host detection part
+      custodes.security_dr.drill_part:
+        result: "{{ 'alert' | custodes.security_dr.drill_result(**__dr_drill_values) }}"
       vars:
         __dr_drill_values:
           since: "{{ __dr_drill_since | float }}"

@@ -4,20 +4,15 @@
   vars:
     __dr_drill_state: injected
 
-- name: Reset the lists of log lines
-  ansible.builtin.set_fact:
-    __dr_drill_markers: []
-    __dr_drill_found: []
-
 - name: Log a line on each host, and find the line in the secondary backend
   ansible.builtin.include_tasks: logs_host.yml
   loop: "{{ dr_drill_logs_hosts }}"
   loop_control:
     loop_var: __dr_drill_host
 
-- name: Save the result of the logs part
-  ansible.builtin.set_fact:
-    __dr_drill_result: "{{ 'logs' | custodes.security_dr.drill_result(markers=__dr_drill_markers, found=__dr_drill_found, backend=__dr_drill_backend) }}"
+- name: Record the result of the logs part
+  custodes.security_dr.drill_part:
+    result: "{{ 'logs' | custodes.security_dr.drill_result(markers=__dr_drill_markers, found=__dr_drill_found, backend=__dr_drill_backend) }}"
   vars:
     __dr_drill_backend: "{{ dr_drill_logs_secondary.name }}"
   when: not __dr_drill_rehearsal
@@ -41,10 +36,11 @@
   when: not __dr_drill_rehearsal
 
 - name: Add the time until the primary backend was complete to the result
-  ansible.builtin.set_fact:
-    __dr_drill_result: "{{ __dr_drill_result | combine({'measurements': {'backlog_seconds': __dr_drill_complete.measured}, 'evidence': __dr_drill_evidence}) }}"
+  custodes.security_dr.drill_part:
+    result:
+      measurements: {backlog_seconds: "{{ __dr_drill_complete.measured }}"}
+      evidence: "{{ __dr_drill_complete.evidence }}"
   vars:
     __dr_drill_values: {markers: "{{ __dr_drill_markers }}", found: "{{ __dr_drill_backlog.results }}", backend: "{{ dr_drill_logs_primary.name }}"}
     __dr_drill_complete: "{{ 'logs' | custodes.security_dr.drill_result(**__dr_drill_values) }}"
-    __dr_drill_evidence: "{{ __dr_drill_result.evidence + __dr_drill_complete.evidence }}"
   when: not __dr_drill_rehearsal

@@ -65,9 +65,9 @@
           {{ dr_drill_monitoring_objective }} s. {{ __dr_drill_arrived.problem }} Check the log and the routes of Alertmanager (docs/guides/alert-routes.md).
       when: not __dr_drill_arrived.arrived
 
-    - name: Save the result of the monitoring part
-      ansible.builtin.set_fact:
-        __dr_drill_result: "{{ 'alert' | custodes.security_dr.drill_result(**__dr_drill_values) }}"
+    - name: Record the result of the monitoring part
+      custodes.security_dr.drill_part:
+        result: "{{ 'alert' | custodes.security_dr.drill_result(**__dr_drill_values) }}"
       vars:
         __dr_drill_values:
           since: "{{ __dr_drill_since | float }}"

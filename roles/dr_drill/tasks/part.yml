@@ -1,6 +1,6 @@
 ---
-# The file PART.yml sets __dr_drill_result or fails with a message. fault.yml and clear_PART.yml then roll back its changes. Both are
-# safe to run twice.
+# PART.yml records its result with drill_part, or fails with a message. fault.yml and clear_PART.yml then roll back its changes. Both
+# are safe to run twice.
 - name: Check whether a real alert is firing
   custodes.security_dr.alertmanager_alert_info:
     urls: "{{ dr_drill_alertmanagers }}"
@@ -16,62 +16,46 @@
   failed_when: false
   when: dr_drill_alertmanagers | length > 0
 
-- name: Record the start of the part
-  custodes.security_dr.drill_record:
+- name: Start the part, unless the window has ended or a real alert is firing
+  custodes.security_dr.drill_part:
     folder: "{{ __dr_drill_folder }}"
-    state: part_started
-    part: "{{ dr_drill_part }}"
+    name: "{{ dr_drill_part }}"
+    state: started
     title: "{{ __dr_drill_part_details[dr_drill_part].title }}"
     objective:
       description: "{{ __dr_drill_part_details[dr_drill_part].description }}"
       maximum: "{{ __dr_drill_part_details[dr_drill_part].maximum }}"
-
-- name: Reset the result, and skip the part if the window has ended or a real alert is firing
-  ansible.builtin.set_fact:
-    __dr_drill_result: {}
-    __dr_drill_fault: {}
-    __dr_drill_problem: ""
-    __dr_drill_restoring: false
-    __dr_drill_skip_reason: "{{ (__dr_drill_window_ended or __dr_drill_alerts) if __dr_drill_affects_production else '' }}"
-  vars:
-    __dr_drill_window_ended: >-
-      {{ '' if __dr_drill_now < (__dr_drill_window | last) else 'the maintenance window ended at ' ~ dr_drill_window.end }}
-    __dr_drill_names: "{{ __dr_drill_firing.alerts | default([]) | map(attribute='labels.alertname') | unique | join(', ') }}"
-    __dr_drill_alerts: >-
-      {{ __dr_drill_firing.msg | default('', true) if __dr_drill_firing.alerts is not defined else
-      ('a real alert fires: ' ~ __dr_drill_names) if __dr_drill_names else '' }}
+    window_end: "{{ dr_drill_window.end if __dr_drill_affects_production else omit }}"
+    firing: "{{ __dr_drill_firing }}"
+  register: __dr_drill_started
 
 - name: Run the part, roll back its changes, and record its result
+  module_defaults:
+    custodes.security_dr.drill_part:
+      folder: "{{ __dr_drill_folder }}"
+      name: "{{ dr_drill_part }}"
   block:
     - name: Run the tasks of the part
       ansible.builtin.include_tasks: "{{ dr_drill_part }}.yml"
-      when: __dr_drill_skip_reason | length == 0
+      when: __dr_drill_started.runs
   rescue:
-    - name: Save the reason of the failure
-      ansible.builtin.set_fact:
-        __dr_drill_problem: "{{ ([__dr_drill_problem] + __dr_drill_messages) | select | unique | join(' ') | default(__dr_drill_no_message, true) }}"
-      vars:
-        __dr_drill_no_message: The part failed without an error message.
-        __dr_drill_failures: "{{ ansible_failed_result.results | default([ansible_failed_result]) | selectattr('failed', 'defined') | selectattr('failed') }}"
-        __dr_drill_messages: "{{ ['msg', 'problem', 'stderr'] | map('extract', __dr_drill_texts) | flatten }}"
-        __dr_drill_texts:
-          msg: "{{ __dr_drill_failures | map(attribute='msg', default='') | list }}"
-          problem: "{{ __dr_drill_failures | map(attribute='problem', default='') | list }}"
-          stderr: "{{ __dr_drill_failures | map(attribute='stderr', default='') | list }}"
+    - name: Record the reason for the failure
+      custodes.security_dr.drill_part:
+        failed_task: "{{ ansible_failed_result }}"
   always:
     - name: Roll back the fault of the part
       ansible.builtin.include_tasks: fault.yml
       vars:
         __dr_drill_state: rolled_back
-      when: __dr_drill_faults[dr_drill_part] is defined and not __dr_drill_rehearsal and __dr_drill_skip_reason | length == 0
+      when: __dr_drill_faults[dr_drill_part] is defined and not __dr_drill_rehearsal and __dr_drill_started.runs
 
     - name: Clean up after the part
       ansible.builtin.include_tasks: "clear_{{ dr_drill_part }}.yml"
       when:
         - dr_drill_part in ['vault', 'alerting', 'host_detection']
-        - not __dr_drill_rehearsal and __dr_drill_skip_reason | length == 0
+        - not __dr_drill_rehearsal and __dr_drill_started.runs
         # If the drill has refused the DR cluster, it must not delete its data.
-        - dr_drill_part != 'vault' or __dr_drill_restoring
+        - dr_drill_part != 'vault' or __dr_drill_marked is defined
 
     # Unlock the cluster after its data is deleted. Otherwise, a drill from another controller could find production's secrets there,
     # or lose its own data.
@@ -83,29 +67,15 @@
         __vault_recovery_keeps_lock: false
       when: dr_drill_part == 'vault' and __vault_recovery_lock is defined
 
-    - name: Record the result of the part
-      custodes.security_dr.drill_record:
-        folder: "{{ __dr_drill_folder }}"
-        state: part_finished
-        part: "{{ dr_drill_part }}"
-        result: >-
-          {{ __dr_drill_result | combine({'fault': __dr_drill_fault or none, 'failure_reason': __dr_drill_problem or none,
-          'skip_reason': __dr_drill_skip_reason or none, 'owner': dr_drill_finding_owner or none, 'due_days': dr_drill_finding_days}) }}
-      register: __dr_drill_recorded
+    - name: Record the verdict of the part
+      custodes.security_dr.drill_part:
+        state: finished
+        result:
+          owner: "{{ dr_drill_finding_owner }}"
+          due_days: "{{ dr_drill_finding_days }}"
+        stop_on_failure: "{{ dr_drill_stop_on_failure }}"
+      register: __dr_drill_finished
 
-    - name: Show the result of the part
+    - name: Show the verdict of the part
       ansible.builtin.debug:
-        msg: >-
-          {{ dr_drill_part }}: {{ __dr_drill_recorded.part.verdict | default('checked') }}{{ __dr_drill_measured }}
-          {{ __dr_drill_problem or __dr_drill_skip_reason }}
-      vars:
-        __dr_drill_value: "{{ (__dr_drill_recorded.part | default({})).measured | default('') }}"
-        __dr_drill_maximum: "{{ __dr_drill_part_details[dr_drill_part].maximum }}"
-        __dr_drill_measured: "{{ '' if __dr_drill_value is not number else ', ' ~ (__dr_drill_value | round(1)) ~ ' s of ' ~ __dr_drill_maximum }}"
-
-    - name: Abort the drill
-      ansible.builtin.set_fact:
-        __dr_drill_abort_reason: "{{ __dr_drill_skip_reason or 'the part ' ~ dr_drill_part ~ ' failed: ' ~ __dr_drill_problem }}"
-      vars:
-        __dr_drill_verdict: "{{ (__dr_drill_recorded.part | default({})).verdict | default('') }}"
-      when: __dr_drill_skip_reason | length > 0 or (dr_drill_stop_on_failure | bool and __dr_drill_verdict != 'passed')
+        msg: "{{ __dr_drill_finished.summary }}"

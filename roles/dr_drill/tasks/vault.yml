@@ -38,19 +38,16 @@
 
 - name: Check the conditions for a restore in a rehearsal
   when: __dr_drill_rehearsal
+  check_mode: true
+  vars:
+    vault_recovery_nodes: "{{ __dr_drill_vault_nodes }}"
+    vault_recovery_directory: "{{ __dr_drill_folder }}"
   block:
-    - name: Check that the store has a snapshot
-      custodes.security_dr.vault_snapshot_fetch:
-        stores: "{{ [vault_recovery_store] }}"
-        name: "{{ vault_recovery_snapshot | default('latest', true) }}"
-        dest: "{{ __dr_drill_folder }}"
-      check_mode: true
-      when: vault_recovery_store | default({}) | length > 0
-
-    - name: Check that there is an intact snapshot
-      custodes.security_dr.vault_raft_snapshot_find:
-        path: "{{ vault_recovery_snapshot }}"
-      when: vault_recovery_store | default({}) | length == 0
+    - name: Check that there is a snapshot
+      ansible.builtin.include_role:
+        name: custodes.security_dr.vault_recovery
+        tasks_from: choose
+        rolespec_validate: false
 
     - name: Check that the nodes of the DR cluster answer and are empty
       custodes.security_dr.vault_health_info:
@@ -59,21 +56,16 @@
       register: __dr_drill_health
       failed_when: __dr_drill_health.msg is defined or __dr_drill_health.initialized
 
+    - name: Check the version, the seal and the login of the DR cluster
+      ansible.builtin.include_role:
+        name: custodes.security_dr.vault_recovery
+        tasks_from: plan
+        rolespec_validate: false
+
 - name: Check whether a killed drill has left restored data
   ansible.builtin.stat:
     path: "{{ __dr_drill_restored }}"
   register: __dr_drill_left_over
-
-- name: Read which hosts have the data of the killed drill
-  ansible.builtin.slurp:
-    src: "{{ __dr_drill_restored }}"
-  register: __dr_drill_left_over_of
-  when: __dr_drill_left_over.stat.exists
-
-- name: Save the facts of the killed drill
-  ansible.builtin.set_fact:
-    __dr_drill_mark: "{{ __dr_drill_left_over_of.content | b64decode | from_json }}"
-  when: __dr_drill_left_over.stat.exists
 
 - name: Fail if the killed drill used another DR cluster
   ansible.builtin.fail:
@@ -132,8 +124,8 @@
 
     - name: Fail if the data of the killed drill was not deleted
       ansible.builtin.fail:
-        msg: "{{ __dr_drill_problem }}"
-      when: __dr_drill_problem | length > 0
+        msg: "{{ __dr_drill_not_emptied.result.failure_reason }}"
+      when: __dr_drill_not_emptied.result is defined
 
     - name: Choose the snapshot
       ansible.builtin.include_role:
@@ -152,26 +144,24 @@
           leaves them empty. Find out which cluster the data on these nodes belongs to.
       when: __vault_recovery_plan.action != 'initialize'
 
-    - name: Save that the drill must delete the restored data
-      ansible.builtin.set_fact:
-        __dr_drill_restoring: true
-        __dr_drill_mark:
-          hosts: "{{ dr_drill_vault_hosts | join(' ') }}"
-          cluster_id: "{{ (__dr_drill_manifests | select | first | default({})).cluster_id | default('', true) }}"
-          recovery: "recovery-{{ __dr_drill_begun.drill.id }}"
-      vars:
-        __dr_drill_manifests: "{{ [__vault_recovery_fetched, __vault_recovery_found] | map(attribute='manifest', default=none) }}"
-
-    - name: Write the file that tells the next drill about restored data
+    - name: Mark the DR cluster as used, in case this drill is killed
       ansible.builtin.copy:
-        content: "{{ __dr_drill_mark | to_json }}\n"
+        content: "{{ __dr_drill_new_mark | to_json }}\n"
         dest: "{{ __dr_drill_restored }}"
         mode: "0600"
+      register: __dr_drill_marked
 
     - name: Initialize a temporary cluster
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: initialize
+
+    # A node that has production's cluster ID before this point has joined production. Its data must not be deleted.
+    - name: Add the cluster ID of the snapshot to the mark
+      ansible.builtin.copy:
+        content: "{{ __dr_drill_new_mark | combine({'cluster_id': (__dr_drill_snapshot.manifest or {}).cluster_id | default('', true)}) | to_json }}\n"
+        dest: "{{ __dr_drill_restored }}"
+        mode: "0600"
 
     - name: Restore the snapshot
       ansible.builtin.include_role:
@@ -231,9 +221,9 @@
         __dr_drill_recoveries: "{{ (__dr_drill_folder ~ '/recovery-') | regex_escape }}"
       failed_when: false
 
-- name: Save the result of the vault part
-  ansible.builtin.set_fact:
-    __dr_drill_result: "{{ 'vault' | custodes.security_dr.drill_result(record=__vault_recovery_record.record, file=__dr_drill_file, tries=__dr_drill_tried) }}"
+- name: Record the result of the vault part
+  custodes.security_dr.drill_part:
+    result: "{{ 'vault' | custodes.security_dr.drill_result(record=__vault_recovery_record.record, file=__dr_drill_file, tries=__dr_drill_tried) }}"
   vars:
     __dr_drill_file: "{{ __vault_recovery_record.record_files | first }}"
     __dr_drill_tried: "{{ __dr_drill_reach.results | length }}"

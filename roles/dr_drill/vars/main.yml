@@ -10,20 +10,31 @@ __dr_drill_affects_production: "{{ __dr_drill_scope | difference(['vault']) | le
 __dr_drill_window: ["{{ (dr_drill_window.begin | default('~'))[:16] }}", "{{ (dr_drill_window.end | default(''))[:16] }}"]
 __dr_drill_now: "{{ now(utc=true, fmt='%Y-%m-%dT%H:%M') }}"
 __dr_drill_folder: "{{ [lookup('ansible.builtin.env', 'PWD'), dr_drill_records | expanduser] | path_join | normpath }}"
-# This file, __dr_drill_mark as JSON, exists while the DR cluster may contain production's secrets.
+__dr_drill_abort_reason: "{{ __dr_drill_finished.abort_reason | default('') }}"
+# This file, the mark, exists while the DR cluster may contain production's secrets.
 __dr_drill_restored: "{{ __dr_drill_folder }}/dr-cluster.restored"
-# Of the clusters that the drill has made: the temporary one, and the copy of the snapshot's origin.
+__dr_drill_mark: "{{ lookup('ansible.builtin.file', __dr_drill_restored) | from_json if __dr_drill_restored is exists else __dr_drill_new_mark }}"
+__dr_drill_new_mark:
+  hosts: "{{ dr_drill_vault_hosts | join(' ') }}"
+  cluster_id: ""
+  recovery: "recovery-{{ __dr_drill_begun.drill.id }}"
+__dr_drill_snapshot: "{{ __vault_recovery_found if __vault_recovery_fetched is skipped else __vault_recovery_fetched }}"
+# IDs of the clusters that the drill has created: the temporary one, and the restored copy.
 __dr_drill_ids: >-
   {{ [__dr_drill_mark.cluster_id, (__vault_recovery_restored | default({})).cluster_id | default(''),
   __dr_drill_temporary.nodes[0].cluster_id if __dr_drill_temporary.peers | default(none, true) is not none else ''] | select | unique | list }}
-# Nodes that may hold data: all but those that say that they are not initialized.
+# A node may hold data unless it reports that it is not initialized.
 __dr_drill_full: "{{ __dr_drill_held.results | rejectattr('item', 'in', __dr_drill_fresh) | list }}"
 __dr_drill_fresh: "{{ __dr_drill_held.results | selectattr('initialized', 'defined') | selectattr('initialized', 'false') | map(attribute='item') | list }}"
 __dr_drill_held_ids: "{{ __dr_drill_full | map(attribute='cluster_id', default='') | select | unique | list }}"
-# A sealed node reports no ID: then it has to be this very run that has initialized the cluster, on nodes that were empty.
-__dr_drill_is_ours: >-
+# A sealed node reports no ID. Its data belongs to the drill only if this run initialized the cluster.
+__dr_drill_ours: >-
   {{ __dr_drill_full | length > 0 and __dr_drill_held_ids | difference(__dr_drill_ids) | length == 0
   and (__dr_drill_held_ids | length > 0 or (__vault_recovery_initialized | default({})).changed | default(false)) }}
+# Nodes that may still hold data after the cleanup.
+__dr_drill_left: >-
+  {{ __dr_drill_emptied.results | rejectattr('initialized', 'defined') + __dr_drill_emptied.results | selectattr('initialized', 'defined')
+  | rejectattr('initialized', 'false') if __dr_drill_ours else __dr_drill_full }}
 __dr_drill_marker: "drill-{{ __dr_drill_begun.drill.id }}"
 __dr_drill_vault_nodes: "{{ dr_drill_vault_hosts | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
 # API and cluster port of every node of the production cluster.

@@ -1,0 +1,88 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Record one part of a drill. The plugin runs on the controller, like drill_record."""
+
+from __future__ import annotations
+
+from datetime import datetime, timezone
+from pathlib import Path
+from typing import Any
+
+from ansible.plugins.action import ActionBase
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import part
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill
+from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
+
+SPEC: dict[str, dict[str, Any]] = {
+    "folder": {"type": "path", "required": True},
+    "name": {"type": "str", "required": True},
+    "state": {"type": "str", "choices": ["started", "running", "finished"], "default": "running"},
+    "title": {"type": "str"},
+    "objective": {
+        "type": "dict",
+        "options": {
+            "description": {"type": "str", "required": True},
+            "maximum": {"type": "float", "required": True},
+            "unit": {"type": "str", "default": "s"},
+        },
+    },
+    "window_end": {"type": "str"},
+    "firing": {"type": "dict", "default": {}},
+    "result": {
+        "type": "dict",
+        "options": {
+            "measured": {"type": "float"},
+            "measurements": {"type": "dict", "default": {}},
+            "evidence": {"type": "list", "elements": "str", "default": []},
+            "deviations": {"type": "list", "elements": "str", "default": []},
+            "findings": {"type": "list", "elements": "str", "default": []},
+            "failure_reason": {"type": "str"},
+            "owner": {"type": "str"},
+            "due_days": {"type": "int"},
+        },
+    },
+    "failed_task": {"type": "dict"},
+    "fault_task": {"type": "dict"},
+    "stop_on_failure": {"type": "bool", "default": False},
+}
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """The module of the same name has the documentation."""
+
+    TRANSFERS_FILES = False
+    _requires_connection = False
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        options = self.validate_argument_spec(SPEC, required_if=[("state", "started", ["title", "objective"])])[1]
+        drill = Drill(Path(options["folder"]).absolute(), writes=not self._task.check_mode)
+        try:
+            return {"changed": drill.writes, **_record(drill, options, datetime.now(timezone.utc))}
+        except CustodesError as error:
+            return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
+
+
+def _record(drill: Drill, options: dict[str, Any], now: datetime) -> dict[str, Any]:
+    if options["state"] == "started":
+        drill.start_part(options["name"], options["title"], options["objective"], now)
+        reason = part.skip_reason(options["window_end"], options["firing"], now)
+        drill.update_part(lambda _previous: {"skip_reason": reason})
+        return {"runs": not reason}
+
+    def update(result: part.Result) -> part.Result:
+        if options["failed_task"] is not None:
+            result = part.merge(result, part.of_failure(options["failed_task"]))
+        if options["fault_task"] is not None:
+            result = part.merge(result, part.of_fault(options["fault_task"], result.get("fault")))
+        return part.merge(result, options["result"] or {})
+
+    result = drill.update_part(update)
+    if options["state"] == "running":
+        return {"result": result}
+    finished = drill.finish_part(options["name"], result, now).get("part")
+    if finished is None:
+        return {"summary": f"{options['name']}: checked", "abort_reason": ""}
+    return part.outcome(finished, result, options["stop_on_failure"])

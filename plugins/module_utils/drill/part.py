@@ -1,0 +1,94 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Decide whether a part of a drill runs, collect the results of its tasks, and decide whether the drill continues."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime
+from typing import Any, Optional
+
+from .times import stamp
+
+Result = dict[str, Any]
+"""The result of a part so far, as `Drill.finish_part` takes it."""
+
+_EARLY_ROLLBACK = {
+    "timer": "The rollback timer rolled the fault back before the part was finished. The measured value is invalid.",
+    "other": (
+        "The service was healthy again before the drill rolled the fault back. Another tool may have started it. The "
+        "measured value is invalid."
+    ),
+}
+
+
+def skip_reason(window_end: Optional[str], firing: Mapping[str, Any], now: datetime) -> str:
+    """Return the reason to skip a part, or an empty string.
+
+    Args:
+        window_end: end of the maintenance window, such as ``2026-11-27T22:00Z``. None if production is not affected.
+        firing: result of the module alertmanager_alert_info. If the module failed, alerts cannot be ruled out.
+    """
+    if window_end is None:
+        return ""
+    minutes = len("2026-11-27T22:00")
+    if stamp(now)[:minutes] >= window_end[:minutes]:
+        return f"the maintenance window ended at {window_end}"
+    if "alerts" not in firing:
+        return str(firing.get("msg") or "Alertmanager was not queried")
+    names = dict.fromkeys(alert["labels"].get("alertname", "unnamed") for alert in firing["alerts"])
+    return f"a real alert fires: {', '.join(names)}" if names else ""
+
+
+def merge(result: Result, more: Mapping[str, Any]) -> Result:
+    """Return the result with more values. Lists, measurements and reasons for a failure accumulate."""
+    merged = dict(result)
+    for name, value in more.items():
+        if name == "failure_reason" and value:
+            known = result.get(name, "")
+            merged[name] = value if known in value else known if value in known else f"{known} {value}"
+        elif isinstance(value, list):
+            merged[name] = [*result.get(name, []), *value]
+        elif name == "measurements":
+            merged[name] = {**result.get(name, {}), **value}
+        elif value not in (None, ""):
+            merged[name] = value
+    return merged
+
+
+def of_failure(task: Mapping[str, Any]) -> Result:
+    """Return the reason for a failure from the result of the failed task, with or without a loop."""
+    failed = [one for one in task.get("results", [task]) if one.get("failed")]
+    texts = dict.fromkeys(str(one[key]) for key in ("msg", "problem", "stderr") for one in failed if one.get(key))
+    return {"failure_reason": " ".join(texts) or "The part failed without an error message."}
+
+
+def of_fault(task: Mapping[str, Any], known: Optional[Mapping[str, Any]]) -> Result:
+    """Return the fault and the problems of its rollback.
+
+    Args:
+        task: result of the module drill_fault, with its ``host`` and the requested ``state``.
+        known: the fault as it was recorded before.
+    """
+    if "fault" not in task:
+        return {"failure_reason": task.get("msg") or "Cannot roll back the fault: its host is unreachable."}
+    fault = known
+    if task["fault"]:
+        fault = {**task["fault"], "description": f"{task['fault']['description']} on {task['host']}"}
+    if not fault or task["state"] == "injected":
+        return {"fault": fault}
+    if fault["rolled_back_at"]:
+        return {"fault": fault, "failure_reason": _EARLY_ROLLBACK.get(fault["rolled_back_by"])}
+    lost = "The host has lost the state of the fault, for example after a reboot. Check that this fault is rolled back"
+    return {"fault": fault, "failure_reason": f"{lost}: {fault['description']}."}
+
+
+def outcome(part: Mapping[str, Any], result: Result, stop_on_failure: bool) -> dict[str, str]:
+    """Return the ``summary`` of a finished part, and the ``abort_reason``, which is empty if the drill continues."""
+    reason = result.get("failure_reason") or result.get("skip_reason") or ""
+    measured = "" if part["measured"] is None else f", {part['measured']:.1f} s of {part['objective']['maximum']:g}"
+    abort_reason = result.get("skip_reason") or ""
+    if stop_on_failure and part["verdict"] == "failed":
+        abort_reason = f"the part {part['name']} failed: {reason or 'it missed its objective'}"
+    return {"summary": f"{part['name']}: {part['verdict']}{measured} {reason}".strip(), "abort_reason": abort_reason}

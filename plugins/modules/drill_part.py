@@ -1,0 +1,167 @@
+#!/usr/bin/python
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Documentation of the action plugin that records one part of a drill."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: drill_part
+short_description: Record the start, the results and the verdict of one part of a drill
+version_added: 1.0.0
+description:
+  - Used by C(playbooks/dr_drill.yml), after M(custodes.security_dr.drill_record) has started the drill.
+  - A part that fails or misses its objective creates a finding.
+  - The module runs on the controller, whatever host the task is for.
+author: the custodes.security_dr authors (@custodes)
+extends_documentation_fragment:
+  - custodes.security_dr.attributes
+attributes:
+  action:
+    support: full
+    description: Has an action plugin of the same name.
+  check_mode:
+    support: full
+  diff_mode:
+    support: none
+  idempotent:
+    support: none
+    details: Each run adds to the record.
+options:
+  folder:
+    description: Folder of the records.
+    type: path
+    required: true
+  name:
+    description: Name of the part.
+    type: str
+    required: true
+  state:
+    description:
+      - V(started) records the start and decides whether the part runs.
+      - V(running) adds to the result of the part.
+      - V(finished) records the verdict and decides whether the drill continues.
+    type: str
+    choices: [started, running, finished]
+    default: running
+  window_end:
+    description:
+      - End of the maintenance window, such as V(2026-11-27T22:00Z). A part that starts later is skipped.
+      - Omit it if the drill does not affect production. The part then always runs.
+    type: str
+  firing:
+    description: Result of M(custodes.security_dr.alertmanager_alert_info). An alert or a failure skips the part.
+    type: dict
+    default: {}
+  title:
+    description:
+      - Title of the part in the record, for O(state=started).
+    type: str
+  objective:
+    description:
+      - Objective of the part, for O(state=started).
+    type: dict
+    suboptions:
+      description:
+        description:
+          - Description of the measured value, such as C(time until the alert is at the receiver).
+        type: str
+        required: true
+      maximum:
+        description:
+          - Maximum value. If the measured value is larger, the part fails.
+        type: float
+        required: true
+      unit:
+        description:
+          - Unit of the measured value and of the maximum.
+        type: str
+        default: s
+  result:
+    description:
+      - Values to add to the result of the part.
+    type: dict
+    suboptions:
+      measured:
+        description:
+          - Measured value in the unit of the objective.
+        type: float
+      measurements:
+        description:
+          - Additional measured values by name, such as C(rto_seconds) and C(rpo_seconds).
+        type: dict
+        default: {}
+      evidence:
+        description:
+          - Evidence that an auditor can check.
+        type: list
+        elements: str
+        default: []
+      deviations:
+        description:
+          - Deviations from the plan.
+        type: list
+        elements: str
+        default: []
+      findings:
+        description:
+          - Problems that must be resolved although the part passed.
+        type: list
+        elements: str
+        default: []
+      failure_reason:
+        description:
+          - Reason why the part failed.
+        type: str
+      owner:
+        description:
+          - Owner of the findings of this part. Defaults to the operator.
+        type: str
+      due_days:
+        description:
+          - Number of days until the findings are due. Defaults to 30.
+        type: int
+  failed_task:
+    description: Result of a task that failed. Its messages become the reason for the failure of the part.
+    type: dict
+  fault_task:
+    description: Result of M(custodes.security_dr.drill_fault), with the additional keys C(host) and C(state).
+    type: dict
+  stop_on_failure:
+    description: Whether a failure of this part aborts the drill.
+    type: bool
+    default: false
+"""
+
+EXAMPLES = r"""
+- name: Add evidence to the running part
+  custodes.security_dr.drill_part:
+    folder: /var/lib/dr-drills
+    name: logs
+    result:
+      evidence: [ticket OPS-4211]
+"""
+
+RETURN = r"""
+runs:
+  description: Whether the part may run.
+  returned: when O(state=started)
+  type: bool
+  sample: true
+result:
+  description: Result of the part so far.
+  returned: when O(state=running)
+  type: dict
+  sample: {measured: 1.2}
+summary:
+  description: Verdict of the part, as one line.
+  returned: when O(state=finished)
+  type: str
+  sample: "logs: passed, 1.2 s of 30"
+abort_reason:
+  description: Reason to abort the drill. Empty if the drill continues.
+  returned: when O(state=finished)
+  type: str
+  sample: "a real alert fires: VaultDown"
+"""

@@ -1,0 +1,71 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test when a part is skipped, how its result accumulates, and when it aborts the drill."""
+
+from __future__ import annotations
+
+from datetime import datetime, timezone
+from typing import Any
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import part
+
+NOW = datetime(2026, 11, 27, 22, 0, 1, tzinfo=timezone.utc)
+DOWN = {"alerts": [{"labels": {"alertname": "VaultDown"}}] * 2}
+FAULT = {"description": "stop loki", "rolled_back_at": None, "rolled_back_by": None}
+
+
+@pytest.mark.parametrize(
+    ("window_end", "firing", "reason"),
+    [
+        (None, DOWN, ""),
+        ("2026-11-27T22:01Z", {"alerts": []}, ""),
+        ("2026-11-27T22:00Z", {"alerts": []}, "the maintenance window ended at 2026-11-27T22:00Z"),
+        ("2026-11-27T22:01Z", DOWN, "a real alert fires: VaultDown"),
+        ("2026-11-27T22:01Z", {"msg": "connection refused"}, "connection refused"),
+        ("2026-11-27T22:01Z", {}, "Alertmanager was not queried"),
+    ],
+)
+def test_skip_reason(window_end: str | None, firing: dict[str, Any], reason: str) -> None:
+    assert part.skip_reason(window_end, firing, NOW) == reason
+
+
+def test_results_accumulate_without_repeated_reasons() -> None:
+    first = {"measured": 0.0, "measurements": {"a": 1}, "evidence": ["a"], "failure_reason": "A."}
+    second = {"measured": None, "measurements": {"b": 2}, "evidence": ["b"], "failure_reason": "B."}
+    merged = part.merge(part.merge({}, first), second)
+    assert merged == {
+        "measured": 0.0,
+        "measurements": {"a": 1, "b": 2},
+        "evidence": ["a", "b"],
+        "failure_reason": "A. B.",
+    }
+    assert part.merge(merged, {"failure_reason": "B."}) == part.merge(merged, {"failure_reason": None}) == merged
+
+
+def test_failure_has_the_messages_of_failed_items_only() -> None:
+    items = [{"msg": "fine"}, {"failed": True, "msg": "rc 1", "stderr": "denied"}, {"failed": True, "msg": "rc 1"}]
+    assert part.of_failure({"results": items}) == {"failure_reason": "rc 1 denied"}
+    assert part.of_failure({}) == {"failure_reason": "The part failed without an error message."}
+
+
+@pytest.mark.parametrize(
+    ("task", "problem"),
+    [
+        ({"fault": {**FAULT, "rolled_back_at": "now", "rolled_back_by": "timer"}}, "The rollback timer"),
+        ({"fault": {**FAULT, "rolled_back_at": "now", "rolled_back_by": "other"}}, "Another tool"),
+        ({"fault": None}, "Check that this fault is rolled back: stop loki on log1."),
+        ({"unreachable": True}, "its host is unreachable"),
+    ],
+)
+def test_rollback_that_the_drill_did_not_do_fails_the_part(task: dict[str, Any], problem: str) -> None:
+    known = part.of_fault({"fault": FAULT, "host": "log1", "state": "injected"}, None)["fault"]
+    assert problem in part.of_fault({**task, "host": "log1", "state": "rolled_back"}, known)["failure_reason"]
+
+
+def test_failed_part_aborts_the_drill_only_on_request() -> None:
+    failed = {"name": "logs", "verdict": "failed", "measured": 31.04, "objective": {"maximum": 30.0}}
+    assert part.outcome(failed, {}, False) == {"summary": "logs: failed, 31.0 s of 30", "abort_reason": ""}
+    assert part.outcome(failed, {}, True)["abort_reason"] == "the part logs failed: it missed its objective"
+    assert part.outcome({**failed, "verdict": "passed"}, {}, True)["abort_reason"] == ""
