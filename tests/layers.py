@@ -60,6 +60,8 @@ def _lint() -> list[Command]:
         ["antsibull-changelog", "lint"],
         [PYTHON, "-m", "tools.reference", "--check"],
         [PYTHON, "-m", "tools.artefact"],
+        [PYTHON, "-m", "tools.docs"],
+        [PYTHON, "-m", "tools.wording"],
     ]
 
 

@@ -1,0 +1,51 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Fail if a file contains a word or a task name that has confused readers. The message has the usual term."""
+
+from __future__ import annotations
+
+import re
+import sys
+from collections.abc import Iterator
+
+from tools.checkout import ROOT, files
+
+REPLACEMENTS = {
+    r"\btold\b": "reported, logged or notified",
+    r"(?<![`\"'])\b(some|no)body\b(?![`\"'])": "the role: operator, approver, attacker",
+    r"\banew\b": "again, or recreate",
+    r"\bborne\b": "tolerated",
+    r"\bmend(s|ed)?\b": "fix",
+    r"\b(?-i:Prometheis|Vaults|Lokis)\b": "servers, nodes or instances",
+    r"\btaken? back\b": "roll back",
+    r"\blooks? whether\b": "check whether",
+    r"\bis none of\b": "is not one of",
+    r"\bstood for\b": "simulated",
+    r"\bso many\b": "the number",
+    r"\bat once\b": "immediately or simultaneously",
+    r"\bfor good\b": "permanently",
+    r"\bthrowaway\b": "ephemeral",
+    r"- name: \w+ (it|them|that|this|those)( back| in place)?$": "a verb and a noun",
+}
+EXEMPT = ("LICENSE", "CODE_OF_CONDUCT.md", "tests/lab/servers/", "docs/images/", "tests/tools/wording.py")
+
+
+def problems(text: str) -> Iterator[str]:
+    """Yield ``LINE: message`` for each banned phrase in a text."""
+    for pattern, better in REPLACEMENTS.items():
+        for found in re.finditer(pattern, text, re.IGNORECASE | re.MULTILINE):
+            line = text.count("\n", 0, found.start()) + 1
+            yield f"{line}: instead of '{found[0]}', write {better}"
+
+
+def main() -> int:
+    """Check all files of the checkout. Return the exit code."""
+    checked = [path for path in files() if not str(path).startswith(EXEMPT)]
+    found = [f"{path}:{one}" for path in checked for one in problems((ROOT / path).read_text(errors="replace"))]
+    print("\n".join(found) or f"wording: {len(checked)} files checked")
+    return int(bool(found))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
