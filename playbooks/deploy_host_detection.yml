@@ -19,7 +19,7 @@
 # host_detection_state=absent with -e. For alerts, see docs/guides/host-detection.md. For many hosts, see
 # docs/guides/host-detection-fleet.md.
 
-- name: Check that --limit leaves out no host that is needed
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false

@@ -10,7 +10,7 @@
 #
 # All other options: roles/fluent_bit/defaults/main.yml.
 
-- name: Check that --limit leaves out no host that is needed
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false

@@ -7,7 +7,7 @@
 # (docs/guides/alert-routes.md); watchdog (docs/guides/watchdog.md). For other group names, set monitoring_hosts,
 # monitoring_alertmanager_hosts and monitoring_watchdog_hosts with -e.
 
-- name: Check that --limit leaves out no host that is needed
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false

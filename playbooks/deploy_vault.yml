@@ -10,7 +10,7 @@
 # --check shows the changes, and validates the new configuration with Vault. The options are in
 # roles/vault_server/meta/argument_specs.yml.
 
-- name: Check that --limit leaves out no host that is needed
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false

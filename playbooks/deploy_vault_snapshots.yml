@@ -9,7 +9,7 @@
 #
 # All other options are in roles/vault_snapshot/defaults/main.yml. For alerts, see docs/guides/vault-snapshot-agent.md.
 
-- name: Check that --limit leaves out no host that is needed
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false

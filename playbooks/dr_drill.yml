@@ -11,7 +11,7 @@
 # the host does that. If a real alert fires, the drill aborts before the next part.
 # Variables: roles/dr_drill/defaults/main.yml and docs/guides/dr-drill.md. Weekly rehearsal: schedule_dr_drill.yml.
 
-- name: Check that --limit leaves out no host that is needed
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false

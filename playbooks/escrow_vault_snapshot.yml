@@ -19,7 +19,7 @@
 # vault_escrow_binary  Path or name of the vault program.
 # vault_escrow_work_directory  Parent folder for the temporary data of the ephemeral Vault nodes.
 
-- name: Check that --limit leaves out no host that is needed
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false

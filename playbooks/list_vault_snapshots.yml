@@ -8,7 +8,7 @@
 # vault_snapshot_list_limit  Maximum number of snapshots. Default: 35.
 # vault_snapshot_list_json  Set to true to print JSON with the manifests instead of the table.
 
-- name: Check that --limit leaves out no host that is needed
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false

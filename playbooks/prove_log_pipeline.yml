@@ -12,7 +12,7 @@
 #
 # Changes nothing except for one log line per host. If a line is missing, see docs/guides/log-markers.md.
 
-- name: Check that --limit leaves out no host that is needed
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false

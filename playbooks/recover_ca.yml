@@ -8,7 +8,7 @@
 # certificates are still valid; rotate_root_ca.yml removes it later. If a run is interrupted, run the same command
 # again: it continues. --check changes nothing. The options are in roles/ca_rotation/meta/argument_specs.yml.
 
-- name: Check that --limit leaves out no host that is needed
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false

@@ -13,7 +13,7 @@
 # If the playbook fails or is killed, run it again: it continues from the step that it had reached.
 # --check shows the plan and changes nothing. The options are in roles/vault_recovery/meta/argument_specs.yml.
 
-- name: Check that --limit leaves out no host that is needed
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false

@@ -10,7 +10,7 @@
 # playbook is interrupted, run it again: it continues.
 # The options are in roles/vault_quorum/meta/argument_specs.yml. Key shares, login and canaries are options of recover-vault.yml.
 
-- name: Check that --limit leaves out no host that is needed
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false

@@ -11,7 +11,7 @@
 # The options are in roles/ca_rotation/meta/argument_specs.yml; docs/guides/certificate-authorities.md has the
 # inventory.
 
-- name: Check that --limit leaves out no host that is needed
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false

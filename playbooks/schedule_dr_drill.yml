@@ -10,7 +10,7 @@
 #
 # If a rehearsal fails, the systemd unit custodes-drill-rehearsal.service fails. The alert DrillOverdue fires when a real drill is due.
 
-- name: Check that --limit leaves out no host that is needed
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false

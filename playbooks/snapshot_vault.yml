@@ -10,7 +10,7 @@
 # vault_snapshot_dest  File or existing folder on the controller.
 # vault_snapshot_max_age  Maximum age in seconds of an existing verified snapshot, which is then used instead of a new one.
 
-- name: Check that --limit leaves out no host that is needed
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false

@@ -10,7 +10,7 @@
 #
 # The playbook changes nothing. If it fails, see docs/guides/dr-drill-records.md.
 
-- name: Check that --limit leaves out no host that is needed
+- name: Check that --limit includes all required hosts
   hosts: all:localhost
   strategy: ansible.builtin.linear
   gather_facts: false
