@@ -3,20 +3,20 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_host_detection --forks 40
 #
-# The first batch is a single host. If too many hosts fail, the roll-out stops after the table of that batch. To continue
+# The first batch is a single host. If too many hosts fail, the rollout stops after it prints the batch summary. To continue
 # with the remaining hosts, add: --limit @host-detection-rollout/unfinished
 #
 # Set these variables with -e or -e @FILE. In the inventory they have no effect.
 #
 # host_detection_hosts  Host pattern. Default: all.
 # host_detection_batches  Sizes of the batches. The last size is repeated. Default: [1, "10%", "25%"].
-# host_detection_max_fail_percentage  The roll-out stops above this percentage: all failures so far, relative to the
-#   size of the current batch. Default: 10.
+# host_detection_max_fail_percentage  The rollout stops when the total number of failures exceeds this percentage of the
+#   current batch size. Default: 10.
 # host_detection_rollout_directory  Folder on the controller for summary.json and unfinished. Default:
 #   host-detection-rollout.
 #
 # All other options are in roles/host_detection/defaults/main.yml. To remove host detection, set
-# host_detection_state=absent with -e. For alerts, see docs/guides/host-detection.md. For many hosts, see
+# host_detection_state=absent with -e. For alerts, see docs/guides/host-detection.md. For large fleets, see
 # docs/guides/host-detection-fleet.md.
 
 - name: Check that --limit includes all required hosts
@@ -38,7 +38,7 @@
   max_fail_percentage: "{{ host_detection_max_fail_percentage | default(10) }}"
   gather_facts: false
   become: true
-  # Failed and unreachable hosts are reported to Ansible at the end of the batch, after the table.
+  # Failed and unreachable hosts are reported to Ansible at the end of the batch, after the summary is printed.
   ignore_unreachable: true
   tasks:
     - name: Install host detection, and save the error if it fails
@@ -47,7 +47,7 @@
           ansible.builtin.import_role:
             name: custodes.security_dr.host_detection
       rescue:
-        - name: Save the error of the installation
+        - name: Save the installation error
           ansible.builtin.set_fact:
             __host_detection_result: "{{ {'failed': true, 'msg': ansible_failed_result.msg | default('')} }}"
 
@@ -57,7 +57,7 @@
       run_once: true
       register: __host_detection_summary
 
-    - name: Show the summary of the roll-out
+    - name: Show the rollout summary
       ansible.builtin.debug:
         msg: "{{ __host_detection_summary.table }}"
       run_once: true

@@ -6,7 +6,7 @@
 # At the end, playbooks/prove_log_pipeline.yml logs one line on every host, and searches for it in every backend. That
 # playbook describes its variables. log_pipeline_backends is required.
 #
-# With -e fluent_bit_state=absent, it removes the pipeline, and verifies nothing.
+# With -e fluent_bit_state=absent, the playbook removes the pipeline and skips verification.
 #
 # All other options: roles/fluent_bit/defaults/main.yml.
 

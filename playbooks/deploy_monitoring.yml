@@ -3,7 +3,7 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_monitoring
 #
-# Configures the hosts in these groups: prometheus, a primary and a secondary (docs/guides/monitoring.md); alertmanager
+# Configures the hosts in these groups: prometheus (a primary and a secondary, see docs/guides/monitoring.md); alertmanager
 # (docs/guides/alert-routes.md); watchdog (docs/guides/watchdog.md). For other group names, set monitoring_hosts,
 # monitoring_alertmanager_hosts and monitoring_watchdog_hosts with -e.
 
@@ -27,7 +27,7 @@
   hosts: "{{ monitoring_alertmanager_hosts | default('alertmanager') }}"
   strategy: ansible.builtin.linear
   become: true
-  # One at a time, so that the other one keeps sending alerts.
+  # Update one server at a time, so that the other server keeps sending alerts.
   serial: 1
   gather_facts: false
   roles:
@@ -37,7 +37,7 @@
   hosts: "{{ monitoring_hosts | default('prometheus') }}"
   strategy: ansible.builtin.linear
   become: true
-  # One at a time, so that the other one keeps monitoring.
+  # Update one server at a time, so that the other server keeps monitoring.
   serial: 1
   gather_facts: false
   roles:

@@ -5,7 +5,7 @@
 #
 # The playbook starts new nodes, which you then initialize or recover with recover-vault.yml. It restarts running nodes
 # one at a time, the leader last, and only while all other nodes serve requests. If a node does not come back, the
-# playbook fails and restarts no other node. If the playbook fails or is killed, run it again: it continues.
+# playbook fails and restarts no other node. If the playbook fails or is killed, run it again to resume.
 #
 # --check shows the changes, and validates the new configuration with Vault. The options are in
 # roles/vault_server/meta/argument_specs.yml.

@@ -5,7 +5,7 @@
 #
 # vault_snapshot_hosts  Hosts on which the timer runs. Default: the inventory group `vault`. On a backup host, set
 #   vault_snapshot_only_on_leader to false.
-# vault_snapshot_kubernetes_manifest  File on the controller for the CronJob of a Vault on Kubernetes.
+# vault_snapshot_kubernetes_manifest  Output path on the controller for the CronJob manifest, if Vault runs on Kubernetes.
 #
 # All other options are in roles/vault_snapshot/defaults/main.yml. For alerts, see docs/guides/vault-snapshot-agent.md.
 

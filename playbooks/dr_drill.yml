@@ -1,5 +1,6 @@
 ---
-# Run the quarterly disaster recovery drill: stop services, check that the others continue, measure the recovery, and record the result.
+# Run the quarterly disaster recovery drill: stop services, check that the remaining services keep working, measure the
+# recovery, and record the result.
 #
 #   ansible-playbook -i inventory custodes.security_dr.dr_drill -e @drill.yml -e dr_drill_operator=alice
 #   ansible-playbook -i inventory custodes.security_dr.dr_drill -e @drill.yml -e dr_drill_operator=alice \
@@ -8,7 +9,7 @@
 #
 # Without dr_drill_mode=drill, this is a rehearsal: it stops nothing, and checks that a drill is possible. If a part fails, the other
 # parts still run. At the end of each part, the drill starts the stopped service again. If the controller is lost, a rollback timer on
-# the host does that. If a real alert fires, the drill aborts before the next part.
+# the host restarts the service. If a real alert fires, the drill aborts before the next part.
 # Variables: roles/dr_drill/defaults/main.yml and docs/guides/dr-drill.md. Weekly rehearsal: schedule_dr_drill.yml.
 
 - name: Check that --limit includes all required hosts
@@ -49,7 +50,7 @@
       when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
       tags: vault
 
-    - name: Part 2 - Logs - stop the primary backend, and find a line of every host in the secondary backend
+    - name: Part 2 - Logs - stop the primary backend, and find a line from every host in the secondary backend
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: logs}
       when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason

@@ -1,6 +1,6 @@
 ---
-# Create an escrow snapshot, which recovery key shares unseal without the KMS. Run this while the KMS is available.
-# Guide: docs/guides/vault-escrow-snapshots.md
+# Create an escrow snapshot, which can be unsealed with recovery key shares instead of the KMS. Run this while the KMS
+# is available. Guide: docs/guides/vault-escrow-snapshots.md
 #
 #   ansible-playbook -i inventory custodes.security_dr.escrow_vault_snapshot -e vault_escrow_snapshot=/var/backups/vault/ \
 #     -e @escrow.yml --ask-vault-pass
@@ -8,15 +8,15 @@
 # vault_escrow_snapshot  Snapshot on the controller, or a folder. In a folder, the newest intact snapshot is used.
 # vault_escrow_stores  Stores for the escrow snapshot, accessed from vault_escrow_host. They need a prefix or folder without
 #   other snapshots. List of store options, such as {type: s3, bucket: ..., prefix: escrow/prod} or {type: filesystem, path: ...}.
-# vault_escrow_host  Isolated host of the inventory with Vault. It may reach the KMS and the stores, but no system that Vault
+# vault_escrow_host  Isolated inventory host with Vault installed. It may reach the KMS and the stores, but no system that Vault
 #   manages, because a restored copy of Vault revokes expired leases. Defaults to the controller.
 # vault_escrow_must_not_reach  List of host:port, such as Vault's databases. The playbook fails if the host reaches one of them.
 # vault_escrow_seal  Parameters of the origin's seal stanza: region, kms_key_id, endpoint, ...
 # vault_escrow_seal_type  Seal type of the origin. Defaults to awskms.
 # vault_escrow_seal_credentials  Secret parameters of the seal stanza, if neither the environment nor the host has credentials.
-# vault_escrow_key_shares  Recovery key shares, as many as the threshold. The playbook asks for them if they are not set.
+# vault_escrow_key_shares  Enough recovery key shares to meet the threshold. The playbook asks for them if they are not set.
 # vault_escrow_canaries  KV paths that must be readable in the escrow snapshot without the KMS.
-# vault_escrow_binary  Path or name of the vault program.
+# vault_escrow_binary  Path or name of the vault binary.
 # vault_escrow_work_directory  Parent folder for the temporary data of the ephemeral Vault nodes.
 
 - name: Check that --limit includes all required hosts

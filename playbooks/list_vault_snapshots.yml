@@ -19,7 +19,7 @@
       vars:
         needed: [localhost]
 
-- name: List the snapshots of Vault
+- name: List the Vault snapshots
   hosts: localhost
   strategy: ansible.builtin.linear
   connection: local

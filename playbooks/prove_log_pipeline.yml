@@ -3,7 +3,7 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.prove_log_pipeline -e @log-backends.yml
 #
-# log_pipeline_backends  the backends to search, as `backends` of the module log_marker_info. At least two.
+# log_pipeline_backends  the backends to search, in the format of log_marker_info's `backends`. At least two are required.
 # log_pipeline_hosts  the hosts to check. Default: all.
 # log_pipeline_marker_file  a file on the host that Fluent Bit reads. Default: the systemd journal.
 # log_pipeline_marker_format  plain, or cri for a file in /var/log/containers. Default: plain.
@@ -43,7 +43,7 @@
         file: "{{ log_pipeline_marker_file | default(omit, true) }}"
         format: "{{ log_pipeline_marker_format | default('plain') }}"
       register: __log_pipeline_marker
-      # The line is only a test, not a change of the host.
+      # Writing a test line does not count as a change to the host.
       changed_when: false
 
     - name: Search for the marker line in every backend

@@ -1,4 +1,4 @@
 ---
-# The name that an on-call engineer types. Playbooks of a collection need names with underscores.
+# This is an alias for on-call engineers. Collection playbook names must use underscores.
 - name: Recover Vault
   ansible.builtin.import_playbook: recover_vault.yml

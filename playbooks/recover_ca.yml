@@ -6,7 +6,7 @@
 # Requires a running CA. The playbook adds the new root to the trust store of every host and verifies it there. Then it
 # reissues every certificate, and verifies that no client rejects a server. The lost root stays trusted, because its
 # certificates are still valid; rotate_root_ca.yml removes it later. If a run is interrupted, run the same command
-# again: it continues. --check changes nothing. The options are in roles/ca_rotation/meta/argument_specs.yml.
+# again to resume. --check changes nothing. The options are in roles/ca_rotation/meta/argument_specs.yml.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
@@ -99,7 +99,7 @@
   vars: *controller
   module_defaults: *connection
   tasks:
-    - name: Reissue the certificates of cert-manager, one at a time
+    - name: Reissue the cert-manager certificates, one at a time
       ansible.builtin.include_role:
         name: custodes.security_dr.ca_rotation
         tasks_from: cert_manager

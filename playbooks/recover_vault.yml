@@ -3,14 +3,15 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.recover_vault -e vault_recovery_snapshot=/var/backups/vault/
 #
-# or -e vault_recovery_snapshot=latest with vault_recovery_store, the store's options, in the inventory or a file.
+# To restore from a store, set vault_recovery_store in the inventory or a variables file, and pass -e
+# vault_recovery_snapshot=latest.
 #
-# Before you start, Vault has to run on every node, with an empty data folder. To replace a cluster that holds data, name
+# Before you start, Vault must be running on every node, with an empty data folder. To replace a cluster that holds data, name
 # that cluster in vault_recovery_confirm. The nodes need nothing but Vault: the playbook uses Vault's API from the
 # controller. On the hosts of the inventory, it locks the cluster against a recovery from another controller, reads
 # the free disk space, checks whether the origin cluster still runs, and restarts Vault if the restore requires it.
 #
-# If the playbook fails or is killed, run it again: it continues from the step that it had reached.
+# If the playbook fails or is killed, run it again to resume where it stopped.
 # --check shows the plan and changes nothing. The options are in roles/vault_recovery/meta/argument_specs.yml.
 
 - name: Check that --limit includes all required hosts
@@ -113,7 +114,7 @@
                 rolespec_validate: false
               when: __vault_recovery_plan.action == 'verify' or __vault_recovery_why | length > 0
 
-            # With an auto-unseal and canaries, step 6 covers this check: it reads the canaries at every node.
+            # With auto-unseal and canaries, step 6 covers this check: it reads the canaries on every node.
             - name: Step 5 - Unseal every node and wait until it serves requests
               ansible.builtin.include_role:
                 name: custodes.security_dr.vault_recovery

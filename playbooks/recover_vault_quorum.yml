@@ -1,13 +1,13 @@
 ---
-# Recover a Vault cluster whose majority of nodes is permanently lost. At least one node must still have its data.
+# Recover a Vault cluster that has permanently lost a majority of its nodes. At least one node must still have its data.
 # Runbook: docs/runbooks/disasters/vault-quorum-lost.md
 #
 #   ansible-playbook -i inventory custodes.security_dr.recover_vault_quorum -e '{"vault_quorum_lost": ["vault-2", "vault-3"]}'
 #
 # The inventory group `vault` must contain every node of the cluster, with its vault_api_addr. Without vault_quorum_lost, the
-# playbook changes nothing and names the nodes that do not answer. The recovery makes the data of the survivors authoritative
-# and discards writes that only the lost nodes have. The lost nodes must never start again with their old data. If the
-# playbook is interrupted, run it again: it continues.
+# playbook changes nothing and lists the nodes that do not respond. The recovery makes the data of the survivors authoritative
+# and discards writes that were not replicated to them. The lost nodes must never start again with their old data. If the
+# playbook is interrupted, run it again to resume.
 # The options are in roles/vault_quorum/meta/argument_specs.yml. Key shares, login and canaries are options of recover-vault.yml.
 
 - name: Check that --limit includes all required hosts
@@ -132,7 +132,7 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   any_errors_fatal: true
-  # One node at a time: a node that started with its old data is stopped before a second one could elect a leader with it.
+  # Start one node at a time. A node that starts with its old data is stopped before it can form a quorum with another stale node.
   serial: 1
   tasks:
     - name: Start Vault on the lost node, and check that it uses the empty folder

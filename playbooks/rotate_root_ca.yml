@@ -5,11 +5,10 @@
 #
 # The playbook creates the new root and adds it to the trust store of every host. The new root signs only after every
 # host is verified to trust it. Then the playbook reissues all certificates and checks them. The old root stays trusted
-# until the operator types its name: -e ca_rotation_retire=root-2026. If a host is unreachable, the playbook fails before
-# a step that would cut off that host. If a run is interrupted, run the same command again: it continues. --check changes
+# until the operator confirms its retirement: -e ca_rotation_retire=root-2026. If a host is unreachable, the playbook fails before
+# a step that would cut off that host. If a run is interrupted, run the same command again to resume. --check changes
 # nothing.
-# The options are in roles/ca_rotation/meta/argument_specs.yml; docs/guides/certificate-authorities.md has the
-# inventory.
+# The options are in roles/ca_rotation/meta/argument_specs.yml; docs/guides/certificate-authorities.md describes the inventory.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
@@ -118,7 +117,7 @@
   vars: *controller
   module_defaults: *connection
   tasks:
-    - name: Reissue the certificates of cert-manager, one at a time
+    - name: Reissue the cert-manager certificates, one at a time
       ansible.builtin.include_role:
         name: custodes.security_dr.ca_rotation
         tasks_from: cert_manager

@@ -1,14 +1,14 @@
 ---
-# Schedule a weekly rehearsal of the drill with a systemd timer on the controller.
+# Schedule a weekly drill rehearsal with a systemd timer on the controller.
 #
 #   ansible-playbook -i inventory custodes.security_dr.schedule_dr_drill -e @schedule.yml
 #
 # dr_drill_schedule_hosts        hosts that run the rehearsal. Default: the inventory group dr_drill_controller.
-# dr_drill_schedule_command      command of the rehearsal: ansible-playbook with its arguments, as a list.
+# dr_drill_schedule_command      rehearsal command: ansible-playbook with its arguments, as a list.
 # dr_drill_schedule_on_calendar  schedule. Default: Mon *-*-* 06:00.
 # dr_drill_schedule_user         user that runs the command. Default: root.
 #
-# If a rehearsal fails, the systemd unit custodes-drill-rehearsal.service fails. The alert DrillOverdue fires when a real drill is due.
+# If a rehearsal fails, the systemd unit custodes-drill-rehearsal.service fails. The DrillOverdue alert fires when a real drill is due.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

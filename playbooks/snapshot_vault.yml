@@ -5,10 +5,10 @@
 #
 # vault_snapshot_nodes  API addresses of the nodes. Default: vault_api_addr of the hosts in the inventory group `vault`.
 # vault_snapshot_ca_cert  PEM file with the CA certificates of the nodes. Default: VAULT_CACERT.
-# vault_snapshot_auth  Login, as options of the Vault modules, such as auth_method, role_id and secret_id. Default:
+# vault_snapshot_auth  Authentication options for the Vault modules, such as auth_method, role_id and secret_id. Default:
 #   VAULT_TOKEN or ~/.vault-token. The token needs only `read` on sys/storage/raft/snapshot.
 # vault_snapshot_dest  File or existing folder on the controller.
-# vault_snapshot_max_age  Maximum age in seconds of an existing verified snapshot, which is then used instead of a new one.
+# vault_snapshot_max_age  Reuse an existing verified snapshot if it is no older than this number of seconds.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

@@ -1,9 +1,9 @@
 ---
-# Verify that the records of the drills were not modified.
+# Verify that the drill records were not modified.
 #
 #   ansible-playbook custodes.security_dr.verify_drill_records -e dr_drill_records=/var/lib/dr-drills
 #
-# dr_drill_records           folder of the records.
+# dr_drill_records           directory that contains the records.
 # dr_drill_known_sha256      hash of a record that you stored elsewhere, such as in the ticket of the last drill. Without it or signatures,
 #   the playbook cannot detect that the newest records were removed, or that all records were rewritten.
 # dr_drill_verify_signature  options of the module drill_signature, such as {method: ssh, key: …, allowed_signers: …}.
@@ -21,12 +21,12 @@
       vars:
         needed: [localhost]
 
-- name: Verify the records of the drills
+- name: Verify the drill records
   hosts: localhost
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
-    # Without this, a relative path would start at the folder of the playbook.
+    # Without this, a relative path would be resolved against the playbook directory.
     __dr_drill_folder: "{{ [lookup('ansible.builtin.env', 'PWD'), dr_drill_records | expanduser] | path_join }}"
   tasks:
     - name: Verify the hashes of the records

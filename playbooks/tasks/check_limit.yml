@@ -1,7 +1,7 @@
 ---
-# Ansible skips a play without hosts and ends with 0: with a --limit that leaves out localhost, a recovery would do nothing
-# and look like a success. With --tags, it would skip steps that the following steps need.
-- name: Fail if --limit or --tags leave out what this playbook needs
+# Ansible skips a play without hosts and exits with status 0. With a --limit that leaves out localhost, a recovery would
+# do nothing and look like a success. With --tags, it would skip steps that the following steps need.
+- name: Fail if --limit or --tags excludes required hosts or steps
   ansible.builtin.fail:
     msg: >-
       Cannot run this playbook{{ ' with --limit ' ~ ansible_limit if ansible_limit is defined and __check_limit_missing else '' }}{{

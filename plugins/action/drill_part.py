@@ -49,7 +49,7 @@ SPEC: dict[str, dict[str, Any]] = {
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
-    """The module of the same name has the documentation."""
+    """See the module of the same name for documentation."""
 
     TRANSFERS_FILES = False
     _requires_connection = False

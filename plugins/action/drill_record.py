@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Keep the records of drills. The plugin runs on the controller, in the ansible-playbook process that has the lock."""
+"""Keep drill records. The plugin runs on the controller, in the ansible-playbook process that holds the lock."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ REQUIRED_IF = [
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
-    """The module of the same name has the documentation."""
+    """See the module of the same name for documentation."""
 
     TRANSFERS_FILES = False
     _requires_connection = False

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Write the report of all drills. The plugin runs on the controller, which has the records and Jinja2."""
+"""Write a report covering all drills. The plugin runs on the controller, where the records and Jinja2 are."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.files im
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
-    """The module of the same name has the documentation."""
+    """See the module of the same name for documentation."""
 
     TRANSFERS_FILES = False
     _requires_connection = False

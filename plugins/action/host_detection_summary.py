@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Summarize a batch of a roll-out in the process of ansible-playbook, which has the registered results of the hosts."""
+"""Summarize a rollout batch inside the ansible-playbook process, which holds the hosts' registered results."""
 
 from __future__ import annotations
 
@@ -28,10 +28,10 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 "register": {"type": "str", "default": "__host_detection_result"},
             }
         )[1]
-        known = task_vars or {}
-        hosts = [str(host) for host in known["ansible_play_batch"]]
-        results = {host: known["hostvars"][host].get(options["register"]) for host in hosts}
-        batch = summary.Batch(hosts, [str(host) for host in known["ansible_play_hosts_all"]], results)
+        variables = task_vars or {}
+        hosts = [str(host) for host in variables["ansible_play_batch"]]
+        results = {host: variables["hostvars"][host].get(options["register"]) for host in hosts}
+        batch = summary.Batch(hosts, [str(host) for host in variables["ansible_play_hosts_all"]], results)
         folder = Path(options["directory"]).absolute()
         table = summary.add(folder, batch, datetime.now(timezone.utc), write=not self._task.check_mode)
         return {"changed": False, **table}

@@ -1,9 +1,9 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fail if the hosts of the play do not run each task together.
+"""Fail if the hosts of the play do not run tasks in lockstep.
 
-Only the process of ansible-playbook knows the strategy.
+Only the ansible-playbook process knows the strategy.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from ansible.plugins.action import ActionBase
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
-    """Action plugin of the module with the same name, which has the documentation."""
+    """See the module of the same name for documentation."""
 
     TRANSFERS_FILES = False
     _requires_connection = False
@@ -23,11 +23,11 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         """Run the task."""
         super().run(tmp, task_vars)
         self.validate_argument_spec(argument_spec={})
-        # All hosts of the play, also failed ones. Otherwise the last host would pass after all others have failed.
+        # Count all hosts, including failed ones. Otherwise the last host would pass after all others have failed.
         hosts = (task_vars or {})["ansible_play_hosts_all"]
         # Ansible renders the strategy only in a copy of the play.
         strategy = str(self._templar.template(self._task.get_play().strategy))
-        # The strategies debug and mitogen_linear are also linear.
+        # The debug and mitogen_linear strategies are also linear.
         if len(hosts) == 1 or strategy.endswith(("linear", "debug")):
             return {"changed": False, "strategy": strategy}
         return {

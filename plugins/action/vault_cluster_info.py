@@ -6,7 +6,7 @@
 A new Python process with its imports and the payload would cost each module half a second of CPU time. meta/runtime.yml
 lists the modules that use this plugin. On other hosts, and with another Python, Ansible runs them as usual.
 
-The plugin has the name of the first of these modules because ansible-test requires a module of the same name.
+The plugin is named after the first of these modules because ansible-test requires a module of the same name.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ except ImportError:
 
 
 class ActionModule(normal.ActionModule):  # type: ignore[misc]
-    """Ansible's plugin `normal`, which runs the module in this process if possible."""
+    """Extend Ansible's `normal` action plugin to run the module in this process if possible."""
 
     def _execute_module(self, *args: Any, task_vars: dict[str, Any], **kwargs: Any) -> dict[str, Any]:
         if not self._is_for_this_python(task_vars):

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Write the journal of a recovery on the controller, in the process of ansible-playbook.
+"""Write the journal of a recovery on the controller, in the ansible-playbook process.
 
 A recovery records about eight steps. As a module, each record would add half a second to the recovery time.
 """
@@ -14,7 +14,7 @@ from typing import Any
 
 from ansible.plugins.action import ActionBase
 
-# Ansible loads this plugin before it forks. So these imports are already loaded for the modules that run later.
+# Ansible loads this plugin before it forks, so these imports are already loaded for the modules that run later.
 from ansible_collections.custodes.security_dr.plugins.action import vault_cluster_info as _in_process  # noqa: F401
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.options import empty_options
@@ -44,7 +44,7 @@ SPEC: dict[str, dict[str, Any]] = {
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
-    """Action plugin of the module with the same name, which has the documentation."""
+    """See the module of the same name for documentation."""
 
     TRANSFERS_FILES = False
     _requires_connection = False
@@ -70,8 +70,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             if options["state"] == "started":
                 return recovery.start(options["nodes"], now, options["lock_id"] or "")
             if options["state"] == "locked":
-                about = [options[name] for name in ("holder", "nodes", "locks", "store", "force_unlock")]
-                return {"changed": writes, **cluster_lock.lock_cluster(*about, writes=writes)}
+                lock_args = [options[name] for name in ("holder", "nodes", "locks", "store", "force_unlock")]
+                return {"changed": writes, **cluster_lock.lock_cluster(*lock_args, writes=writes)}
             if options["state"] == "unlocked":
                 return {
                     "changed": writes,
@@ -83,7 +83,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
                 return recovery.discard(now)
             status = report.RECOVERED if options["state"] == "finished" else report.FAILED
             names = ("objective", "rpo_objective", "problem", "failed_task", "versions")
-            given: dict[str, Any] = {name: options[name] if options[name] != "" else None for name in names}
-            return recovery.end(report.Ending(status, **given), now)
+            details: dict[str, Any] = {name: options[name] if options[name] != "" else None for name in names}
+            return recovery.end(report.Ending(status, **details), now)
         except (RecoveryError, FileError) as error:
             return {"failed": True, "msg": str(error), "error_type": type(error).__name__}

@@ -1,31 +1,31 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""How to reach Prometheus, Alertmanager, or a receiver of alerts."""
+"""Options for connecting to Prometheus, Alertmanager or an alert receiver."""
 
 from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """Options of module_utils/module.py, HTTP_SPEC."""
+    """Documentation for HTTP_SPEC in module_utils/module.py."""
 
     DOCUMENTATION = r"""
 options:
   ca_cert:
     description:
-      - CA certificates on the host. Without it, the system's.
+      - Path to the CA certificates on the host. Defaults to the system trust store.
     type: path
   url_username:
     description:
-      - User of its basic authentication.
+      - Username for HTTP basic authentication.
     type: str
   url_password:
     description:
-      - Password of O(url_username).
+      - Password for O(url_username).
     type: str
   timeout:
     description:
-      - Seconds of one request.
+      - Request timeout in seconds.
     type: float
     default: 10.0
 """

@@ -7,13 +7,13 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """Options of module_utils/module.py, AUTH_SPEC."""
+    """Documentation for AUTH_SPEC in module_utils/module.py."""
 
     DOCUMENTATION = r"""
 options:
   auth_method:
     description:
-      - Auth method. The module revokes the token of a login when it ends.
+      - Auth method. If the module logs in, it revokes the resulting token before it exits.
     type: str
     choices: [token, approle, kubernetes, jwt, userpass, ldap, cert, aws_iam]
     default: token
@@ -24,24 +24,24 @@ options:
   token:
     description:
       - Vault token for O(auth_method=token).
-      - If not set, the file named by O(token_path) and O(token_file), the environment variable E(VAULT_TOKEN) and
+      - If not set, the file specified by O(token_path) and O(token_file), the environment variable E(VAULT_TOKEN) and
         C(~/.vault-token) are tried in this order.
     type: str
   token_path:
     description:
-      - Folder of the token file. The home folder if only O(token_file) is set.
+      - Folder containing the token file. Defaults to the home folder if only O(token_file) is set.
     type: path
   token_file:
     description:
-      - Name of the token file, C(.vault-token) if only O(token_path) is set.
+      - Name of the token file. Defaults to C(.vault-token) if only O(token_path) is set.
     type: str
   role_id:
     description:
-      - Role ID of AppRole, or the role's name for V(kubernetes), V(jwt), V(cert) and V(aws_iam).
+      - AppRole role ID, or the role's name for V(kubernetes), V(jwt), V(cert) and V(aws_iam).
     type: str
   secret_id:
     description:
-      - Secret ID of AppRole.
+      - AppRole secret ID.
     type: str
   username:
     description:
@@ -53,15 +53,15 @@ options:
     type: str
   jwt:
     description:
-      - JSON Web Token for V(jwt). Also for V(kubernetes), instead of the service account token of the pod.
+      - JSON Web Token for V(jwt). With V(kubernetes), it overrides the pod's service account token.
     type: str
   cert_auth_public_key:
     description:
-      - Client certificate for V(cert), a PEM file.
+      - Client certificate for V(cert), as a PEM file.
     type: path
   cert_auth_private_key:
     description:
-      - Private key of the client certificate, a PEM file.
+      - Private key of the client certificate, as a PEM file.
     type: path
   aws_profile:
     description:

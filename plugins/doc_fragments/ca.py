@@ -7,7 +7,7 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """Options of module_utils/module.py, CA_SPEC."""
+    """Documentation for CA_SPEC in module_utils/module.py."""
 
     DOCUMENTATION = r"""
 requirements:
@@ -20,12 +20,12 @@ options:
     default: pki
   spire_server:
     description:
-      - The program C(spire-server). With SPIRE, the module runs on the server's own host, as a user who may use its
-        socket.
+      - Name or path of the C(spire-server) binary. For SPIRE, run the module on the SPIRE server host as a user with
+        access to the API socket.
     type: str
     default: spire-server
   spire_socket:
     description:
-      - Path of SPIRE's API socket. Defaults to that of C(spire-server).
+      - Path of SPIRE's API socket. Defaults to the socket that C(spire-server) uses by default.
     type: path
 """

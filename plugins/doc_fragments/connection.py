@@ -7,7 +7,7 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """Options of module_utils/module.py, CONNECTION_SPEC."""
+    """Documentation for CONNECTION_SPEC in module_utils/module.py."""
 
     DOCUMENTATION = r"""
 requirements:
@@ -20,7 +20,7 @@ options:
     type: str
   ca_cert:
     description:
-      - Path of a PEM file, or of a folder of hashed PEM files, with the CA certificates that Vault's certificate is
+      - Path to a PEM file, or to a folder of hashed PEM files, with the CA certificates that Vault's certificate is
         verified against.
       - It overrides E(REQUESTS_CA_BUNDLE) and E(CURL_CA_BUNDLE).
       - If not set, the environment variable E(VAULT_CACERT) is used. If that is not set either, the trusted CA
@@ -34,7 +34,7 @@ options:
     default: true
   namespace:
     description:
-      - Namespace of Vault Enterprise, HCP Vault or OpenBao.
+      - Namespace in Vault Enterprise, HCP Vault or OpenBao.
       - If not set, the environment variable E(VAULT_NAMESPACE) is used.
     type: str
   timeout:
@@ -49,11 +49,11 @@ options:
     default: 5.0
   retries:
     description:
-      - Number of retries of a request that is safe to repeat. The module never repeats a restore or another write.
+      - Number of retries for a request that is safe to repeat. The module never repeats a restore or any other write.
     type: int
     default: 2
   proxies:
     description:
-      - Proxy URL by scheme. If not set, the proxies of the environment are used. V({}) disables proxies.
+      - Proxy URL by scheme. If not set, the proxy environment variables are used. V({}) disables proxies.
     type: dict
 """

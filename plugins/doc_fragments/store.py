@@ -1,21 +1,21 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Options of snapshot stores."""
+"""Snapshot store options."""
 
 from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """Options of module_utils/snapshot/stores/options.py."""
+    """Documentation for the options in module_utils/snapshot/stores/options.py."""
 
     DOCUMENTATION = r"""
 requirements:
-  - boto3 (Python library, 1.36 or newer), for stores of the type V(s3)
+  - boto3 (Python library, 1.36 or newer), for V(s3) stores
 options:
   stores:
     description:
-      - Snapshot stores, one or more.
+      - One or more snapshot stores.
     type: list
     elements: dict
     required: true
@@ -29,14 +29,15 @@ options:
         required: true
       required:
         description:
-          - Whether a backup fails without a verified copy in this store. Modules that only read a store ignore it.
+          - Whether a backup fails without a verified copy in this store. Modules that only read a store ignore this
+            option.
         type: bool
         default: true
       retention:
         description:
-          - Retention policy of this store. After a successful backup, it deletes the snapshots that no rule keeps, but
-            never the newest valid one. Without a policy, no snapshot is deleted.
-          - Modules that only read a store ignore it.
+          - Retention policy of this store. After a successful backup, the module deletes the snapshots that no rule
+            keeps, but never the newest valid one. Without a policy, no snapshot is deleted.
+          - Modules that only read a store ignore this option.
         type: dict
         suboptions:
           max_age_days:
@@ -51,19 +52,20 @@ options:
             required: true
           daily:
             description:
-              - Number of days (UTC) for which the newest valid snapshot is kept. Days without one do not count.
+              - Number of days (UTC) for which the day's newest valid snapshot is kept. Days without a valid snapshot do
+                not count.
             type: int
           weekly:
             description:
-              - As O(stores[].retention.daily), for ISO weeks.
+              - Same as O(stores[].retention.daily), but for ISO weeks.
             type: int
           monthly:
             description:
-              - As O(stores[].retention.daily), for months.
+              - Same as O(stores[].retention.daily), but for months.
             type: int
       path:
         description:
-          - Path of the folder, for V(filesystem). The module creates it if its parent folder exists.
+          - Path to the folder, for V(filesystem). The module creates it if its parent folder exists.
         type: path
       bucket:
         description:
@@ -92,11 +94,11 @@ options:
         choices: [auto, path, virtual]
       ca_cert:
         description:
-          - Path of a PEM file with the CA certificates that the service's certificate is verified against.
+          - Path to a PEM file with the CA certificates that the service's certificate is verified against.
         type: path
       proxies:
         description:
-          - Proxy URL by scheme. If not set, no proxy is used, even if the environment has one.
+          - Proxy URL by scheme. If not set, no proxy is used, even if proxy environment variables are set.
         type: dict
       timeout:
         description:
@@ -104,7 +106,7 @@ options:
         type: int
       retries:
         description:
-          - Number of retries of a request. The default is V(3).
+          - Number of retries for a request. The default is V(3).
         type: int
       profile:
         description:
@@ -138,11 +140,11 @@ options:
         type: str
       tags:
         description:
-          - Tags of each object.
+          - Tags to set on each object.
         type: dict
       object_lock_mode:
         description:
-          - Object lock mode, which protects the objects against deletion. The bucket has to support object lock.
+          - Object lock mode, which protects the objects against deletion. The bucket must support object lock.
         type: str
         choices: [GOVERNANCE, COMPLIANCE]
       object_lock_days:

@@ -15,11 +15,11 @@ name: drill_result
 short_description: Convert task results to the result of a drill part
 version_added: 1.0.0
 description:
-  - The role P(custodes.security_dr.dr_drill#role) uses this filter.
+  - The P(custodes.security_dr.dr_drill#role) role uses this filter.
 author: the custodes.security_dr authors (@custodes)
 options:
   _input:
-    description: Type of the results - V(vault), V(logs), V(certificates) or V(alert).
+    description: Result type. One of V(vault), V(logs), V(certificates) or V(alert).
     type: str
     required: true
 """

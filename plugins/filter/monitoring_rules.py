@@ -1,13 +1,13 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A filter that selects the alert rules of one Prometheus."""
+"""A filter that selects the alert rules for one Prometheus server."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 name: monitoring_rules
-short_description: Select the alert rules of one Prometheus from a file with all rules
+short_description: Select the alert rules for one Prometheus server from a file with all rules
 version_added: 1.0.0
 description:
   - Keeps the rules of the given components, replaces the job names, and adds labels.
@@ -15,20 +15,20 @@ author: the custodes.security_dr authors (@custodes)
 positional: _input
 options:
   _input:
-    description: Content of a rule file. Rules without the label C(component) are always kept.
+    description: Content of a rule file. Rules without the C(component) label are always kept.
     type: dict
     required: true
   components:
-    description: Components that this Prometheus monitors. The rules of the component V(prometheus) are always kept.
+    description: Components that this Prometheus monitors. The rules for the V(prometheus) component are always kept.
     type: list
     elements: str
     required: true
   jobs:
-    description: Actual job names, by the job names in the rule file.
+    description: Mapping from the job names in the rule file to your actual job names.
     type: dict
     default: {}
   prometheus:
-    description: Name of this Prometheus, which becomes a label of its alert C(Watchdog).
+    description: Name of this Prometheus server, which is added as a label to its C(Watchdog) alert.
     type: str
     required: true
   labels:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A filter that resolves host names on the controller, for hosts with other name servers or none."""
+"""A filter that resolves host names on the controller, for hosts that use different name servers or have no DNS."""
 
 from __future__ import annotations
 
@@ -10,8 +10,8 @@ name: resolved
 short_description: Resolve host names on the controller
 version_added: 1.0.0
 description:
-  - Returns each target with its name, and once more with each of its addresses.
-  - Fails if the controller cannot resolve a name. That a host cannot reach such a name would prove nothing.
+  - For each target, returns one entry for the host name and one for each resolved address.
+  - Fails if the controller cannot resolve a name, because a failed connection to that name would not prove isolation.
 author: the custodes.security_dr authors (@custodes)
 options:
   _input:
@@ -29,7 +29,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 _value:
-  description: The given dictionaries with C(address), once for the name and once for each address.
+  description: The input dictionaries with an added C(address) key, once for the name and once for each address.
   type: list
   elements: dict
   sample:

@@ -54,7 +54,7 @@ def vault_ports(addresses: Iterable[str]) -> list[dict[str, Any]]:
 
 
 class FilterModule:
-    """Filters of this file."""
+    """The filter plugin."""
 
     def filters(self) -> dict[str, Callable[..., Any]]:
         """Return the filters by name."""

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 
 class CustodesError(Exception):
-    """The message says what was tried, where, what came back, what was and was not changed, and what to do next."""
+    """An error whose message states the operation, its target, the response, any changes made, and the next step."""
 
 
 class ConfigError(CustodesError):
-    """A configuration file or one of its options is invalid. The message has the option and the valid values."""
+    """A configuration file or one of its options is invalid. The message includes the option and the valid values."""

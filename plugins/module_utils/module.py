@@ -16,7 +16,7 @@ from .errors import CustodesError
 from .options import empty_items, empty_options
 
 # `vault.client` imports hvac and requests. A module that does not connect to Vault would spend a sixth of its time on
-# that. So the functions that need it import it.
+# those imports, so `vault.client` is imported lazily.
 if TYPE_CHECKING:
     from .vault.client import Connection, VaultClient
 
@@ -91,8 +91,8 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
             self.need_hvac()
 
     def _load_params(self) -> None:
-        # AnsibleModule adds defaults and values of the environment later. So this is the only time to see the options
-        # of the task.
+        # AnsibleModule adds defaults and environment fallbacks later, so this is the only chance to see the options
+        # exactly as the task set them.
         super()._load_params()
         self._empty = empty_options(self.argument_spec, self.params)
 
@@ -120,7 +120,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
 
     @contextmanager
     def session(self, url: str | None = None) -> Iterator[VaultClient]:
-        """Log in, and revoke the login at the end of the block. Raises VaultError."""
+        """Log in, and revoke the token at the end of the block. Raises VaultError."""
         client = self.login(url)
         try:
             yield client
@@ -133,7 +133,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         return bool(self.no_log)
 
     def run_program(self, command: Sequence[str]) -> tuple[int, str]:
-        """Run a program. Return its exit code, 127 if it does not exist, and its output."""
+        """Run a program. Return its exit code (127 if it does not exist) and its output."""
         program = self.get_bin_path(command[0])
         if program is None:
             return 127, ""
@@ -141,7 +141,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         return code, out + err
 
     def run(self, action: Callable[[], Mapping[str, Any]]) -> None:
-        """Run the action and exit with its result. Fail with the message of an error that an operator can resolve."""
+        """Run the action and exit with its result. Report a CustodesError as a module failure."""
         try:
             result = action()
         except CustodesError as error:

@@ -15,8 +15,8 @@ MAY_BE_EMPTY = frozenset({"namespace"})
 def empty_options(spec: Mapping[str, Mapping[str, Any]], given: Mapping[str, Any]) -> str | None:
     """Return an error message if an option is set but empty, otherwise None.
 
-    An empty value is almost always caused by an empty variable. If the module ignored it, it would use the token of the
-    environment, another address or the credentials of the machine instead.
+    An empty value is almost always caused by an empty variable. If the module ignored it, it would use the token from
+    the environment, another address or the credentials of the machine instead.
 
     Args:
         spec: an argument spec. An option may be empty if its default is the empty string.
@@ -32,9 +32,9 @@ def empty_options(spec: Mapping[str, Mapping[str, Any]], given: Mapping[str, Any
 
 
 def empty_items(spec: Mapping[str, Mapping[str, Any]], values: Mapping[str, Any]) -> str | None:
-    """Return an error message if a list has an empty item after its conversion, such as the text ``a,``.
+    """Return an error message if a list has an empty item after type conversion, as with the string ``a,``.
 
-    Otherwise None.
+    Return None otherwise.
     """
     lists = {name: value for name, value in values.items() if isinstance(value, list)}
     return empty_options(spec, {name: [item for item in lists[name] if isinstance(item, str)] for name in lists})

@@ -11,12 +11,12 @@ module: agent_install
 short_description: Install the agent, C(custodes), as one executable file
 version_added: 1.0.0
 description:
-  - Writes the command line that hosts run unattended, such as C(custodes snapshot), as one executable zip file
-    (PEP 441). It contains the same code as the modules, which Ansible sends to the host with every module. Nothing
-    else is downloaded or copied.
+  - Installs the command-line tool for unattended jobs, such as C(custodes snapshot), as a single executable zip file
+    (PEP 441). The file is built from the code that Ansible sends to the host with the module. Nothing else is
+    downloaded or copied.
   - The file is reproducible. The same versions of the collection and of Python create the same bytes on every host.
-  - The agent runs on Python 3.9 or newer. C(custodes snapshot) needs hvac, boto3 and requests in that Python.
-    C(custodes detect) needs only the standard library.
+  - The agent runs on Python 3.9 or newer. C(custodes snapshot) needs hvac, boto3 and requests installed for that
+    interpreter. C(custodes detect) needs only the standard library.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -32,17 +32,17 @@ attributes:
 options:
   path:
     description:
-      - Path of the agent. Its mode is 0755. The folder must exist.
+      - Path to the agent. Its mode is 0755. The folder must exist.
     type: path
     default: /usr/local/bin/custodes
   interpreter:
     description:
-      - Path of the Python that runs the agent, isolated (C(-I)) from the environment.
-      - Defaults to the Python of the installed agent, else C(/usr/bin/python3).
+      - Python interpreter that runs the agent, in isolated mode (C(-I)).
+      - Defaults to the installed agent's interpreter, or to C(/usr/bin/python3) on a first installation.
     type: path
   compiled:
     description:
-      - Whether to include byte code for that Python, which makes the agent start faster.
+      - Whether to include bytecode for O(interpreter), which makes the agent start faster.
     type: bool
     default: true
 """
@@ -55,7 +55,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Path of the agent.
+  description: Path to the agent.
   returned: success
   type: str
   sample: /usr/local/bin/custodes

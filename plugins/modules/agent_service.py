@@ -2,18 +2,18 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Install a command of the agent as a service with a timer, in one task."""
+"""Install an agent command as a service with a timer, in one task."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: agent_service
-short_description: Run a command of the agent, C(custodes), with a systemd timer
+short_description: Run a C(custodes) agent command from a systemd timer
 version_added: 1.0.0
 description:
-  - Installs the agent, its folders, credentials, configuration and units, enables and starts the timer, and verifies
-    everything by a run of the service, in one task.
-  - Before it replaces any file, the new agent validates the new configuration, and systemd the new units.
+  - Installs the agent, its folders, credentials, configuration and units. Then enables and starts the timer, and runs
+    the service once to verify the installation.
+  - Before any file is replaced, the new agent validates the new configuration and systemd validates the new units.
   - If a run is killed, the next run completes its work.
   - An upgrade keeps the data of earlier runs (baseline, recorded findings, logs).
 author: the custodes.security_dr authors (@custodes)
@@ -31,11 +31,11 @@ attributes:
   idempotent:
     support: full
 notes:
-  - Needs systemd, root, and Python 3.9 or newer on the host.
+  - Requires systemd, root, and Python 3.9 or newer on the host.
 options:
   command:
     description:
-      - The agent's command. Its configuration is C(/etc/custodes/COMMAND.json), mode 0600.
+      - Agent command to run. Its configuration file is C(/etc/custodes/COMMAND.json), with mode 0600.
     type: str
     required: true
   config:
@@ -53,22 +53,23 @@ options:
     default: {}
   units:
     description:
-      - Content of one service and one timer by name, for C(/etc/systemd/system).
+      - Contents of one service unit and one timer unit, keyed by unit name. The units are installed in
+        C(/etc/systemd/system).
     type: dict
     required: true
   path:
     description:
-      - Path of the agent.
+      - Path to the agent.
     type: path
     default: /usr/local/bin/custodes
   interpreter:
     description:
-      - Path of the Python that runs the agent. Defaults to the Python of the installed agent, because another command
-        may need its virtual environment, else C(/usr/bin/python3).
+      - Python interpreter that runs the agent. Defaults to the installed agent's interpreter, because another command
+        may need that virtual environment. On a first installation, the default is C(/usr/bin/python3).
     type: path
   verify:
     description:
-      - Whether to verify a change by a run, and to repeat the last run if it failed. If the run fails, the task fails.
+      - Whether to run the service after a change or after a failed run. If the run fails, the task fails.
     type: bool
     default: true
   state:
@@ -114,7 +115,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 changes:
-  description: Changes, in check mode the planned ones.
+  description: Changes that were made, or would be made in check mode.
   returned: success
   type: list
   elements: str
@@ -125,7 +126,8 @@ ran:
   type: bool
   sample: true
 version:
-  description: Version of the agent in the last run. This and the values below are null or empty if there was no run.
+  description: Agent version used for the last run. This value and the other run results are null or empty if there was
+    no run.
   returned: success
   type: str
   sample: 0.2.0
@@ -152,7 +154,7 @@ findings:
       state: new
       first_seen: "2026-03-01T10:05:00Z"
 blind:
-  description: Places that the last run could not scan, one sentence each, at most ten.
+  description: Up to ten locations that the last run could not scan, each described in one sentence.
   returned: success
   type: list
   elements: str
@@ -179,7 +181,7 @@ def main() -> None:
     module = SecurityDrModule(
         {
             "command": {"type": "str", "required": True},
-            # It may contain a secret, and Ansible logs options on the host. See below for the masking of results.
+            # This option may contain secrets, and Ansible logs options on the host. Result masking is set up below.
             "config": {"type": "dict", "default": {}, "no_log": True},
             "credentials": {"type": "dict", "default": {}, "no_log": True},
             "units": {"type": "dict", "required": True},
@@ -192,7 +194,7 @@ def main() -> None:
         vault=False,
     )
     options = module.params
-    # Mask only the secrets. Otherwise Ansible would mask every value of the configuration in the findings.
+    # Mask only the secrets. Otherwise Ansible would mask every configuration value in the findings.
     module.no_log_values = {*map(str, options["credentials"].values()), *inline_secrets(options["config"])}
 
     def run(command: Sequence[str], environment: Mapping[str, str]) -> tuple[int, str, str]:
@@ -204,13 +206,13 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         names = ("command", "path", "interpreter", "config", "credentials", "units")
-        one = service.Service(Wanted(*(options[name] for name in names)), run, ROOT, check=module.check_mode)
+        installer = service.Service(Wanted(*(options[name] for name in names)), run, ROOT, check=module.check_mode)
         absent = options["state"] == "absent"
-        done = one.absent(purge=options["purge"]) if absent else one.present(verify=options["verify"])
-        for warning in done.warnings:
+        result = installer.absent(purge=options["purge"]) if absent else installer.present(verify=options["verify"])
+        for warning in result.warnings:
             module.warn(warning)
-        changed = {"changed": bool(done.changes), "changes": done.changes, "diff": done.diff, "ran": done.ran}
-        return {**changed, **service.summarize(done.report)}
+        changed = {"changed": bool(result.changes), "changes": result.changes, "diff": result.diff, "ran": result.ran}
+        return {**changed, **service.summarize(result.report)}
 
     module.run(action)
 

@@ -13,7 +13,7 @@ version_added: 1.0.0
 description:
   - An alert counts as delivered when its receiver returns it. The module queries the receiver until it returns an alert
     that contains the marker.
-  - A webhook has to offer a URL that returns the alerts that it received.
+  - A webhook receiver must provide a URL that returns the alerts that it received.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -35,7 +35,7 @@ options:
   url:
     description:
       - For V(webhook), the full URL that returns the received alerts.
-      - For the other types, the address of their API, such as C(https://api.eu.opsgenie.com), and for V(jsm)
+      - For the other types, the API URL, such as C(https://api.eu.opsgenie.com). For V(jsm), use
         C(https://api.atlassian.com/jsm/ops/api/CLOUD-ID). V(pagerduty) and V(opsgenie) have a default.
     type: str
   token:
@@ -49,11 +49,11 @@ options:
     required: true
   since:
     description:
-      - Time when the alert was sent, in seconds since 1970. The default is ten minutes ago.
+      - Time when the alert was sent, in seconds since the Unix epoch. The default is ten minutes ago.
     type: float
   acknowledged:
     description:
-      - Whether an operator has to have acknowledged the alert. V(webhook) does not support this.
+      - Whether the alert must also be acknowledged by an operator. V(webhook) does not support this.
     type: bool
     default: false
   wait:
@@ -83,17 +83,18 @@ seconds:
   type: float
   sample: 10.8
 arrived_at:
-  description: Time when the module first found the alert at the receiver, in seconds since 1970; null if it did not.
+  description: Time when the module first found the alert at the receiver, in seconds since the Unix epoch. Null if the
+    alert was not found.
   returned: always
   type: float
   sample: 1795817711.0
 alert_id:
-  description: The receiver's ID of the alert.
+  description: Alert ID assigned by the receiver.
   returned: always
   type: str
   sample: Q1A2B3
 problem:
-  description: Why the receiver could not be queried, or that the alert was not acknowledged; empty without a problem.
+  description: Error message if the receiver could not be queried or the alert was not acknowledged. Empty otherwise.
   returned: always
   type: str
   sample: ""
@@ -128,10 +129,10 @@ def main() -> None:
         },
         vault=False,
     )
-    module.run(lambda: _look(module))
+    module.run(lambda: _wait_for_alert(module))
 
 
-def _look(module: SecurityDrModule) -> dict[str, Any]:
+def _wait_for_alert(module: SecurityDrModule) -> dict[str, Any]:
     options = module.params
     kind, url = options["type"], options["url"] or API.get(options["type"], "")
     if not url:
@@ -139,24 +140,24 @@ def _look(module: SecurityDrModule) -> dict[str, Any]:
     if kind == "webhook" and options["acknowledged"]:
         raise AlertingError("The type webhook does not report acknowledgements. Remove the option acknowledged.")
     login = (options["url_username"] or "", options["url_password"] or "")
-    more = headers(kind, options["token"] or "")
-    http = Http(url, options["ca_cert"] or "", *login, options["timeout"], f"The {kind}", more)
+    auth_headers = headers(kind, options["token"] or "")
+    http = Http(url, options["ca_cert"] or "", *login, options["timeout"], f"The {kind}", auth_headers)
     receiver = Receiver(kind, http, url.partition("?")[0])
     since = time.time() - 600 if options["since"] is None else options["since"]
     arrived: dict[str, Any] = {}
 
-    def look() -> bool:
+    def poll() -> bool:
         found = receiver.arrived(options["marker"], since)
         if found and not arrived:
             arrived.update(found, at=time.time())
         return bool(found and (found["acknowledged"] or not options["acknowledged"]))
 
-    good, seconds, problem = wait_for(look, options["wait"])
-    if not good and arrived and not problem:
+    delivered, seconds, problem = wait_for(poll, options["wait"])
+    if not delivered and arrived and not problem:
         problem = "The alert arrived, but no operator acknowledged it."
     return {
         "changed": False,
-        "arrived": bool(good),
+        "arrived": bool(delivered),
         "seconds": round(seconds, 3),
         "arrived_at": arrived.get("at"),
         "alert_id": arrived.get("id", ""),

@@ -12,7 +12,7 @@ short_description: Send an alert to Alertmanager, or resolve it
 version_added: 1.0.0
 description:
   - Use it with M(custodes.security_dr.alert_receiver_info) to verify that an alert arrives at its receiver.
-  - Alertmanager resolves the alert after O(duration), so that the alert of an interrupted drill does not fire forever.
+  - Alertmanager resolves the alert after O(duration), so that an interrupted drill does not leave the alert firing.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -63,7 +63,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 sent:
-  description: Time when the alert was sent, in seconds since 1970.
+  description: Time when the alert was sent, in seconds since the Unix epoch.
   returned: always
   type: float
   sample: 1795817700.2
@@ -99,7 +99,7 @@ def _send(module: SecurityDrModule) -> dict[str, Any]:
     http = Http(options["url"], options["ca_cert"] or "", *login, options["timeout"], "Alertmanager")
     alertmanager, now = Alertmanager(http, options["url"]), time.time()
     if module.check_mode:
-        # Check that Alertmanager answers and accepts the credentials.
+        # Check that Alertmanager responds and accepts the credentials.
         alertmanager.active()
         return {"changed": True, "sent": now}
     end = now + options["duration"] if options["state"] == "firing" else now

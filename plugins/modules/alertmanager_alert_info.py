@@ -2,17 +2,16 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""List the alerts that fire at Alertmanager."""
+"""List the firing alerts in Alertmanager."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: alertmanager_alert_info
-short_description: List the alerts that fire at Alertmanager
+short_description: List the firing alerts in Alertmanager
 version_added: 1.0.0
 description:
-  - Returns the alerts that fire and are neither silenced nor inhibited. With O(wait), the module repeats the query
-    until
+  - Returns the firing alerts that are neither silenced nor inhibited. With O(wait), the module repeats the query until
     an alert with O(labels) fires.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -28,13 +27,13 @@ attributes:
 options:
   urls:
     description:
-      - Addresses of the Alertmanagers. The module ignores those that do not answer, as long as one answers.
+      - Alertmanager URLs. Unreachable instances are ignored as long as at least one instance responds.
     type: list
     elements: str
     required: true
   labels:
     description:
-      - Labels that an alert has to have.
+      - Labels that an alert must match.
     type: dict
     default: {}
   ignore:
@@ -102,10 +101,10 @@ def main() -> None:
         },
         vault=False,
     )
-    module.run(lambda: _look(module))
+    module.run(lambda: _list_alerts(module))
 
 
-def _look(module: SecurityDrModule) -> dict[str, Any]:
+def _list_alerts(module: SecurityDrModule) -> dict[str, Any]:
     options = module.params
     if not options["urls"]:
         raise AlertingError("urls is empty. Name at least one Alertmanager.")
@@ -116,7 +115,7 @@ def _look(module: SecurityDrModule) -> dict[str, Any]:
     ]
     labels = {key: str(value) for key, value in options["labels"].items()}
 
-    def look() -> list[Any]:
+    def poll() -> list[Any]:
         alerts, problems = {}, []
         for alertmanager in alertmanagers:
             try:
@@ -130,11 +129,11 @@ def _look(module: SecurityDrModule) -> dict[str, Any]:
 
     last: list[Any] = []
 
-    def wanted() -> bool:
-        last[:] = look()
+    def condition_met() -> bool:
+        last[:] = poll()
         return bool(last) is not bool(options["absent"])
 
-    _found, seconds, problem = wait_for(wanted, options["wait"])
+    _found, seconds, problem = wait_for(condition_met, options["wait"])
     if problem:
         raise AlertingError(problem)
     return {"changed": False, "alerts": last, "seconds": round(seconds, 3)}

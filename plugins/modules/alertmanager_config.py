@@ -11,12 +11,12 @@ module: alertmanager_config
 short_description: Configure the receivers and routes of a running Alertmanager
 version_added: 1.0.0
 description:
-  - Checks the new configuration with C(amtool check-config), and writes it together with the files of its secrets. Then
-    reloads Alertmanager, and compares the hash of the configuration in use with the file.
+  - Checks the new configuration with C(amtool check-config), and writes it together with its secret files. Then reloads
+    Alertmanager, and compares the hash of the configuration in use with the file.
   - If amtool or Alertmanager rejects the configuration, the module restores all files, and Alertmanager keeps running
-    with them.
-  - Critical alerts go to all receivers in O(critical) simultaneously. The second one does not wait for the first to
-    fail.
+    with the previous configuration.
+  - Critical alerts go to all receivers in O(critical) simultaneously. Delivery to one receiver does not wait for
+    another receiver to fail.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -24,22 +24,23 @@ attributes:
   check_mode:
     support: full
     details:
-      - Check mode checks the configuration with amtool as well.
+      - The configuration is also validated with amtool in check mode.
   diff_mode:
     support: full
     details:
-      - Shows webhook URLs without their path, and of secrets only that they change.
+      - Shows webhook URLs without their path. Shows which secrets change, but not their values.
   idempotent:
     support: full
 notes:
-  - Runs on the host of Alertmanager. It reloads Alertmanager and never restarts it.
+  - Runs on the Alertmanager host. It reloads Alertmanager and never restarts it.
   - A previous configuration that the module did not write is kept next to O(dest), with the suffix C(.orig).
 options:
   receivers:
     description:
       - Receivers by name. Each has a C(type) and its options. Each C(*_secret) is a name in O(secrets).
       - C(webhook) and C(heartbeat) take C(url) or C(url_secret), C(token_secret), C(token_type) (default C(Bearer)) and
-        C(ca_cert). C(heartbeat) also takes C(prometheus), to receive the C(Watchdog) of this Prometheus only.
+        C(ca_cert). C(heartbeat) also takes C(prometheus), which restricts the receiver to the C(Watchdog) alert from
+        that Prometheus server.
       - C(slack) takes C(url_secret) and C(channel). C(pagerduty) takes C(key_secret). C(opsgenie) and C(jsm) take
         C(key_secret) and C(api_url). C(email) takes C(to).
     type: dict
@@ -52,13 +53,15 @@ options:
     default: []
   critical:
     description:
-      - Names of the receivers for critical alerts. One is required. Two that share no infrastructure are better.
+      - Names of the receivers for critical alerts. At least one is required. Two receivers on independent
+        infrastructure are recommended.
     type: list
     elements: str
     default: []
   watchdog:
     description:
-      - Names of the receivers that get C(Watchdog) once a minute, of the type C(heartbeat) or C(webhook).
+      - Names of the receivers that get the C(Watchdog) alert once a minute. Their type must be C(heartbeat) or
+        C(webhook).
     type: list
     elements: str
     default: []
@@ -70,14 +73,15 @@ options:
     default: {}
   secrets:
     description:
-      - Secrets by name. Those that a receiver uses are written to C(alertmanager-secrets) next to O(dest), mode 0640.
-      - The C(url_secret) of a webhook is in O(dest) itself, because Alertmanager before 0.26 cannot read it from a
-        file.
+      - Secrets by name. Secrets that a receiver uses are written to C(alertmanager-secrets) next to O(dest), with mode
+        0640.
+      - The C(url_secret) of a webhook is written directly to O(dest), because Alertmanager before 0.26 cannot read it
+        from a file.
     type: dict
     default: {}
   dest:
     description:
-      - Path of Alertmanager's configuration, mode 0640.
+      - Path to the Alertmanager configuration file, which is written with mode 0640.
     type: path
     default: /etc/prometheus/alertmanager.yml
   group:
@@ -109,12 +113,12 @@ options:
     default: http://127.0.0.1:9093
   ca_cert:
     description:
-      - CA certificates for an C(https) O(url). The default is the system's.
+      - CA certificates for an C(https) O(url). Defaults to the system trust store.
     type: path
 """
 
 EXAMPLES = r"""
-- name: Send critical alerts by two paths, and a heartbeat to an external service
+- name: Send critical alerts to two receivers, and a heartbeat to an external service
   custodes.security_dr.alertmanager_config:
     receivers:
       pager: {type: pagerduty, key_secret: pagerduty}
@@ -206,22 +210,22 @@ def _configure(module: SecurityDrModule) -> dict[str, Any]:
     changed = bool(differences) or stale
     if changed and not module.check_mode:
         files.apply(differences)
-    diff = [_diff(one, one.path == options["dest"]) for one in differences]
+    diff = [_diff(change, change.path == options["dest"]) for change in differences]
     return {
         "changed": changed,
-        "changed_files": [one.path for one in differences],
+        "changed_files": [change.path for change in differences],
         "reloaded": changed and running is not None,
         "diff": diff,
     }
 
 
-def _diff(one: Change, config: bool) -> dict[str, str]:
+def _diff(change: Change, config: bool) -> dict[str, str]:
     before, after = (
-        (shown(one.before), shown(one.after))
+        (shown(change.before), shown(change.after))
         if config
-        else tuple("" if content is None else "(not shown)\n" for content in (one.before, one.after))
+        else tuple("" if content is None else "(not shown)\n" for content in (change.before, change.after))
     )
-    return {"before_header": one.path, "after_header": one.path, "before": before, "after": after}
+    return {"before_header": change.path, "after_header": change.path, "before": before, "after": after}
 
 
 if __name__ == "__main__":

@@ -11,9 +11,9 @@ module: ca_issue_probe
 short_description: Check whether a certificate authority issues certificates, and from which root
 version_added: 1.0.0
 description:
-  - Requests a certificate from Vault's PKI secrets engine (C(issue/ROLE)) or from step-ca (with a one-time token of a
+  - Requests a certificate from Vault's PKI secrets engine (C(issue/ROLE)) or from step-ca (with a one-time token from a
     JWK provisioner), and returns its fields. The private key is discarded.
-  - Clients of ACME, cert-manager and SPIRE renew their certificates automatically. To check those, use
+  - ACME, cert-manager and SPIRE clients renew their certificates automatically. To check those certificates, use
     M(custodes.security_dr.tls_endpoint_info) after a renewal.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -24,13 +24,14 @@ attributes:
   check_mode:
     support: full
     details:
-      - The module requests a certificate in check mode, too. It cannot be misused, because its key is discarded.
+      - The module requests a certificate in check mode, too. The certificate cannot be misused, because its key is
+        discarded.
   diff_mode:
     support: none
   idempotent:
     support: none
     details:
-      - Each run issues another certificate.
+      - Each run issues a new certificate.
 requirements:
   - cryptography >= 42
 options:
@@ -47,24 +48,24 @@ options:
     required: true
   name:
     description:
-      - DNS name of the certificate. The role or the provisioner has to allow it.
+      - DNS name of the certificate. The role or the provisioner must allow it.
     type: str
     required: true
   role:
     description:
-      - Role of Vault's PKI secrets engine. Required for V(vault_pki).
+      - Role in Vault's PKI secrets engine. Required for V(vault_pki).
     type: str
   provisioner:
     description:
-      - Name of a JWK provisioner of step-ca. Required for V(step_ca).
+      - Name of a step-ca JWK provisioner. Required for V(step_ca).
     type: str
   provisioner_password:
     description:
-      - Password of the provisioner's encrypted key. Required for V(step_ca).
+      - Password for the provisioner's encrypted key. Required for V(step_ca).
     type: str
   ttl:
     description:
-      - Lifetime of the certificate, such as V(5m). Defaults to that of the role or the provisioner.
+      - Lifetime of the certificate, such as V(5m). Defaults to the lifetime set by the role or the provisioner.
     type: str
     default: ""
 """
@@ -82,37 +83,37 @@ EXAMPLES = r"""
 
 RETURN = r"""
 serial:
-  description: Serial number of the certificate, hexadecimal.
+  description: Serial number of the certificate, in hexadecimal.
   returned: success
   type: str
   sample: 4f1c
 subject:
-  description: Subject of the certificate in the format of RFC 4514.
+  description: Subject of the certificate in RFC 4514 format.
   returned: success
   type: str
   sample: CN=drill.example.com
 issuer:
-  description: Issuer of the certificate in the format of RFC 4514.
+  description: Issuer of the certificate in RFC 4514 format.
   returned: success
   type: str
   sample: CN=Example root 2027
 not_after:
-  description: Time of expiry, ISO 8601.
+  description: Expiration time in ISO 8601 format.
   returned: success
   type: str
   sample: "2026-11-26T04:05:00+00:00"
 fingerprint_sha256:
-  description: SHA-256 fingerprint of the certificate, hexadecimal.
+  description: SHA-256 fingerprint of the certificate, in hexadecimal.
   returned: success
   type: str
   sample: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
 certificate:
-  description: The certificate in PEM.
+  description: The certificate in PEM format.
   returned: success
   type: str
   sample: "-----BEGIN CERTIFICATE-----..."
 issuer_fingerprints:
-  description: SHA-256 fingerprints of the issuing certificates in the chain, hexadecimal. step-ca does not send its
+  description: SHA-256 fingerprints of the issuing certificates in the chain, in hexadecimal. step-ca does not send its
     root.
   returned: success
   type: list
@@ -166,8 +167,8 @@ def main() -> None:
 
 def _probe(module: SecurityDrModule) -> dict[str, Any]:
     chain = _chain(module)
-    above = [describe_certificate(one, "the authority")["fingerprint_sha256"] for one in chain[1:]]
-    return {"changed": True, **describe_certificate(chain[0], "the authority"), "issuer_fingerprints": above}
+    issuers = [describe_certificate(pem, "the authority")["fingerprint_sha256"] for pem in chain[1:]]
+    return {"changed": True, **describe_certificate(chain[0], "the authority"), "issuer_fingerprints": issuers}
 
 
 def _chain(module: SecurityDrModule) -> list[str]:

@@ -15,8 +15,8 @@ description:
     root (V(retired)).
   - Does not check whether all hosts trust the new root, or whether a server needs the old root. The playbook
     C(rotate_root_ca.yml) checks both.
-  - Does not support step-ca, which has no API to change its roots. They are files that its C(ca.json) names.
-  - The support of SPIRE is implemented from its documentation and has not been tested on a running SPIRE.
+  - Does not support step-ca, which has no API to change its roots. The step-ca root files are configured in C(ca.json).
+  - SPIRE support is based on the SPIRE documentation and has not been tested against a live server.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.ca
@@ -39,10 +39,10 @@ options:
     required: true
   state:
     description:
-      - With Vault, V(active) makes the issuer the default of the mount. V(retired) revokes it, and fails if the
+      - With Vault, V(active) makes the issuer the mount's default. V(retired) revokes it, and fails if the
         C(issuer_ref) of a role refers to it. Roles that this login cannot read are not checked.
       - With SPIRE, V(active) activates the prepared authority. V(retired) taints the old authority, so that every agent
-        gets new certificates immediately, then revokes it.
+        gets new certificates immediately, and then revokes the old authority.
     type: str
     choices: [prepared, active, retired]
     required: true
@@ -58,13 +58,13 @@ options:
   ttl:
     description:
       - Lifetime of the root that Vault creates, such as V(87600h) or V(3650d).
-      - Vault limits it to the C(max_lease_ttl) of the mount without a warning. The module fails if the root is valid
-        for a shorter time than this.
+      - Vault silently caps the lifetime at the mount's C(max_lease_ttl). The module fails if the resulting lifetime is
+        shorter than requested.
     type: str
     default: 87600h
   key_type:
     description:
-      - Key type of the root that Vault creates, RSA with 4096 bits or EC P-384.
+      - Key type of the root that Vault creates (4096-bit RSA or EC P-384).
     type: str
     choices: [rsa, ec]
     default: rsa
@@ -95,7 +95,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 issuer:
-  description: The issuer, with the fields of M(custodes.security_dr.ca_issuer_info). Null if it does not exist.
+  description: The issuer, with the same fields as in M(custodes.security_dr.ca_issuer_info). Null if it does not exist.
   returned: success
   type: dict
   sample:
@@ -143,10 +143,10 @@ def main() -> None:
         module.fail_json(msg=missing_required_lib("cryptography"), exception=str(CRYPTOGRAPHY_IMPORT_ERROR))
     if module.params["provider"] == "vault_pki":
         module.need_hvac()
-    module.run(lambda: _act(module))
+    module.run(lambda: _apply_state(module))
 
 
-def _act(module: SecurityDrModule) -> dict[str, Any]:
+def _apply_state(module: SecurityDrModule) -> dict[str, Any]:
     options, dry = module.params, module.check_mode
     name, state = options["name"], options["state"]
     if not name and (options["provider"] == "vault_pki" or state != "prepared"):
@@ -160,7 +160,7 @@ def _act(module: SecurityDrModule) -> dict[str, Any]:
             key, changed = ca.prepare(root, dry)
         else:
             changed = ca.activate(name, dry) if state == "active" else ca.retire(name, dry)
-        found = [one for one in ca.describe_issuers() if key and key in (one["id"], one["name"])]
+        found = [issuer for issuer in ca.describe_issuers() if key and key in (issuer["id"], issuer["name"])]
     return {"changed": changed, "issuer": found[0] if found else None}
 
 

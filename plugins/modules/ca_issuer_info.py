@@ -2,18 +2,18 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""List the roots and issuers of a certificate authority, and the one that signs."""
+"""List the roots and issuers of a certificate authority, and identify the active issuer."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: ca_issuer_info
-short_description: List the roots and issuers of a certificate authority, and the one that signs
+short_description: List the roots and issuers of a certificate authority, and identify the active issuer
 version_added: 1.0.0
 description:
   - Lists the issuers of Vault's PKI secrets engine, the roots and intermediates of step-ca, or the X.509 authorities of
     SPIRE.
-  - The support of SPIRE is implemented from its documentation and has not been tested on a running SPIRE.
+  - SPIRE support is based on the SPIRE documentation and has not been tested against a live server.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.ca
@@ -38,7 +38,7 @@ options:
 """
 
 EXAMPLES = r"""
-- name: List the issuers of Vault
+- name: List the Vault PKI issuers
   custodes.security_dr.ca_issuer_info:
     provider: vault_pki
     url: https://vault.example.com:8200
@@ -57,9 +57,8 @@ issuers:
   description:
     - The roots and issuers.
     - C(state) is V(active) for the issuer that signs, V(standby) for one that can be activated, V(retired) for a
-      revoked one, V(trusted) for a root without a key in this authority, and V(old) for the previous authority of
-      SPIRE.
-    - C(certificate) and its fields are null if the bundle of SPIRE does not contain the certificate.
+      revoked one, V(trusted) for a root without a key in this authority, and V(old) for the previous SPIRE authority.
+    - C(certificate) and its fields are null if the SPIRE bundle does not contain the certificate.
   returned: success
   type: list
   elements: dict

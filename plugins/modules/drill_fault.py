@@ -34,7 +34,7 @@ options:
     required: true
   state:
     description:
-      - V(injected) injects the fault, V(rolled_back) rolls it back.
+      - V(injected) injects the fault. V(rolled_back) rolls it back.
     type: str
     choices: [injected, rolled_back]
     default: injected
@@ -59,7 +59,7 @@ options:
         required: true
       kubeconfig:
         description:
-          - Path of the kubeconfig file.
+          - Path to the kubeconfig file.
         type: path
       context:
         description:
@@ -85,7 +85,7 @@ options:
         required: true
       check:
         description:
-          - Command that succeeds while the service is healthy, and fails while the fault is in force.
+          - Command that succeeds while the service is healthy, and fails while the fault is active.
         type: list
         elements: str
         required: true
@@ -96,7 +96,7 @@ options:
     default: 600.0
   wait:
     description:
-      - Maximum number of seconds to wait until the fault is in force, or until the service is healthy again.
+      - Maximum number of seconds to wait until the fault is active, or until the service is healthy again.
     type: float
     default: 60.0
   folder:
@@ -122,8 +122,8 @@ EXAMPLES = r"""
 RETURN = r"""
 fault:
   description:
-    - The fault, with times in UTC. C(rolled_back_by) is C(drill), C(timer) if the rollback timer ran first, or
-      C(other) if the service was healthy again before both.
+    - The fault, with times in UTC. C(rolled_back_by) is C(drill), C(timer) if the rollback timer ran first, or C(other)
+      if the service recovered before either rollback ran.
     - Null in check mode, and if there was no fault to roll back.
   returned: always
   type: dict

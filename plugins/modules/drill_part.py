@@ -2,7 +2,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Documentation of the action plugin that records one part of a drill."""
+"""Documentation for the action plugin that records one part of a drill."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ version_added: 1.0.0
 description:
   - Used by C(playbooks/dr_drill.yml), after M(custodes.security_dr.drill_record) has started the drill.
   - A part that fails or misses its objective creates a finding.
-  - The module runs on the controller, whatever host the task is for.
+  - The module runs on the controller, regardless of the task's target host.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -30,7 +30,7 @@ attributes:
     details: Each run adds to the record.
 options:
   folder:
-    description: Folder of the records.
+    description: Folder containing the drill records.
     type: path
     required: true
   name:
@@ -51,7 +51,8 @@ options:
       - Omit it if the drill does not affect production. The part then always runs.
     type: str
   firing:
-    description: Result of M(custodes.security_dr.alertmanager_alert_info). An alert or a failure skips the part.
+    description: Result of M(custodes.security_dr.alertmanager_alert_info). The part is skipped if an alert is firing or
+      the query failed.
     type: dict
     default: {}
   title:
@@ -65,7 +66,7 @@ options:
     suboptions:
       description:
         description:
-          - Description of the measured value, such as C(time until the alert is at the receiver).
+          - Description of the measured value, such as C(time until the alert reaches the receiver).
         type: str
         required: true
       maximum:
@@ -106,7 +107,7 @@ options:
         default: []
       findings:
         description:
-          - Problems that must be resolved although the part passed.
+          - Problems that must be resolved even though the part passed.
         type: list
         elements: str
         default: []
@@ -116,14 +117,14 @@ options:
         type: str
       owner:
         description:
-          - Owner of the findings of this part. Defaults to the operator.
+          - Owner of this part's findings. Defaults to the operator.
         type: str
       due_days:
         description:
           - Number of days until the findings are due. Defaults to 30.
         type: int
   failed_task:
-    description: Result of a task that failed. Its messages become the reason for the failure of the part.
+    description: Result of a task that failed. Its messages become the part's failure reason.
     type: dict
   fault_task:
     description: Result of M(custodes.security_dr.drill_fault), with the additional keys C(host) and C(state).

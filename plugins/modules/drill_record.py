@@ -2,7 +2,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Documentation of the action plugin that keeps the records of drills."""
+"""Documentation for the action plugin that keeps drill records."""
 
 from __future__ import annotations
 
@@ -13,10 +13,11 @@ version_added: 1.0.0
 description:
   - Used by C(playbooks/dr_drill.yml). It takes a lock that prevents a second drill, and writes one record for
     each drill, C(drill-ID.json) with mode 0600. M(custodes.security_dr.drill_part) adds the parts.
-  - Each record has the hash of the previous record. With O(state=verified), the module fails if a record was modified,
-    removed, added or reordered.
-  - If a drill is killed, the next drill writes its record, with the outcome C(aborted).
-  - The module runs on the controller, whatever host the task is for. The lock is released when ansible-playbook ends.
+  - Each record contains the hash of the previous record. With O(state=verified), the module fails if a record was
+    modified, removed, added or reordered.
+  - If a drill is killed, the next drill writes the missing record, with the outcome C(aborted).
+  - The module runs on the controller, regardless of the task's target host. The lock is released when ansible-playbook
+    ends.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -33,13 +34,13 @@ attributes:
     details: Each run adds to the record.
 options:
   folder:
-    description: Folder of the records. It is created with mode 0700.
+    description: Folder containing the drill records. It is created with mode 0700.
     type: path
     required: true
   state:
     description:
       - V(started) takes the lock and starts a record. The record includes the open findings of the previous drill.
-      - V(finished) writes the record of a completed drill, V(aborted) the record of an aborted drill.
+      - V(finished) writes the record of a completed drill. V(aborted) writes the record of an aborted drill.
       - V(verified) verifies the hashes of all records.
     type: str
     choices: [started, finished, aborted, verified]
@@ -80,7 +81,7 @@ options:
         default: ""
   closed_findings:
     description:
-      - Findings of previous drills to close, for O(state=started).
+      - Findings from previous drills to close, for O(state=started).
     type: list
     elements: dict
     default: []
@@ -110,8 +111,8 @@ options:
     type: str
   metrics_file:
     description:
-      - File for the textfile collector of node_exporter, for O(state=finished) and O(state=aborted). It has the time
-        at which each part last passed.
+      - File for the node_exporter textfile collector, for O(state=finished) and O(state=aborted). It records when each
+        part last passed.
     type: path
 """
 
@@ -120,7 +121,7 @@ EXAMPLES = r"""
   custodes.security_dr.drill_record:
     folder: /var/lib/dr-drills
     state: verified
-    known_sha256: "{{ hash_in_the_ticket_of_the_last_drill | default(omit) }}"
+    known_sha256: "{{ last_drill_record_sha256 | default(omit) }}"
 """
 
 RETURN = r"""
@@ -130,7 +131,7 @@ drill:
   type: dict
   sample: {id: 20261127T221500Z, mode: drill, parts: [], findings: []}
 killed_record:
-  description: File name of the record of a previous drill that was killed, or null.
+  description: Name of the record file written for a previous drill that was killed. Null if there was no such drill.
   returned: when O(state=started)
   type: str
   sample: drill-20260827T090000Z.json
@@ -145,7 +146,7 @@ metrics_problem:
   type: str
   sample: Cannot write /var/lib/node-exporter/drill.prom
 record_file:
-  description: Path of the record.
+  description: Path to the record.
   returned: when O(state) is V(finished) or V(aborted)
   type: str
   sample: /var/lib/dr-drills/drill-20261127T221500Z.json

@@ -2,19 +2,19 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Documentation of the action plugin that writes the report of all drills."""
+"""Documentation for the action plugin that writes a report covering all drills."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: drill_report
-short_description: Write the report of all disaster recovery drills
+short_description: Write a report covering all disaster recovery drills
 version_added: 1.0.0
 description:
-  - Writes a self-contained HTML page for managers and auditors. It has the scorecard, a timeline, the recovery time
-    over all drills, the open findings and the evidence. The module can write the report as Markdown, too.
-  - If records were tampered with, the report says so at its top. The task does not fail.
-  - The module runs on the controller, whatever host the task is for.
+  - Writes a self-contained HTML page for managers and auditors. The page contains the scorecard, a timeline, recovery
+    times across all drills, the open findings and the evidence. The module can write the report as Markdown, too.
+  - If records were tampered with, the report shows a warning at the top. The task does not fail.
+  - The module runs on the controller, regardless of the task's target host.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -31,20 +31,21 @@ attributes:
 options:
   folder:
     description:
-      - Folder of the records that M(custodes.security_dr.drill_record) writes.
+      - Folder containing the drill records that M(custodes.security_dr.drill_record) writes.
     type: path
     required: true
   html:
     description:
-      - File for the HTML page. It gets the mode 0600.
+      - Output path for the HTML page. The file has mode 0600.
     type: path
   markdown:
     description:
-      - File for the Markdown report. It gets the mode 0600.
+      - Output path for the Markdown report. The file has mode 0600.
     type: path
   today:
     description:
-      - Date such as V(2026-11-27). Findings that were due before it are overdue. Defaults to the current date in UTC.
+      - Reference date, such as V(2026-11-27). Findings due before this date are overdue. Defaults to the current date
+        in UTC.
     type: str
 """
 

@@ -2,17 +2,17 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Sign the record of a drill, or verify the signatures of all records."""
+"""Sign a drill record, or verify the signatures of all records."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: drill_signature
-short_description: Sign the record of a drill, or verify the signatures of all records
+short_description: Sign a drill record, or verify the signatures of all records
 version_added: 1.0.0
 description:
-  - Signs the SHA-256 of a record with an SSH key or with a key of Vault's transit engine. A person who can write to
-    the folder of the records, but does not have the key, cannot rewrite the records undetected.
+  - Signs the SHA-256 of a record with an SSH key or with a Vault transit key. A person who can write to the records
+    folder, but does not have the key, cannot rewrite the records undetected.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -26,18 +26,17 @@ attributes:
   idempotent:
     support: full
 requirements:
-  - ssh-keygen of OpenSSH 8.1 or newer, for O(method=ssh)
+  - ssh-keygen from OpenSSH 8.1 or newer, for O(method=ssh)
 options:
   path:
     description:
-      - For V(signed), the record. A record that has a signature is not changed.
-      - For V(verified), the folder of the records.
+      - For V(signed), the record file. A record that is already signed is not changed.
+      - For V(verified), the records folder.
     type: path
     required: true
   state:
     description:
-      - V(signed) signs one record. The module cannot sign all unsigned records, because an attacker may have written
-        them.
+      - V(signed) signs one record. The module does not sign records in bulk, because an attacker may have written them.
       - V(verified) verifies the signatures of all records and fails if one is invalid.
     type: str
     choices: [signed, verified]
@@ -50,15 +49,15 @@ options:
     required: true
   key:
     description:
-      - To sign with V(ssh), the file of the private key, or the file of the public key if ssh-agent has the private
-        key.
-      - To verify with V(ssh), the identity of the signer in O(allowed_signers).
+      - To sign with V(ssh), specify the private key file, or the public key file if ssh-agent holds the private key.
+      - To verify with V(ssh), specify the signer's identity in O(allowed_signers).
       - For V(vault_transit), the name of the key.
     type: str
     required: true
   allowed_signers:
     description:
-      - File of the allowed signers, to verify with V(ssh). Each line is C(IDENTITY PUBLIC-KEY), see B(ssh-keygen(1)).
+      - Allowed signers file for verification with V(ssh). Each line has the form C(IDENTITY PUBLIC-KEY). See
+        B(ssh-keygen(1)).
     type: path
   transit_mount:
     description:
@@ -67,20 +66,20 @@ options:
     default: transit
   required:
     description:
-      - Whether V(verified) also fails if a record has no signature of this O(method).
+      - Whether V(verified) also fails if a record has no signature made with this O(method).
     type: bool
     default: true
 """
 
 EXAMPLES = r"""
-- name: Sign a record with a key of Vault
+- name: Sign a record with a Vault transit key
   custodes.security_dr.drill_signature:
     path: /var/lib/dr-drills/drill-20261127T221500Z.json
     method: vault_transit
     key: dr-drill
     url: https://vault.example.com:8200
 
-- name: Verify that all records are signed with the SSH key of the drills
+- name: Verify that all records are signed with the drill SSH key
   custodes.security_dr.drill_signature:
     path: /var/lib/dr-drills
     state: verified
@@ -91,7 +90,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 unsigned:
-  description: File names of the records without a signature of this O(method).
+  description: File names of the records without a signature made with this O(method).
   returned: when O(state=verified)
   type: list
   elements: str

@@ -11,11 +11,11 @@ module: fluent_bit_config
 short_description: Configure Fluent Bit to ship every log line to two backends
 version_added: 1.0.0
 description:
-  - Refuses options that would lose lines without an error, and validates the configuration with C(fluent-bit
-    --dry-run). Then writes the files, restarts Fluent Bit, and waits until its metrics list both outputs.
-  - If a step fails, the module restores all files. It restarts a Fluent Bit that ran before, and otherwise stops and
-    disables the service.
-  - The next run completes an interrupted one.
+  - Rejects options that would silently drop log lines, and validates the configuration with C(fluent-bit --dry-run).
+    Then writes the files, restarts Fluent Bit, and waits until its metrics list both outputs.
+  - If a step fails, the module restores all files. If Fluent Bit was running before, the module restarts it. Otherwise,
+    the module stops and disables the service.
+  - If a run is interrupted, the next run completes its work.
   - C(docs/guides/log-pipeline.md) describes how each output type handles rejected lines.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -24,7 +24,7 @@ attributes:
   check_mode:
     support: full
     details:
-      - Check mode checks the options and validates the configuration as well.
+      - The options and the configuration are also validated in check mode.
   diff_mode:
     support: full
     details:
@@ -32,34 +32,34 @@ attributes:
   idempotent:
     support: full
 notes:
-  - The rotation of the local file needs Fluent Bit 5.1 or newer. The module refuses older versions.
+  - Rotating the local file requires Fluent Bit 5.1 or newer. The module refuses older versions.
 options:
   inputs:
     description:
-      - Log sources, a list of dictionaries. C(type) is V(containers), V(journal) or V(files).
-      - For V(files), C(path) has one or more paths, separated by commas. C(exclude) has the paths to ignore.
-      - For V(journal), C(read_from_tail) makes the first start begin at the end of the journal.
+      - Log sources, as a list of dictionaries. C(type) is V(containers), V(journal) or V(files).
+      - For V(files), C(path) lists one or more paths, separated by commas. C(exclude) lists the paths to ignore.
+      - For V(journal), C(read_from_tail) skips existing journal entries on the first start.
       - Required for O(state=present).
     type: list
     elements: dict
     default: []
   primary:
     description:
-      - The first backend. Set either C(preset) or C(type), and the connection.
+      - The first backend. Set either C(preset) or C(type), plus the connection settings.
       - C(preset) is V(grafana_cloud), V(axiom) or V(better_stack). C(type) is V(loki), V(http), V(es), V(opensearch) or
         V(opentelemetry).
-      - The connection has C(host), C(port), C(tls) (default V(true)), C(ca_file), C(user), C(token_env) (a name in
-        O(secrets)), C(uri), C(compress) and C(queue_max_bytes).
-      - V(loki) also takes C(labels) and C(tenant), V(es) and V(opensearch) C(index), V(http) C(time_key), and V(axiom)
-        C(dataset).
+      - The connection settings are C(host), C(port), C(tls) (default V(true)), C(ca_file), C(user), C(token_env) (a
+        name in O(secrets)), C(uri), C(compress) and C(queue_max_bytes).
+      - V(loki) also takes C(labels) and C(tenant). V(es) and V(opensearch) take C(index), V(http) takes C(time_key),
+        and V(axiom) takes C(dataset).
     type: dict
   secondary:
     description:
-      - The second backend, with the same options as O(primary), on separate infrastructure.
+      - The second backend, which should run on separate infrastructure. Takes the same options as O(primary).
     type: dict
   local_file:
     description:
-      - Local copy of all lines, in the file C(all.log) of the directory C(path) (default C(/var/log/fluent-bit-local)).
+      - Local copy of all lines, written to C(all.log) in the C(path) directory (default C(/var/log/fluent-bit-local)).
         Fluent Bit rotates it at C(max_bytes) (default 100 MB), and keeps C(keep) rotated files (default 10).
     type: dict
     default: {}
@@ -70,7 +70,7 @@ options:
     default: 5000000000
   outage_seconds:
     description:
-      - Length of a backend outage without lost lines, in seconds.
+      - Longest backend outage to tolerate without losing lines, in seconds.
     type: int
     default: 14400
   bytes_per_second:
@@ -80,22 +80,22 @@ options:
     default: 100000
   storage_path:
     description:
-      - Directory of the queues, and of the positions up to which Fluent Bit has read its inputs.
+      - Directory where Fluent Bit stores its queues and input read offsets.
     type: path
     default: /var/lib/fluent-bit/storage
   metrics_listen:
     description:
-      - Listen address of the metrics. The default is V(127.0.0.1), and V(0.0.0.0) with O(manifest).
+      - Metrics listen address. Defaults to V(127.0.0.1), or to V(0.0.0.0) if O(manifest) is set.
     type: str
   metrics_port:
     description:
-      - Port of the metrics.
+      - Metrics port.
     type: int
     default: 2020
   secrets:
     description:
-      - Tokens and passwords by the name of their environment variable. The module writes them to C(custodes.env) in
-        O(config_directory), mode 0600.
+      - Tokens and passwords, keyed by environment variable name. The module writes them to C(custodes.env) in
+        O(config_directory), with mode 0600.
     type: dict
     default: {}
   format:
@@ -106,13 +106,13 @@ options:
     default: yaml
   config_directory:
     description:
-      - Directory of C(custodes.yaml) or C(custodes.conf).
+      - Directory for C(custodes.yaml) or C(custodes.conf).
     type: path
     default: /etc/fluent-bit
   binary:
     description:
-      - Path of Fluent Bit. If it does not exist, the module fails when O(unit) is set. In check mode, and without
-        O(unit), the module only warns that the configuration was not validated.
+      - Path to the Fluent Bit binary. If it does not exist, the module fails when O(unit) is set. In check mode, or
+        without O(unit), the module only warns that the configuration was not validated.
     type: path
     default: /opt/fluent-bit/bin/fluent-bit
   unit:
@@ -121,12 +121,12 @@ options:
     type: str
   manifest:
     description:
-      - Path of a manifest. The module writes the configuration as a ConfigMap into this file, and changes nothing else.
-        The pods have to set the environment variables.
+      - Path to a Kubernetes manifest. The module writes the configuration as a ConfigMap into this file, and changes
+        nothing else. The pods must set the environment variables.
     type: path
   state:
     description:
-      - V(absent) removes the files, and stops Fluent Bit if O(unit) is set. The queues and the local file stay.
+      - V(absent) removes the files, and stops Fluent Bit if O(unit) is set. The queues and the local file are kept.
     type: str
     choices: [present, absent]
     default: present
@@ -211,15 +211,15 @@ def main() -> None:
         return code, out + err
 
     def action() -> dict[str, Any]:
-        done = pipeline.configure(module.params, run, check=module.check_mode, root=ROOT)
-        if not done["validated"] and module.params["state"] == "present":
+        result = pipeline.configure(module.params, run, check=module.check_mode, root=ROOT)
+        if not result["validated"] and module.params["state"] == "present":
             module.warn(
                 f"{module.params['binary']} does not exist, so the configuration was not validated. To install the "
                 "package with the role fluent_bit, set fluent_bit_install."
             )
-        for warning in done.pop("warnings"):
+        for warning in result.pop("warnings"):
             module.warn(warning)
-        return done
+        return result
 
     module.run(action)
 

@@ -11,12 +11,12 @@ module: host_detection_info
 short_description: Scan a host for signs of an intruder
 version_added: 1.0.0
 description:
-  - Runs the scan of C(custodes detect) once, from the code that Ansible sends to the host. The module installs, records
+  - Runs the C(custodes detect) scan once, from the code that Ansible sends to the host. The module installs, records
     and sends nothing, and leaves no files on the host.
-  - If the role P(custodes.security_dr.host_detection#role) has written a baseline, the scan compares the host with it.
-    Otherwise it only finds what is suspicious without a comparison, such as miners, deleted programs and unexpected
+  - If the P(custodes.security_dr.host_detection#role) role has written a baseline, the scan compares the host with it.
+    Otherwise the scan reports only indicators that need no baseline, such as miners, deleted programs and unexpected
     listeners.
-  - Needs root, and Python 3.9 or newer on the host, but no other packages.
+  - Requires root, and Python 3.9 or newer on the host, but no other packages.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -42,7 +42,7 @@ options:
 """
 
 EXAMPLES = r"""
-- name: Scan the hosts of an incident
+- name: Scan the hosts involved in an incident
   custodes.security_dr.host_detection_info:
     config:
       listeners:
@@ -53,7 +53,7 @@ EXAMPLES = r"""
   become: true
   register: scan
 
-- name: Fail if the scan found critical or high findings
+- name: Fail if the scan reported critical or high findings
   ansible.builtin.fail:
     msg: "{{ scan.findings | map(attribute='summary') }}"
   when: scan.counts.critical + scan.counts.high > 0
@@ -84,13 +84,13 @@ counts:
   sample: {critical: 1, high: 0, medium: 0, low: 0, info: 0}
 blind:
   description: >-
-    A sentence for each place that the scan could not read. An empty list of findings says nothing about these places.
+    Locations that the scan could not read, one sentence each. They may be compromised even if there are no findings.
   returned: success
   type: list
   elements: str
   sample: []
 baseline:
-  description: Baseline of the comparison. Its O(ignore:state) is C(none) if there never was one.
+  description: Baseline used for the comparison. Its O(ignore:state) is C(none) if no baseline was ever written.
   returned: success
   type: dict
   sample: {state: compared, written: "2026-11-01T00:00:00Z", items: 384}
@@ -138,13 +138,13 @@ def main() -> None:
     """Entry point."""
     module = SecurityDrModule(
         {
-            # It may contain a secret, and Ansible logs options on the host. See below for the masking of results.
+            # This option may contain secrets, and Ansible logs options on the host. Result masking is set up below.
             "config": {"type": "dict", "no_log": True},
             "path": {"type": "path", "default": "/etc/custodes/detect.json"},
         },
         vault=False,
     )
-    # Mask only the secrets. Otherwise Ansible would mask every value of the configuration in the findings.
+    # Mask only the secrets. Otherwise Ansible would mask every configuration value in the findings.
     module.no_log_values = set(inline_secrets(module.params["config"] or {}))
 
     def action() -> dict[str, object]:

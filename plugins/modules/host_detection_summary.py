@@ -2,18 +2,18 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Documentation of the action plugin of the same name."""
+"""Documentation for the action plugin of the same name."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: host_detection_summary
-short_description: Summarize a batch of a roll-out of host detection
+short_description: Summarize one batch of a host detection rollout
 version_added: 1.0.0
 description:
-  - Reads the results that the hosts of the batch registered from M(custodes.security_dr.agent_service), adds them to a
-    summary on the controller, and returns a table of the roll-out so far.
-  - Used by C(playbooks/deploy_host_detection.yml) with C(run_once=true). It runs in the process of ansible-playbook and
+  - Reads the results that the hosts in the batch registered from M(custodes.security_dr.agent_service), adds them to a
+    summary on the controller, and returns a rollout progress table.
+  - Used by C(playbooks/deploy_host_detection.yml) with C(run_once=true). It runs in the ansible-playbook process and
     does not connect to any host.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -22,7 +22,7 @@ attributes:
   check_mode:
     support: full
     details:
-      - Returns the table of the batch and writes nothing.
+      - Returns the table for the batch and writes nothing.
   diff_mode:
     support: none
   idempotent:
@@ -33,7 +33,8 @@ options:
   directory:
     description:
       - Folder on the controller for C(summary.json) and C(unfinished). C(unfinished) lists the hosts that failed or
-        were not tried yet, one per line, for C(--limit @FILE). If the folder cannot be written, the table says so.
+        were not tried yet, one per line, for C(--limit @FILE). If the folder cannot be written, the table includes a
+        warning.
     type: path
     required: true
   register:
@@ -53,13 +54,13 @@ EXAMPLES = r"""
 
 RETURN = r"""
 table:
-  description: Lines of the table of the roll-out so far, failed hosts first.
+  description: Lines of the rollout progress table, with failed hosts first.
   returned: always
   type: list
   elements: str
   sample: ["HOST   STATE    VERSION  BASELINE  CRITICAL  HIGH  MEDIUM  LOW  INFO  BLIND"]
 reasons:
-  description: First line of the error message of each failed or unreachable host of the batch.
+  description: First line of the error message for each failed or unreachable host in the batch.
   returned: always
   type: dict
   sample: {app-7: "Failed to connect to the host via ssh: Connection timed out"}

@@ -2,19 +2,20 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Documentation of the action plugin of the same name."""
+"""Documentation for the action plugin of the same name."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: linear_strategy
-short_description: Fail unless the hosts of a play run each task together
+short_description: Fail unless the hosts in a play run tasks in lockstep
 version_added: 1.0.0
 description:
   - Fails if the play has several hosts and a strategy such as P(ansible.builtin.free#strategy) or
-    P(ansible.builtin.host_pinned#strategy). These ignore C(run_once), and a host does not wait for the others.
-  - For the first task of a role that restarts the nodes of a cluster one at a time. A role cannot choose the strategy,
-    which comes from the play or from C(ANSIBLE_STRATEGY).
+    P(ansible.builtin.host_pinned#strategy). These strategies ignore C(run_once), and a host does not wait for the
+    others.
+  - Use this module as the first task of a role that restarts the nodes of a cluster one at a time. A role cannot choose
+    the strategy, which comes from the play or from C(ANSIBLE_STRATEGY).
   - It runs in ansible-playbook's own process and connects to no host.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -29,7 +30,7 @@ attributes:
 """
 
 EXAMPLES = r"""
-- name: Fail if the hosts do not run each task together
+- name: Fail if the hosts do not run tasks in lockstep
   custodes.security_dr.linear_strategy:
 """
 

@@ -11,7 +11,7 @@ module: log_marker
 short_description: Log a line with a unique ID
 version_added: 1.0.0
 description:
-  - Logs one line with a random ID, like any other program of the host. M(custodes.security_dr.log_marker_info) then
+  - Logs one line with a random ID, like any other program on the host. M(custodes.security_dr.log_marker_info) then
     searches for it in the log backends.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -64,7 +64,7 @@ marker:
   type: str
   sample: marker-0f6a5dd0c6bb4a5d8a2a07cbe1cf7d4e
 time:
-  description: Time when the line was logged, in seconds since 1970, by the clock of the host.
+  description: Time when the line was logged, in seconds since the Unix epoch, according to the host's clock.
   returned: when a line was logged
   type: float
   sample: 1795550423.118

@@ -13,7 +13,7 @@ version_added: 1.0.0
 description:
   - Queries each backend until it returns a line with the marker, and reports how long that took.
   - A marker is text that no other line contains, such as the ID that M(custodes.security_dr.log_marker) returns.
-  - The search itself creates no matching line, neither in the log of the host nor in Loki's own log.
+  - The search itself creates no matching line, either in the host's log or in Loki's own log.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -27,7 +27,7 @@ attributes:
 options:
   marker:
     description:
-      - Text to search for, 8 to 128 letters, digits, C(_), C(.) and C(-).
+      - Text to search for. Must be 8 to 128 characters long and contain only letters, digits, C(_), C(.) and C(-).
     type: str
     required: true
   backends:
@@ -58,9 +58,10 @@ options:
           - For V(loki), a stream selector. The default is C({job="fluent-bit"}).
           - For V(elasticsearch) and V(opensearch), an index. The default is all indexes.
           - For V(http), a JSON body. If it is set, the module sends a POST request, otherwise a GET request.
-          - For V(http), the module replaces placeholders in O(backends[].url) and the body. One of them has to contain
-            C({marker}), or C({pattern}), a regular expression that matches the marker but not itself. C({since}) is the
-            time in seconds since 1970. The response has to repeat the line, and must not repeat the query.
+          - For V(http), the module replaces placeholders in O(backends[].url) and the body. The URL or the body must
+            contain C({marker}) or C({pattern}). C({pattern}) expands to a regular expression that matches the marker
+            but not itself. C({since}) is the time in seconds since the Unix epoch. The response must include the log
+            line and must not echo the query.
         type: str
         default: ""
       user:
@@ -81,11 +82,11 @@ options:
         type: str
       ca_cert:
         description:
-          - CA certificates. The default is the system's.
+          - CA certificates. Defaults to the system trust store.
         type: path
       timeout:
         description:
-          - Timeout of one request, in seconds.
+          - Request timeout in seconds.
         type: float
         default: 10.0
   wait:
@@ -95,7 +96,7 @@ options:
     default: 30.0
   since:
     description:
-      - Time when the line was logged, in seconds since 1970. The default is ten minutes ago.
+      - Time when the line was logged, in seconds since the Unix epoch. The default is ten minutes ago.
     type: float
   required:
     description:
@@ -115,7 +116,8 @@ EXAMPLES = r"""
 
 RETURN = r"""
 backends:
-  description: Result of each backend, by name. C(age) is the time from O(since) to its last response, in seconds.
+  description: Result for each backend, by name. C(age) is the time from O(since) to the backend's last response, in
+    seconds.
   returned: always
   type: dict
   sample:
@@ -161,24 +163,26 @@ def main() -> None:
         },
         vault=False,
     )
-    module.run(lambda: _look(module))
+    module.run(lambda: _search(module))
 
 
-def _look(module: SecurityDrModule) -> dict[str, Any]:
+def _search(module: SecurityDrModule) -> dict[str, Any]:
     options = module.params
     marker = options["marker"]
     # The marker is not a secret: the operator needs it to search manually.
     module.no_log_values.discard(marker)
-    given = [backends.Backend(**one) for one in options["backends"]]
-    backends.check(given, marker)
+    targets = [backends.Backend(**entry) for entry in options["backends"]]
+    backends.check(targets, marker)
     since = time.time() - 600 if options["since"] is None else options["since"]
     began = time.time()
-    answers = backends.wait(given, marker, since, options["wait"])
-    results = {name: {**one._asdict(), "age": round(began + one.seconds - since, 3)} for name, one in answers.items()}
+    responses = backends.wait(targets, marker, since, options["wait"])
+    results = {
+        name: {**entry._asdict(), "age": round(began + entry.seconds - since, 3)} for name, entry in responses.items()
+    }
     summary = ", ".join(
-        f"{name} {'' if one['found'] else 'not '}after {one['seconds']:g} s" for name, one in results.items()
+        f"{name} {'' if entry['found'] else 'not '}after {entry['seconds']:g} s" for name, entry in results.items()
     )
-    missing = [name for name, one in results.items() if not one["found"]]
+    missing = [name for name, entry in results.items() if not entry["found"]]
     if missing and options["required"]:
         reasons = " ".join(
             results[name]["problem"] or f"{name} answers, but does not have the line." for name in missing

@@ -11,8 +11,8 @@ module: prometheus_reload
 short_description: Reload Prometheus if needed, and verify that it uses its files
 version_added: 1.0.0
 description:
-  - Compares the time of the last configuration load and the alerts of the running Prometheus with its files. If they
-    differ, the module reloads Prometheus, and waits until it evaluates the rules. It never restarts Prometheus.
+  - Compares the last reload time and the loaded alert rules with the files on disk. If Prometheus is out of date, the
+    module reloads Prometheus, and waits until it evaluates the rules. It never restarts Prometheus.
   - If a run is interrupted before the reload, the next run completes it.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -22,7 +22,7 @@ attributes:
   check_mode:
     support: full
     details:
-      - Check mode also verifies that Prometheus answers and accepts a reload.
+      - Check mode also verifies that Prometheus responds and accepts a reload.
   diff_mode:
     support: none
   idempotent:
@@ -35,8 +35,8 @@ options:
     default: http://127.0.0.1:9090
   rules:
     description:
-      - Rule files whose alerts Prometheus has to evaluate. If a file does not exist, Prometheus must not have its
-        alerts.
+      - Rule files whose alerts Prometheus must evaluate. If a file does not exist, no alerts from that file may remain
+        loaded.
     type: list
     elements: path
     default: []
@@ -48,7 +48,7 @@ options:
     default: []
   force:
     description:
-      - Whether to reload in any case. Required if a file changed in the same second as the last load.
+      - Whether to reload even if no change is detected. Required if a file changed in the same second as the last load.
     type: bool
     default: false
   method:
@@ -60,14 +60,13 @@ options:
     default: service
   service:
     description:
-      - Name of the systemd service of Prometheus.
+      - Name of the Prometheus systemd service.
     type: str
     default: prometheus
   jobs:
     description:
       - Jobs whose targets should be scraped at least every 10 seconds. The module warns about a longer interval,
-        because
-        their alerts may then take more than two minutes.
+        because alerts for these jobs may then take more than two minutes to fire.
     type: list
     elements: str
     default: []
@@ -134,29 +133,30 @@ def by_service(module: SecurityDrModule) -> None:
 def main() -> None:
     """Entry point."""
     module = SecurityDrModule(SPEC, vault=False, required_together=[("url_username", "url_password")])
-    given = module.params
+    options = module.params
 
     def action() -> dict[str, object]:
         http = Http(
-            given["url"],
-            given["ca_cert"] or "",
-            given["url_username"] or "",
-            given["url_password"] or "",
-            given["timeout"],
+            options["url"],
+            options["ca_cert"] or "",
+            options["url_username"] or "",
+            options["url_password"] or "",
+            options["timeout"],
         )
         server = Prometheus(http, http.url)
-        expected = {path: alerts_in(path) for path in given["rules"]}
-        attempt = Reload(server, expected, newest([*given["rules"], *given["files"]]))
-        if given["method"] == "http" and not server.lifecycle():
+        expected = {path: alerts_in(path) for path in options["rules"]}
+        attempt = Reload(server, expected, newest([*options["rules"], *options["files"]]))
+        if options["method"] == "http" and not server.lifecycle():
             raise AlertingError(no_lifecycle(http.url))
-        needed = given["force"] or attempt.is_needed()
+        needed = options["force"] or attempt.is_needed()
         if needed and not module.check_mode:
-            trigger = server.reload if given["method"] == "http" else lambda: by_service(module)
-            attempt.settle(trigger, time.time, time.sleep, given["timeout"])
-        slow = {job: every for job, every in server.slow_scrapes(SLOW_SECONDS).items() if job in given["jobs"]}
-        for job, every in slow.items():
+            trigger = server.reload if options["method"] == "http" else lambda: by_service(module)
+            attempt.settle(trigger, time.time, time.sleep, options["timeout"])
+        slow = {job: interval for job, interval in server.slow_scrapes(SLOW_SECONDS).items() if job in options["jobs"]}
+        for job, interval in slow.items():
             module.warn(
-                f"Targets of the job {job} are scraped every {every:g} s: alerts on them may take more than 2 minutes."
+                f"Targets of the job {job} are scraped every {interval:g} s: "
+                "alerts on them may take more than 2 minutes."
             )
         return {"changed": needed, "alerts": expected, "slow_scrapes": slow}
 

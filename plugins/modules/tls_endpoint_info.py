@@ -11,10 +11,10 @@ module: tls_endpoint_info
 short_description: Verify TLS endpoints and certificate files
 version_added: 1.0.0
 description:
-  - Reads the certificates of TLS endpoints, in parallel, and of files. Verifies each chain with OpenSSL.
+  - Reads certificates from TLS endpoints (in parallel) and from files. Verifies each chain with OpenSSL.
   - Succeeds even if a certificate is invalid or an endpoint is unreachable, unless O(required=true).
-  - Returns the root of each chain as C(anchor). The results of all endpoints are a census that shows which servers
-    still depend on which root.
+  - Returns the root of each chain as C(anchor). A scan of all endpoints therefore shows which servers still depend on
+    which root.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -48,7 +48,7 @@ options:
         default: 443
       server_name:
         description:
-          - Name for SNI and for the verification of the certificate. Defaults to O(endpoints[].host).
+          - Name for SNI and for certificate verification. Defaults to O(endpoints[].host).
         type: str
   files:
     description:
@@ -73,7 +73,7 @@ options:
     default: 64
   min_days:
     description:
-      - Minimum remaining validity in days. A certificate that expires earlier is a problem.
+      - Minimum remaining validity in days. A certificate that expires earlier is reported as a problem.
     type: float
     default: 0.0
   required:
@@ -96,7 +96,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 certificates:
-  description: Results of the endpoints in the given order, then of the files.
+  description: Endpoint results in the order specified, followed by file results.
   returned: success
   type: list
   elements: dict
@@ -115,7 +115,7 @@ certificates:
       anchor: null
       checked_at: "2026-11-27T09:00:00+00:00"
 problems:
-  description: Names and problems of the endpoints and files that have one.
+  description: Name and error message for each endpoint or file that failed a check.
   returned: always
   type: list
   elements: str
@@ -167,12 +167,12 @@ def _verify(module: SecurityDrModule) -> dict[str, Any]:
     except OSError as error:
         raise TlsError(f"Cannot read ca_cert, {options['ca_cert']}: {error.strerror}.") from error
     checked_at = datetime.now(timezone.utc).isoformat(timespec="seconds")
-    endpoints = [tls.Endpoint(**one) for one in options["endpoints"]]
+    endpoints = [tls.Endpoint(**entry) for entry in options["endpoints"]]
     results = tls.verify_endpoints(endpoints, options["files"], bundle, options["timeout"], options["parallel"])
-    certificates = [one.to_dict(options["min_days"]) for one in results]
-    problems = [f"{one['name']}: {one['reason']}" for one in certificates if not one["good"]]
-    for one in certificates:
-        one["checked_at"] = checked_at
+    certificates = [entry.to_dict(options["min_days"]) for entry in results]
+    problems = [f"{entry['name']}: {entry['reason']}" for entry in certificates if not entry["good"]]
+    for entry in certificates:
+        entry["checked_at"] = checked_at
     if problems and options["required"]:
         module.fail_json(
             msg=f"{len(problems)} of {len(certificates)} certificates have problems. {' '.join(problems)}",

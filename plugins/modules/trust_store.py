@@ -12,8 +12,8 @@ short_description: Add root certificates to the trust stores of a host, or remov
 version_added: 1.0.0
 description:
   - Manages root certificates in the system trust store (Debian, Ubuntu, RHEL, Fedora, SUSE), in Java keystores and in
-    bundle files of applications. Verifies each change, and rolls back all changes if one fails.
-  - Removes a trusted root only with a census that proves that no server needs it.
+    application CA bundles. Verifies each change, and rolls back all changes if one fails.
+  - Removes a trusted root only if an endpoint scan (O(census)) proves that no server needs it.
   - Fails if a certificate is not a root, if a new root has expired, or if an unlisted certificate would be removed.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -35,12 +35,12 @@ options:
     suboptions:
       name:
         description:
-          - Unique name of the file and of the keystore alias, with letters, digits, C(.), C(_) and C(-).
+          - Unique name for the file and the keystore alias. Use only letters, digits, C(.), C(_) and C(-).
         type: str
         required: true
       content:
         description:
-          - The certificate in PEM, without a private key. Also required for V(absent).
+          - The certificate in PEM format, without a private key. Also required for V(absent).
         type: str
         required: true
       state:
@@ -63,12 +63,12 @@ options:
     suboptions:
       path:
         description:
-          - Path of the keystore.
+          - Path to the keystore.
         type: path
         required: true
       password_file:
         description:
-          - File on the host with the password of the keystore in the first line.
+          - File on the host that contains the keystore password on its first line.
         type: path
         required: true
   keytool:
@@ -78,19 +78,19 @@ options:
     default: keytool
   bundles:
     description:
-      - PEM files that contain exactly these roots. The module replaces the whole file. It removes an empty one.
+      - PEM files that contain exactly these roots. Each file is overwritten, or removed if it would be empty.
     type: list
     elements: dict
     default: []
     suboptions:
       path:
         description:
-          - Path of the file, in an existing directory.
+          - Path to the file, in an existing directory.
         type: path
         required: true
       system:
         description:
-          - Whether the file also contains the roots of the system.
+          - Whether the file also contains the system roots.
         type: bool
         default: false
       owner:
@@ -103,7 +103,7 @@ options:
         type: str
       mode:
         description:
-          - Permissions of the file, octal.
+          - File permissions in octal notation.
         type: raw
         default: "0644"
   external_bundle:
@@ -113,19 +113,19 @@ options:
     default: ""
   census:
     description:
-      - C(certificates) of M(custodes.security_dr.tls_endpoint_info) for all endpoints, with a bundle of all roots.
-      - Required to remove a trusted root. The module fails if a certificate leads to that root or to an unknown one.
+      - C(certificates) from a M(custodes.security_dr.tls_endpoint_info) scan of all endpoints against all roots.
+      - Required to remove a trusted root. The module fails if a certificate chains to that root or to an unknown one.
     type: list
     elements: dict
     default: []
   census_max_age:
     description:
-      - Maximum age of the census in seconds.
+      - Maximum age of the endpoint scan in seconds.
     type: float
     default: 3600.0
   reload_marker:
     description:
-      - Empty file that the module creates before the first change. Remove it after the reload of the services.
+      - Empty file that the module creates before the first change. Remove it after you reload the services.
     type: path
 """
 
@@ -140,7 +140,7 @@ EXAMPLES = r"""
     bundles:
       - {path: /etc/app/ca.pem, group: app, mode: "0640"}
 
-- name: Remove the old root, which no certificate leads to
+- name: Remove the old root, which no certificate chains to
   custodes.security_dr.trust_store:
     roots:
       - {name: example-2021, content: "{{ lookup('ansible.builtin.file', 'example-2021.pem') }}", state: absent}
@@ -172,7 +172,7 @@ reload_pending:
   type: bool
   sample: true
 bundle:
-  description: The present roots in PEM.
+  description: Roots with state V(present), in PEM format.
   returned: success
   type: str
   sample: "# example-2026\n-----BEGIN CERTIFICATE-----\n..."
@@ -188,7 +188,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore 
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import check_census, read_roots
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.store_files import BundleFile
 
-# Stands for "/".
+# File system root. Tests override this value.
 ROOT = "/"
 
 _STATE: dict[str, Any] = {"type": "str", "choices": ["present", "absent"], "default": "present"}
@@ -231,15 +231,15 @@ def _trust(module: SecurityDrModule) -> dict[str, Any]:
     roots = read_roots(options["roots"], now)
     system = trust_store.find_system(ROOT)
     store = trust_store.TrustStore(roots, system, run, options["system"], options["external_bundle"])
-    keystores = [Keystore(run=run, keytool=options["keytool"], **one) for one in options["java_keystores"]]
-    plan = store.plan([BundleFile.from_options(one) for one in options["bundles"]], keystores)
+    keystores = [Keystore(run=run, keytool=options["keytool"], **entry) for entry in options["java_keystores"]]
+    plan = store.plan([BundleFile.from_options(entry) for entry in options["bundles"]], keystores)
     check_census(plan.leaving, options["census"], options["census_max_age"], now)
     if plan.changed and not module.check_mode:
         store.apply(plan, marker or "")
     return {
         "changed": plan.changed,
         "changed_files": plan.paths,
-        "roots": [one.to_dict() for one in roots],
+        "roots": [entry.to_dict() for entry in roots],
         "reload_pending": bool(marker) and (plan.changed or Path(marker).exists()),
         "bundle": store.bundle().decode(),
         "diff": plan.diff(),

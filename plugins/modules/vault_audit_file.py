@@ -8,13 +8,13 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_audit_file
-short_description: Enable the file audit device of Vault
+short_description: Enable the Vault file audit device
 version_added: 1.0.0
 description:
-  - Enables an audit device of type C(file) for the whole cluster. Changes nothing if the device already writes to that
-    file.
-  - Fails if a device at the same path writes to another file. The module never replaces it, because that would leave a
-    gap in the audit log.
+  - Enables an audit device of type C(file) for the whole cluster. Changes nothing if the device already writes to
+    O(file_path).
+  - Fails if a device at the same path writes to another file. The module never replaces an existing device, because
+    that would leave a gap in the audit log.
   - The token needs C(read) and C(sudo) on C(sys/audit), and C(update) and C(sudo) on C(sys/audit/<path>).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -36,7 +36,7 @@ options:
     default: file
   file_path:
     description:
-      - Path of the file on every node. Its folder has to exist, and Vault's user needs write access. Vault refuses
+      - Path to the file on every node. Its folder must exist, and Vault's user needs write access. Vault refuses
         requests that it cannot log.
     type: str
     required: true
@@ -52,7 +52,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 file_path:
-  description: Path of the audit log.
+  description: Path to the audit log.
   returned: success
   type: str
   sample: /var/log/vault/audit.log

@@ -13,7 +13,7 @@ version_added: 1.0.0
 description:
   - Queries all nodes simultaneously.
   - With O(wait_for), it repeats the queries until the cluster reaches that state. After O(wait_timeout), it fails and
-    reports what is missing.
+    reports the unmet conditions.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -29,16 +29,16 @@ options:
     required: true
   wait_for:
     description:
-      - V(reachable) waits until every node answers.
+      - V(reachable) waits until every node responds.
       - V(unsealed) waits until every node is initialized and unsealed.
       - V(serving) waits until every node serves requests for secrets, with one leader.
-      - V(redundant) waits until every node is a healthy voter, so that the cluster tolerates the loss of a node. It
-        needs a login. Permanent non-voters do not need a vote.
+      - V(redundant) waits until every node is a healthy voter, so that the cluster tolerates the loss of a node. This
+        state requires authentication. Permanent non-voters do not have to become voters.
     type: str
     choices: [reachable, unsealed, serving, redundant]
   wait_timeout:
     description:
-      - Timeout in seconds of O(wait_for).
+      - Maximum time to wait for the O(wait_for) state, in seconds.
     type: float
     default: 120.0
 """
@@ -53,29 +53,29 @@ EXAMPLES = r"""
 
 RETURN = r"""
 nodes:
-  description: State of each node, as M(custodes.security_dr.vault_health_info) returns it, with its C(url).
+  description: State of each node, as returned by M(custodes.security_dr.vault_health_info), with its C(url).
   returned: success
   type: list
   elements: dict
   sample: [{url: "https://vault-1:8200", reachable: true, state: active}]
 leader_address:
-  description: Address of the leader, V(null) if the nodes report different leaders.
+  description: Address of the leader. V(null) if the nodes report different leaders.
   returned: success
   type: str
   sample: https://vault-1:8200
 peers:
-  description: Raft configuration, V(null) without a login that can read it.
+  description: Raft configuration. V(null) without a login that can read it.
   returned: success
   type: list
   elements: dict
   sample: [{node_id: vault-1, address: "10.0.0.1:8201", voter: true, leader: true}]
 autopilot:
-  description: State of Raft autopilot, V(null) without a login that can read it.
+  description: Raft autopilot state. V(null) without a login that can read it.
   returned: success
   type: dict
   sample: {healthy: true, failure_tolerance: 1}
 waiting_for:
-  description: Conditions that are not met, always empty on success.
+  description: Conditions that are not met. Always empty on success.
   returned: success
   type: list
   elements: str

@@ -2,28 +2,29 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Create an escrow snapshot, which recovery key shares unseal without the KMS."""
+"""Create an escrow snapshot, which recovery key shares can unseal without the KMS."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_escrow_snapshot
-short_description: Create a Vault snapshot that recovery key shares unseal without a KMS
+short_description: Create a Vault snapshot that recovery key shares can unseal without a KMS
 version_added: 1.0.0
 description:
   - Recovery keys do not unseal a Vault with a KMS seal. While the KMS is available, this module creates a snapshot of
-    the same data that the recovery keys unseal. It restores O(snapshot) on an ephemeral Vault node, migrates the seal
-    of that node to Shamir, and takes the escrow snapshot.
-  - The module verifies the escrow snapshot before it stores it. It restores it on a second ephemeral node that has
-    neither a seal stanza nor the credentials of the KMS, unseals that node with O(key_shares), and reads O(canaries).
+    the same data that the recovery keys can unseal. It restores O(snapshot) on an ephemeral Vault node, migrates the
+    seal of that node to Shamir, and takes the escrow snapshot.
+  - The module verifies the escrow snapshot before storing it. It restores the escrow snapshot on a second ephemeral
+    node that has neither a seal stanza nor the KMS credentials, unseals that node with O(key_shares), and reads
+    O(canaries).
   - O(stores) must have a prefix or folder without other snapshots. The name of the escrow snapshot contains the name of
     the cluster and the time of O(snapshot).
-  - Both nodes are processes of this module and listen on 127.0.0.1. The module removes them and their data, also when
-    it fails.
+  - Both nodes are child processes of this module and listen on 127.0.0.1. The module removes them and their data, even
+    on failure.
   - B(Run this module on an isolated host.) A restored copy of Vault revokes expired leases, such as database users. The
     host may reach the KMS and O(stores), but no system that Vault manages. See O(must_not_reach).
-  - The copy starts the audit devices of the snapshot's origin. A file device writes on this host. If no audit device
-    can be opened, the module fails.
+  - The copy starts the audit devices of the origin cluster. A file device writes on this host. If no audit device can
+    be opened, the module fails.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.store
@@ -40,36 +41,37 @@ attributes:
     details:
       - An existing escrow snapshot of the same O(snapshot) in O(stores) is verified like a new one, and kept.
 requirements:
-  - vault on this host, in the version of the snapshot's origin or newer
+  - the vault binary on this host, at least as new as the origin cluster's version
   - cryptography
   - hvac
 options:
   snapshot:
     description:
-      - Path of a snapshot on this host. The seal of its Vault must be O(seal_type).
+      - Path to a snapshot on this host. The origin cluster (where the snapshot was taken) must use O(seal_type).
     type: path
     required: true
   key_shares:
     description:
-      - Recovery key shares of the snapshot's origin, as many as its threshold. They also unseal the escrow snapshot.
+      - Recovery key shares of the origin cluster. Provide enough shares to meet the threshold. The same shares unseal
+        the escrow snapshot.
     type: list
     elements: str
     required: true
   seal_type:
     description:
-      - Seal type of the snapshot's origin.
+      - Seal type of the origin cluster.
     type: str
     choices: [awskms, azurekeyvault, gcpckms, transit]
     default: awskms
   seal_options:
     description:
-      - Parameters of the seal stanza of the snapshot's origin, such as C(region), C(kms_key_id) and C(endpoint).
+      - Parameters from the origin cluster's seal stanza, such as C(region), C(kms_key_id) and C(endpoint).
     type: dict
     default: {}
   seal_credentials:
     description:
       - Secret parameters of the seal stanza, such as C(access_key) and C(secret_key). If empty, Vault uses the
-        credentials of the environment or the identity of the host.
+        credentials from the environment or the host's identity.
     type: dict
     default: {}
   canaries:
@@ -80,24 +82,24 @@ options:
     default: []
   must_not_reach:
     description:
-      - C(host:port) of each system whose leases Vault manages, such as databases. If this host reaches one of them, the
-        module fails before it starts Vault.
+      - C(host:port) of each system whose leases Vault manages, such as databases. If this host can reach any of them,
+        the module fails before it starts Vault.
     type: list
     elements: str
     default: []
   vault_binary:
     description:
-      - Path of the vault program, or its name in C(PATH).
+      - Path to the vault binary, or its name in C(PATH).
     type: str
     default: vault
   work_directory:
     description:
-      - Folder in which the module creates a temporary folder of mode 0700 for the data of the ephemeral nodes. The data
-        needs six times the C(state_size) of the snapshot. Defaults to the system's folder for temporary files.
+      - Folder in which the module creates a temporary folder with mode 0700 for the data of the ephemeral nodes. The
+        data needs six times the C(state_size) of the snapshot. Defaults to the system's folder for temporary files.
     type: path
   timeout:
     description:
-      - Longest wait for a single operation, such as a restore, in seconds.
+      - Maximum time to wait for a single operation, such as a restore, in seconds.
     type: float
     default: 600.0
 """
@@ -125,7 +127,7 @@ name:
   type: str
   sample: prod-escrow-20261124T020000Z.snap
 stores:
-  description: Stores of the escrow snapshot.
+  description: Stores that hold the escrow snapshot.
   returned: success
   type: list
   elements: str
@@ -136,7 +138,7 @@ manifest:
   type: dict
   sample: {cluster_name: prod, seal_type: shamir, escrow_of: {index: 4211, sha256: 9f86d081}}
 canaries:
-  description: Canaries that were read in the escrow snapshot without the KMS.
+  description: Canaries that were read from the escrow snapshot without the KMS.
   returned: success, not in check mode
   type: list
   elements: dict

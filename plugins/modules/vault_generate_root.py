@@ -12,7 +12,7 @@ short_description: Generate a Vault root token from key shares
 version_added: 1.0.0
 description:
   - Generates a root token from a quorum of unseal or recovery key shares. Use it after a restore, if you have no valid
-    token of the restored cluster.
+    token for the restored cluster.
   - The task must have C(no_log) set to true. Revoke the token with M(custodes.security_dr.vault_token_revoke) as soon
     as you no longer need it.
 author: the custodes.security_dr authors (@custodes)
@@ -33,7 +33,7 @@ attributes:
 options:
   key_shares:
     description:
-      - Recovery key shares with an auto-unseal, unseal key shares with a Shamir seal.
+      - Recovery key shares if Vault uses auto-unseal, or unseal key shares if it uses a Shamir seal.
     type: list
     elements: str
     required: true
@@ -44,7 +44,7 @@ options:
     default: false
   wait_timeout:
     description:
-      - Timeout in seconds of the wait for a leader.
+      - Seconds to wait for a leader.
     type: float
     default: 30.0
 """

@@ -11,8 +11,8 @@ module: vault_health_info
 short_description: Read health, leader, seal and Raft state of a Vault node
 version_added: 1.0.0
 description:
-  - Reads all state that a node reports without a token. With a token that can read it, also the state of Raft
-    autopilot.
+  - Reads all state that a node reports without a token. Also reads the Raft autopilot state if a token with the
+    required permission is available.
   - The module does not fail if the node is down, sealed or not initialized. It fails if the address or the CA
     certificate is invalid.
   - Values that a version of Vault or OpenBao does not report are V(null).
@@ -40,12 +40,12 @@ EXAMPLES = r"""
 
 RETURN = r"""
 reachable:
-  description: Whether the node answered like a Vault server.
+  description: Whether the node returned a valid Vault response.
   returned: always
   type: bool
   sample: true
 problem:
-  description: Reason why the node is not reachable, or why the state of autopilot could not be read. Otherwise V(null).
+  description: Reason why the node is not reachable, or why the autopilot state could not be read. Otherwise V(null).
   returned: always
   type: str
   sample: null
@@ -60,7 +60,7 @@ state:
   type: str
   sample: active
 serving:
-  description: Whether the node serves requests for secrets, itself or through the leader.
+  description: Whether the node serves requests for secrets, either directly or through the leader.
   returned: always
   type: bool
   sample: true
@@ -85,24 +85,24 @@ removed_from_cluster:
   type: bool
   sample: false
 version:
-  description: Version of Vault; V(null) if the listener redacts it.
+  description: Version of Vault. V(null) if the listener redacts it.
   returned: always
   type: str
   sample: 1.21.0
 cluster_name:
-  description: Name of the cluster; V(null) while sealed, or if the listener redacts it.
+  description: Name of the cluster. V(null) while sealed, or if the listener redacts it.
   returned: always
   type: str
   sample: prod
 cluster_id:
-  description: ID of the cluster; V(null) while sealed.
+  description: ID of the cluster. V(null) while sealed.
   returned: always
   type: str
   sample: 45c5a04b-1d4e-4bd6-a2f8-d9d0a1c1ddbc
 leader_address:
   description:
     - API address of the leader, as the cluster advertises it. V(null) if the node knows no leader.
-    - If the listener redacts it, the address to which the node redirects; V(null) at the leader itself.
+    - If the listener redacts the address, this is the node's redirect target, or V(null) on the leader itself.
   returned: always
   type: str
   sample: https://vault-2.example.com:8200
@@ -123,7 +123,7 @@ raft_applied_index:
   sample: 4211
 seal:
   description:
-    - Type of the seal and of its recovery keys, threshold, shares, progress of unsealing, seal migration.
+    - Seal type, recovery seal type, key threshold, number of shares, unseal progress and migration status.
     - Vault up to 1.14 and OpenBao up to 2.3 do not report the C(type) of an auto-unseal. C(type) is then V(null), and
       C(recovery_seal) is V(true).
   returned: always
@@ -131,7 +131,7 @@ seal:
   sample: {type: awskms, recovery_seal: true, recovery_seal_type: shamir, threshold: 3, shares: 5, progress: 0,
     migration: false, storage_type: raft}
 autopilot:
-  description: State of Raft autopilot, V(null) without a token that can read it.
+  description: Raft autopilot state. V(null) without a token that can read it.
   returned: always
   type: dict
   sample: {healthy: true, failure_tolerance: 1, leader: vault-1, voters: [vault-1, vault-2, vault-3], servers: []}

@@ -12,8 +12,8 @@ short_description: Initialize a Vault cluster once
 version_added: 1.0.0
 description:
   - Initializes a cluster, as C(vault operator init) does. Changes nothing if the cluster is already initialized.
-  - Vault returns the key shares and the root token only once. So you have to choose where to store them - in
-    O(output_file), encrypted with O(pgp_keys), or in the result of a task that has C(no_log) set to true. Otherwise the
+  - Vault returns the key shares and the root token only once. You must write them to O(output_file), encrypt them with
+    O(pgp_keys) and O(root_token_pgp_key), or register them in a task that has C(no_log) set to true. Otherwise the
     module fails and does not initialize the cluster.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -29,12 +29,12 @@ attributes:
 options:
   key_shares:
     description:
-      - Number of key shares of the unseal key, or of the recovery key with an auto-unseal.
+      - Number of unseal key shares, or recovery key shares if Vault uses auto-unseal.
     type: int
     default: 5
   key_threshold:
     description:
-      - Number of key shares that are required.
+      - Number of key shares required to reconstruct the key.
     type: int
     default: 3
   pgp_keys:
@@ -48,7 +48,7 @@ options:
     type: str
   output_file:
     description:
-      - Path of a new file for the keys, in the JSON format of C(vault operator init -format=json). It has mode 0600.
+      - Path to a new file for the keys, in the JSON format of C(vault operator init -format=json). It has mode 0600.
       - The result then contains no keys. The module reserves the disk space before it initializes the cluster.
     type: path
 """
@@ -60,7 +60,7 @@ EXAMPLES = r"""
     ca_cert: /etc/vault.d/ca.pem
     output_file: /root/vault-init.json
 
-- name: Initialize a cluster and register the keys without output
+- name: Initialize a cluster and register the keys without logging them
   custodes.security_dr.vault_operator_init:
     url: https://vault-1:8200
     ca_cert: /etc/vault.d/ca.pem
@@ -70,17 +70,18 @@ EXAMPLES = r"""
 
 RETURN = r"""
 initialized:
-  description: Whether the cluster is initialized, V(false) only in check mode.
+  description: Whether the cluster is initialized. V(false) only in check mode.
   returned: success
   type: bool
   sample: true
 output_file:
-  description: Path of the file with the keys, V(null) if they are in the result.
+  description: Path to the file with the keys. V(null) if they are in the result.
   returned: changed
   type: str
   sample: /root/vault-init.json
 init:
-  description: Keys and root token, in a task with C(no_log) or encrypted with PGP keys. Only without O(output_file).
+  description: Keys and root token. Returned only if O(output_file) is not set, which requires C(no_log) or PGP
+    encryption.
   returned: changed
   type: dict
   sample: {unseal_keys_b64: [], unseal_shares: 1, unseal_threshold: 1, recovery_keys_b64: [], root_token: ""}
@@ -126,12 +127,12 @@ def main() -> None:
             check_unused(target)
         if module.check_mode:
             return {"changed": True, "initialized": False, "output_file": options["output_file"]}
-        with reserved_json(target) if target else nullcontext() as keep:
+        with reserved_json(target) if target else nullcontext() as save:
             numbers = (options["key_shares"], options["key_threshold"])
             init = initialize(client, *numbers, options["pgp_keys"], options["root_token_pgp_key"])
-            if keep is None:
+            if save is None:
                 return {"changed": True, "initialized": True, "output_file": None, "init": init}
-            keep(init)
+            save(init)
             return {"changed": True, "initialized": True, "output_file": str(target)}
 
     module.run(action)

@@ -2,7 +2,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Query the cluster ID of the nodes of an origin cluster."""
+"""Query the origin cluster's nodes for their cluster ID."""
 
 from __future__ import annotations
 
@@ -27,10 +27,10 @@ options:
   ca_certificates:
     description:
       - CA certificates to verify the nodes' certificates, as PEM text.
-      - The default is the CA certificates of the host.
+      - Defaults to the host's trust store.
     type: str
   timeout:
-    description: Timeout of each step of a request, in seconds. A complete request may take five times as long.
+    description: Timeout for each step of a request, in seconds. A complete request may take five times as long.
     type: float
     default: 3.0
 """

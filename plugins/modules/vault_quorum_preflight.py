@@ -12,8 +12,8 @@ short_description: Check that a Vault cluster has lost its quorum, and plan the 
 version_added: 1.0.0
 description:
   - Compares the API status of every node with the Raft data on each host. Changes nothing.
-  - Fails with all reasons against a recovery. Such reasons are that a node is the leader, that a majority is alive,
-    that a lost node may be alive, or that O(lost) does not match the nodes that do not answer.
+  - Fails and lists every condition that blocks recovery. For example, a leader exists, a majority is alive, a lost node
+    may still be alive, or O(lost) does not match the unreachable nodes.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -50,28 +50,30 @@ options:
         default: {}
   lost:
     description:
-      - Names of the nodes that are permanently lost. A node without a host in the inventory is named by its C(node_id).
+      - Names of the nodes that are permanently lost. A node without a host in the inventory is identified by its
+        C(node_id).
     type: list
     elements: str
     default: []
   earlier_plan:
     description:
-      - Plan of an earlier run that was interrupted after it had started to change nodes.
+      - Plan from an earlier run that was interrupted after it had started to change nodes.
     type: dict
   survivors_served:
     description:
-      - Whether the survivors served requests during that run.
+      - Whether the survivors served requests during the interrupted run.
     type: bool
     default: false
   proof_by_shares:
     description:
-      - Whether the verification after the recovery needs a root token that is generated from key shares. If the version
-        of the servers refuses that by default, the module refuses the recovery.
+      - Whether post-recovery verification needs a root token that is generated from key shares. If the server version
+        disables root token generation by default, the module refuses the recovery.
     type: bool
     default: false
   generate_root_enabled:
     description:
-      - Whether the configuration of the servers allows to generate root tokens. The module then accepts these versions.
+      - Whether the server configuration enables root token generation. If so, the module also accepts versions that
+        disable it by default.
     type: bool
     default: false
 """
@@ -94,8 +96,8 @@ EXAMPLES = r"""
 RETURN = r"""
 action:
   description:
-    - The next action. V(recover) creates a cluster of the survivors and lets the lost nodes join it. V(rejoin) only
-      lets the lost nodes join. V(nothing) means that every node serves.
+    - The next action. V(recover) creates a cluster from the survivors and lets the lost nodes join it. V(rejoin) only
+      lets the lost nodes join. V(nothing) means that every node is serving requests.
   returned: success
   type: str
   sample: recover
@@ -106,7 +108,7 @@ survivors:
   elements: str
   sample: [vault-1]
 lost:
-  description: Names of the lost nodes. A node without a host in the inventory is named by its C(node_id).
+  description: Names of the lost nodes. A node without a host in the inventory is identified by its C(node_id).
   returned: success
   type: list
   elements: str
@@ -118,7 +120,7 @@ aside:
   elements: str
   sample: [vault-2]
 rejoin:
-  description: Names of the lost nodes whose hosts are reachable, so that they can join again.
+  description: Names of the lost nodes whose hosts are reachable, so that they can rejoin.
   returned: success
   type: list
   elements: str
@@ -130,13 +132,13 @@ peers:
   elements: dict
   sample: [{id: vault-1, address: "10.0.0.1:8201", non_voter: false}]
 remarks:
-  description: Tasks that are left to the operator.
+  description: Follow-up tasks for the operator.
   returned: success
   type: list
   elements: str
   sample: ["vault-3 is unreachable: ..."]
 problems:
-  description: Reasons against the recovery. Always empty, because the module fails if there is one.
+  description: Conditions that block the recovery. Always empty, because the module fails if there is one.
   returned: success
   type: list
   elements: str
@@ -159,12 +161,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.generate_root import problem
 
 
-def _node(given: dict[str, Any], health: dict[str, Any]) -> Node:
-    data = given["data"]
+def _node(spec: dict[str, Any], health: dict[str, Any]) -> Node:
+    data = spec["data"]
     # A failed task also shows that Ansible can connect to the host.
     connected = bool(data) and not data.get("unreachable")
     found = {**data, "problem": data["msg"]} if data.get("msg") else data
-    return Node(given["name"], given["url"], connected, found, health, given["node_id"])
+    return Node(spec["name"], spec["url"], connected, found, health, spec["node_id"])
 
 
 def main() -> None:
@@ -189,15 +191,15 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         options = module.params
-        answers = read_cluster([VaultClient(module.connection(one["url"])) for one in options["nodes"]]).nodes
-        nodes = [_node(given, health.to_dict()) for given, health in zip(options["nodes"], answers)]
-        decided = plan(nodes, options["lost"], options["earlier_plan"] or None, options["survivors_served"])
+        statuses = read_cluster([VaultClient(module.connection(spec["url"])) for spec in options["nodes"]]).nodes
+        nodes = [_node(spec, health.to_dict()) for spec, health in zip(options["nodes"], statuses)]
+        recovery = plan(nodes, options["lost"], options["earlier_plan"] or None, options["survivors_served"])
         refused = problem([node.health for node in nodes], None, options["generate_root_enabled"])
-        if decided.action not in (None, NOTHING) and options["proof_by_shares"] and refused:
-            decided.problems.append(f"{refused} Nothing was changed.")
-        if decided.problems:
-            raise QuorumError(" ".join(decided.problems))
-        return {"changed": False, **decided.to_dict()}
+        if recovery.action not in (None, NOTHING) and options["proof_by_shares"] and refused:
+            recovery.problems.append(f"{refused} Nothing was changed.")
+        if recovery.problems:
+            raise QuorumError(" ".join(recovery.problems))
+        return {"changed": False, **recovery.to_dict()}
 
     module.run(action)
 

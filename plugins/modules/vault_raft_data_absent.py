@@ -14,7 +14,7 @@ description:
   - Waits until a stopped Vault has closed its database. Then deletes C(vault.db) and C(raft) in O(path), and nothing
     else.
   - Fails and deletes nothing while a process has the database open.
-  - Does not follow links that the user of Vault controls.
+  - Does not follow symbolic links that the Vault user controls.
   - The data is permanently lost. To keep it, use M(custodes.security_dr.vault_raft_data_aside).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -34,7 +34,7 @@ options:
     required: true
   wait_timeout:
     description:
-      - Longest wait until Vault has closed its database, in seconds.
+      - Maximum time to wait for Vault to close its database, in seconds.
     type: float
     default: 60.0
 """

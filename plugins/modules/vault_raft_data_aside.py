@@ -2,7 +2,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Copy or move Vault's Raft data on a host aside."""
+"""Copy or move Vault's Raft data aside on a host."""
 
 from __future__ import annotations
 
@@ -13,9 +13,9 @@ version_added: 1.0.0
 description:
   - Waits until a stopped Vault has closed its database. Then copies or moves all data to the folder C(aside-STAMP) in
     O(path), and preserves owners and modes.
-  - Never deletes data. If it was interrupted, run it again.
-  - Does not follow links in O(path), because the user of Vault owns that folder. Fails if the data to copy contains a
-    link.
+  - Never deletes data. If the module is interrupted, run it again.
+  - Does not follow symbolic links in O(path), because the Vault user owns that folder. Fails if the data to copy
+    contains a link.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -36,17 +36,17 @@ options:
     required: true
   stamp:
     description:
-      - Time of the operation, for the name of the folder. Can contain letters, digits and underscores.
+      - Timestamp used in the folder name. Can contain letters, digits and underscores.
     type: str
     required: true
   move:
     description:
-      - Moves the data, so that the node starts without data and joins its cluster again.
+      - Whether to move the data instead of copying it, so that the node starts empty and rejoins its cluster.
     type: bool
     default: false
   wait_timeout:
     description:
-      - Longest wait until Vault has closed its database, in seconds.
+      - Maximum time to wait for Vault to close its database, in seconds.
     type: float
     default: 60.0
 """

@@ -11,8 +11,8 @@ module: vault_raft_peers_info
 short_description: Read the Raft peers from the data of a Vault node, without a leader
 version_added: 1.0.0
 description:
-  - Reads the latest Raft configuration from Vault's data folder. Vault's API returns it only with a token, and while
-    the cluster has a leader. Vault may be running.
+  - Reads the latest Raft configuration from Vault's data folder. Unlike Vault's API, the module needs neither a token
+    nor a leader. Vault does not have to be stopped.
   - Fails if the folder does not exist or cannot be read. An empty folder is valid.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -20,7 +20,7 @@ extends_documentation_fragment:
 options:
   path:
     description:
-      - Vault's data folder, which is C(path) of the C(storage) stanza.
+      - Vault's data folder, as set by C(path) in the C(storage) stanza.
     type: path
     required: true
   urls:
@@ -53,7 +53,7 @@ in_use:
   type: bool
   sample: true
 index:
-  description: Raft index of the configuration, 0 if there is none.
+  description: Raft index of the configuration, or 0 if there is none.
   returned: success
   type: int
   sample: 42
@@ -69,7 +69,7 @@ data_bytes:
   type: int
   sample: 104857600
 free_bytes:
-  description: Free space in the file system of the data, in bytes.
+  description: Free space on the file system that holds the data, in bytes.
   returned: success
   type: int
   sample: 52428800000
@@ -80,7 +80,7 @@ aside:
   elements: str
   sample: [aside-20261124T053000Z]
 answering:
-  description: Addresses of O(urls) and RV(peers) that accept a connection from this host. Empty without O(urls).
+  description: Addresses from O(urls) and RV(peers) that accept a connection from this host. Empty without O(urls).
   returned: success
   type: list
   elements: str

@@ -2,7 +2,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Write peers.json, with which Vault forms a new cluster of the surviving nodes."""
+"""Write peers.json, which Vault uses to form a new cluster from the surviving nodes."""
 
 from __future__ import annotations
 
@@ -52,13 +52,13 @@ options:
         required: true
       non_voter:
         description:
-          - Whether the peer has no vote.
+          - Whether the peer is a non-voter.
         type: bool
         default: false
 """
 
 EXAMPLES = r"""
-- name: Form a new cluster of one survivor
+- name: Form a new cluster from one survivor
   custodes.security_dr.vault_raft_peers_json:
     path: /opt/vault/data
     peers:
@@ -69,7 +69,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 file:
-  description: Path of the file.
+  description: Path to the file.
   returned: success
   type: str
   sample: /opt/vault/data/raft/peers.json
@@ -99,7 +99,7 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         options = module.params
-        if all(one["non_voter"] for one in options["peers"]):
+        if all(entry["non_voter"] for entry in options["peers"]):
             raise QuorumError(
                 "Cannot write peers.json: a cluster without a voter never elects a leader. Nothing was changed. Set "
                 "non_voter to false for at least one peer."

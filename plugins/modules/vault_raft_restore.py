@@ -12,9 +12,9 @@ short_description: Replace all data of a Vault cluster with a Raft snapshot
 version_added: 1.0.0
 description:
   - Verifies the snapshot, sends it to the leader, and waits until the leader has loaded it.
-  - The restore replaces all data of the cluster, including its tokens. Afterwards, the token of this module is only
-    valid if it also exists in the snapshot. The Raft peers do not change.
-  - The module never repeats a restore. If it fails, the message says whether the snapshot was sent.
+  - The restore replaces all data of the cluster, including its tokens. Afterwards, the token that the module used is
+    only valid if it also exists in the snapshot. The Raft peers do not change.
+  - The module never repeats a restore. If it fails, the message states whether the snapshot was sent.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -34,47 +34,47 @@ attributes:
 options:
   path:
     description:
-      - Path of the snapshot.
+      - Path to the snapshot.
     type: path
     required: true
   force:
     description:
-      - Whether to accept a snapshot with another seal, such as a snapshot of another cluster.
+      - Whether to accept a snapshot with a different seal, such as a snapshot from another cluster.
     type: bool
     default: false
   cluster_id:
     description:
       - ID of the only cluster whose data may be replaced, as C(sys/health) reports it.
-      - The module compares it with the leader's immediately before it sends the snapshot, and sends nothing if it
-        differs or is not reported. Without this option, the module replaces any cluster that accepts the token.
+      - The module checks the leader's cluster ID immediately before the upload, and sends nothing if the ID differs or
+        is not reported. Without this option, the module replaces any cluster that accepts the token.
     type: str
   lock:
     description:
-      - Lock of a recovery, as M(custodes.security_dr.vault_recovery_record) returns it.
+      - Recovery lock, as returned by M(custodes.security_dr.vault_recovery_record).
       - The module sends the snapshot only if the ansible-playbook process that holds the lock is still running. Without
         this option, a waiting module could still restore after its terminal was closed.
     type: dict
   nodes:
     description:
-      - Addresses of all nodes of the cluster. The module sends the snapshot only to a leader in this list, not to a
-        leader address that a node reports. Before the restore, it waits until the leader has this number of Raft peers.
-        After the restore, it waits until each node serves the restored data.
+      - Addresses of all cluster nodes. The module sends the snapshot only to a leader in this list, not to a leader
+        address that a node reports. Before the restore, it waits until the leader has as many Raft peers as this list
+        has entries. After the restore, it waits until each node serves the restored data.
     type: list
     elements: str
     default: []
   nodes_timeout:
     description:
-      - Timeout in seconds of each of these two waits.
+      - Seconds to wait for O(nodes). Applies separately before and after the restore.
     type: float
     default: 120.0
   upload_timeout:
     description:
-      - Timeout in seconds of the leader's response after the upload.
+      - Seconds to wait for the leader's response after the upload.
     type: float
     default: 600.0
   reload_timeout:
     description:
-      - Timeout in seconds until the leader has loaded the snapshot.
+      - Seconds to wait for the leader to load the snapshot.
     type: float
     default: 300.0
 """
@@ -97,20 +97,20 @@ leader:
   sample: https://vault-2:8200
 sealed:
   description:
-    - Whether the leader sealed itself, because the snapshot has other Shamir keys. Then unseal every node with the key
-      shares of the origin cluster.
+    - Whether the leader sealed itself, because the snapshot has different Shamir keys. If so, unseal every node with
+      the key shares of the origin cluster.
   returned: changed, not in check mode
   type: bool
   sample: false
 nodes_problem:
-  description: Reason why a node in O(nodes) does not serve the restored data, V(null) if all nodes do.
+  description: Reason why a node in O(nodes) does not serve the restored data. V(null) if all nodes do.
   returned: changed, not in check mode
   type: str
   sample: null
 missed_restore:
   description:
-    - Whether a node missed the restored keys, which a race in Vault can cause. Then restart Vault on that node. If the
-      restored cluster is younger than a day, restart all nodes simultaneously.
+    - Whether a node failed to load the restored keys, which a race condition in Vault can cause. If so, restart Vault
+      on that node. If the restored cluster is less than a day old, restart all nodes simultaneously.
   returned: changed, not in check mode
   type: bool
   sample: false
@@ -120,7 +120,7 @@ seconds:
   type: dict
   sample: {peers: 1.2, verify: 0.01, upload: 0.2, reload: 1.4, nodes: 0.8}
 cluster_id:
-  description: ID of the restored cluster, V(null) if the leader sealed itself.
+  description: ID of the restored cluster. V(null) if the leader sealed itself.
   returned: changed, not in check mode
   type: str
   sample: 45c5a04b-1d4e-4bd6-a2f8-d9d0a1c1ddbc
@@ -185,7 +185,7 @@ def main() -> None:
 
 
 def _check_lock(lock: Optional[dict[str, Any]]) -> None:
-    """Raise FileError if the ansible-playbook process of the lock has ended. Its modules may still be running."""
+    """Raise FileError if the ansible-playbook process holding the lock has exited. Its modules may still be running."""
     if lock and not is_alive(Path(lock["path"]), lock["holder"]):
         raise FileError(
             "Cannot restore: the ansible-playbook process that started this restore has ended. No snapshot was sent."
@@ -195,10 +195,10 @@ def _check_lock(lock: Optional[dict[str, Any]]) -> None:
 def _restore(module: SecurityDrModule, client: VaultClient, nodes: list[VaultClient], path: Path) -> dict[str, object]:
     options = module.params
     timeout = options["nodes_timeout"]
-    moments = [time.monotonic()]
+    timestamps = [time.monotonic()]
     wait_for_peers(client, len(nodes), timeout)
-    moments.append(time.monotonic())
-    done = restore(
+    timestamps.append(time.monotonic())
+    result = restore(
         client,
         path,
         options["force"],
@@ -208,25 +208,25 @@ def _restore(module: SecurityDrModule, client: VaultClient, nodes: list[VaultCli
         nodes=nodes,
         check=partial(_check_lock, options["lock"]),
     )
-    moments.append(time.monotonic())
-    # The snapshot is restored, so a problem of a node is part of the result and not a failure.
+    timestamps.append(time.monotonic())
+    # The snapshot is restored, so a node problem is reported in the result and does not fail the task.
     problem: Optional[VaultUnreachableError] = None
     try:
-        if nodes and not done.sealed:
+        if nodes and not result.sealed:
             wait_for(nodes, "serving", timeout)
     except VaultUnreachableError as error:
         problem = error
-    waited = round(time.monotonic() - moments[2], 3)
+    waited = round(time.monotonic() - timestamps[2], 3)
     return {
         "changed": True,
-        "leader": done.leader,
-        "sealed": done.sealed,
+        "leader": result.leader,
+        "sealed": result.sealed,
         "nodes_problem": None if problem is None else str(problem),
         "missed_restore": isinstance(problem, VaultMissedRestoreError),
-        "seconds": {"peers": round(moments[1] - moments[0], 3), **done.seconds, "nodes": waited},
-        "index": done.info.index,
-        "sha256": done.info.sha256,
-        "cluster_id": done.cluster_id,
+        "seconds": {"peers": round(timestamps[1] - timestamps[0], 3), **result.seconds, "nodes": waited},
+        "index": result.info.index,
+        "sha256": result.info.sha256,
+        "cluster_id": result.cluster_id,
     }
 
 

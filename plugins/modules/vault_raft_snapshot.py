@@ -13,7 +13,8 @@ version_added: 1.0.0
 description:
   - Downloads a snapshot from the leader to a temporary file next to O(dest), and verifies it during the download. Then
     it syncs the file to disk and renames it. The file has mode 0600.
-  - Also writes a manifest, C(<name>.json), with facts that are not in the snapshot - cluster, version and seal.
+  - Also writes a manifest, C(<name>.json), with metadata that the snapshot does not contain (cluster, version and
+    seal).
   - With O(max_age), the module keeps an existing verified snapshot that is recent enough, and is idempotent.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -34,18 +35,18 @@ attributes:
 options:
   dest:
     description:
-      - Path of the new file, or of an existing folder. In a folder, the name of the file has the cluster and the time.
+      - Path to the new file or to an existing folder. If this is a folder, the file name is built from the cluster name
+        and a timestamp.
     type: path
     required: true
   max_age:
     description:
-      - Maximum age in seconds of an existing verified snapshot at O(dest), which the module then keeps. With V(0), it
-        always takes a new one.
+      - Maximum age in seconds for reusing an existing verified snapshot at O(dest). V(0) always takes a new snapshot.
     type: int
     default: 0
   first_byte_timeout:
     description:
-      - Timeout in seconds until the leader sends the first byte. It reads its whole database first.
+      - Seconds to wait for the first byte of the snapshot. The leader reads its whole database first.
     type: float
     default: 600.0
 """
@@ -64,12 +65,12 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Path of the snapshot.
+  description: Path to the snapshot.
   returned: success
   type: str
   sample: /var/backups/vault/prod-20261124T020000Z.snap
 taken_at:
-  description: Time of the snapshot, UTC.
+  description: Time the snapshot was taken, in UTC.
   returned: success
   type: str
   sample: "2026-11-24T02:00:00+00:00"
@@ -80,27 +81,28 @@ verified:
   sample: true
 index:
   description: Raft index of the snapshot.
-  returned: when a snapshot exists, also in check mode
+  returned: when a snapshot exists, even in check mode
   type: int
   sample: 4211
 term:
   description: Raft term of the snapshot.
-  returned: when a snapshot exists, also in check mode
+  returned: when a snapshot exists, even in check mode
   type: int
   sample: 3
 size:
-  description: Size of the file in bytes.
-  returned: when a snapshot exists, also in check mode
+  description: File size in bytes.
+  returned: when a snapshot exists, even in check mode
   type: int
   sample: 48211
 sha256:
   description: SHA-256 of the file.
-  returned: when a snapshot exists, also in check mode
+  returned: when a snapshot exists, even in check mode
   type: str
   sample: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
 key_counts:
-  description: Number of storage keys by prefix. It shows the kinds of data in the snapshot, whose values are encrypted.
-  returned: when a snapshot exists, also in check mode
+  description: Number of storage keys by prefix. The counts show which kinds of data the snapshot contains. The stored
+    values are encrypted.
+  returned: when a snapshot exists, even in check mode
   type: dict
   sample: {core: 24, logical: 120, sys/expire: 31, sys/policy: 8}
 vault_version:
@@ -153,9 +155,9 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         dest, max_age = Path(module.params["dest"]), timedelta(seconds=module.params["max_age"])
-        young = find_young(dest, max_age, datetime.now(timezone.utc)) if max_age else None
-        if young is not None:
-            return describe(young)
+        recent = find_young(dest, max_age, datetime.now(timezone.utc)) if max_age else None
+        if recent is not None:
+            return describe(recent)
         with module.session() as client:
             if module.check_mode:
                 client.at_leader()

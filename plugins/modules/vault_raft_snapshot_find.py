@@ -11,8 +11,8 @@ module: vault_raft_snapshot_find
 short_description: Find the newest valid Raft snapshot in a folder
 version_added: 1.0.0
 description:
-  - Verifies the newest C(*.snap) files in a folder, newest first, and returns the first valid one. Also returns the
-    problems of the newer ones. If O(path) is a file, the module verifies only that file.
+  - Verifies the newest C(*.snap) files in a folder, newest first, and returns the first valid one. Also reports why any
+    newer files were rejected. If O(path) is a file, the module verifies only that file.
   - Fails if there is no valid snapshot among the newest O(candidates).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -20,7 +20,7 @@ extends_documentation_fragment:
 options:
   path:
     description:
-      - Path of a snapshot, or of a folder of snapshots.
+      - Path to a snapshot, or to a folder of snapshots.
     type: path
     required: true
   candidates:
@@ -30,7 +30,8 @@ options:
     default: 3
   seal_type:
     description:
-      - Seal type of the snapshots to consider in a folder, as in their manifests. V(shamir) selects escrow snapshots.
+      - Seal type of the snapshots to consider in a folder, as recorded in their manifests. V(shamir) selects escrow
+        snapshots.
     type: str
 """
 
@@ -43,7 +44,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Path of the snapshot.
+  description: Path to the snapshot.
   returned: success
   type: str
   sample: /var/backups/vault/prod-20261123T020000Z.snap
@@ -58,7 +59,7 @@ name:
   type: str
   sample: prod-20261123T020000Z.snap
 store:
-  description: Path of the folder.
+  description: Path to the folder.
   returned: success
   type: str
   sample: /var/backups/vault
@@ -69,12 +70,12 @@ unreachable:
   elements: dict
   sample: []
 taken_at:
-  description: Time of the snapshot, UTC.
+  description: Time the snapshot was taken, in UTC.
   returned: success
   type: str
   sample: "2026-11-23T02:00:00+00:00"
 manifest:
-  description: Manifest of the snapshot, V(null) if there is none.
+  description: Snapshot manifest. V(null) if there is none.
   returned: success
   type: dict
   sample: {cluster_name: prod, vault_version: 1.21.0, seal_type: awskms}
@@ -95,7 +96,7 @@ term:
   type: int
   sample: 3
 size:
-  description: Size of the file in bytes.
+  description: File size in bytes.
   returned: success
   type: int
   sample: 48211
@@ -110,7 +111,8 @@ sha256:
   type: str
   sample: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
 key_counts:
-  description: Number of storage keys by prefix. It shows the kinds of data in the snapshot, whose values are encrypted.
+  description: Number of storage keys by prefix. The counts show which kinds of data the snapshot contains. The stored
+    values are encrypted.
   returned: success
   type: dict
   sample: {core: 24, logical: 120, sys/expire: 31, sys/policy: 8}

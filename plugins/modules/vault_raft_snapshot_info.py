@@ -14,7 +14,7 @@ description:
   - Reads a complete snapshot of Vault's integrated storage, and verifies its format and all its checksums. If a
     manifest exists, the module compares the snapshot with it. It needs no Vault server.
   - For a damaged file, the module returns RV(verified=false) and RV(problem). It fails if the file does not exist.
-  - The module cannot verify the author of the snapshot. Only a Vault server with the same seal can check the sealed
+  - The module cannot verify who created the snapshot. Only a Vault server with the same seal can check the sealed
     checksums.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -22,7 +22,7 @@ extends_documentation_fragment:
 options:
   path:
     description:
-      - Path of the snapshot.
+      - Path to the snapshot.
     type: path
     required: true
 """
@@ -37,7 +37,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Path of the snapshot.
+  description: Path to the snapshot.
   returned: success
   type: str
   sample: /var/backups/vault/prod-20261124T020000Z.snap
@@ -52,12 +52,12 @@ problem:
   type: str
   sample: null
 taken_at:
-  description: Time of the snapshot, UTC, from its manifest, its name or its modification time.
+  description: Time the snapshot was taken, in UTC. Derived from the manifest, the file name or the modification time.
   returned: success
   type: str
   sample: "2026-11-24T02:00:00+00:00"
 manifest:
-  description: Manifest of the snapshot, V(null) if there is none.
+  description: Snapshot manifest. V(null) if there is none.
   returned: success
   type: dict
   sample: {cluster_name: prod, vault_version: 1.21.0, seal_type: awskms}
@@ -72,7 +72,7 @@ term:
   type: int
   sample: 3
 size:
-  description: Size of the file in bytes.
+  description: File size in bytes.
   returned: when verified
   type: int
   sample: 48211
@@ -87,7 +87,8 @@ sha256:
   type: str
   sample: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
 key_counts:
-  description: Number of storage keys by prefix. It shows the kinds of data in the snapshot, whose values are encrypted.
+  description: Number of storage keys by prefix. The counts show which kinds of data the snapshot contains. The stored
+    values are encrypted.
   returned: when verified
   type: dict
   sample: {core: 24, logical: 120, sys/expire: 31, sys/policy: 8}

@@ -31,12 +31,12 @@ attributes:
 options:
   path:
     description:
-      - Path of the lock. Only root may have write access to its folder, and a reboot has to empty the folder.
+      - Path to the lock. Only root may have write access to its folder, and a reboot must clear the folder.
     type: path
     default: /run/vault-recovery.lock
   holder:
     description:
-      - Identity of the recovery, as M(custodes.security_dr.vault_recovery_record) returns it.
+      - Identity of the recovery, as returned by M(custodes.security_dr.vault_recovery_record).
     type: dict
     required: true
   force_unlock:
@@ -46,7 +46,7 @@ options:
     default: ""
   data_path:
     description:
-      - Vault's data folder, to read its free space. The folder does not have to exist.
+      - Vault's data folder, used to check free space. The folder does not have to exist.
     type: path
     default: /opt/vault/data
 """
@@ -61,7 +61,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Path of the lock.
+  description: Path to the lock.
   returned: success
   type: str
   sample: /run/vault-recovery.lock
@@ -71,17 +71,17 @@ locked:
   type: bool
   sample: true
 other:
-  description: The other recovery that holds the lock, V(null) if there is none.
+  description: The other recovery that holds the lock. V(null) if there is none.
   returned: success
   type: dict
   sample: {id: 5d0c1f7a, user: alice, host: ops-1, since: "2026-11-24T03:00:00+00:00", directory: /home/alice/recovery}
 problem:
-  description: Reason why the host cannot be locked, empty if it is locked.
+  description: Reason why the host cannot be locked. Empty if it is locked.
   returned: success
   type: str
   sample: ""
 free_bytes:
-  description: Free bytes on the file system of O(data_path), V(-1) if unknown.
+  description: Free bytes on the file system of O(data_path). V(-1) if unknown.
   returned: success
   type: int
   sample: 52428800000

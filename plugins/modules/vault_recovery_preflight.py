@@ -29,12 +29,12 @@ options:
     required: true
   snapshot:
     description:
-      - Description of the snapshot, as M(custodes.security_dr.vault_raft_snapshot_find) returns it.
+      - Description of the snapshot, as returned by M(custodes.security_dr.vault_raft_snapshot_find).
     type: dict
     required: true
   directory:
     description:
-      - Folder of the recovery, as for M(custodes.security_dr.vault_recovery_record).
+      - Recovery working folder, as for M(custodes.security_dr.vault_recovery_record).
     type: path
     required: true
   confirm:
@@ -44,14 +44,14 @@ options:
     default: ""
   origin_urls:
     description:
-      - Addresses of the origin cluster, which the snapshot was taken from, that are not in O(nodes).
+      - Origin cluster addresses that are not in O(nodes). The origin is the cluster that the snapshot was taken from.
     type: list
     elements: str
     default: []
   origin_answers:
     description:
-      - Results of M(custodes.security_dr.vault_origin_info) for these addresses, each with C(from), the host that sent
-        the query.
+      - Results of M(custodes.security_dr.vault_origin_info) for O(origin_urls). Each result includes C(from), the host
+        that sent the query.
     type: list
     elements: dict
     default: []
@@ -68,13 +68,14 @@ options:
     default: false
   replace_by_shares:
     description:
-      - Whether the safety snapshot and the restore on a cluster that holds data also need such a token.
+      - Whether the safety snapshot and the restore on a cluster that holds data also need a root token generated from
+        key shares.
     type: bool
     default: false
   generate_root_enabled:
     description:
-      - Whether the configuration of the servers allows the generation of a root token from key shares. Some versions
-        refuse it by default.
+      - Whether the server configuration allows generating a root token from key shares. Some versions refuse it by
+        default.
     type: bool
     default: false
   login_method:
@@ -82,29 +83,29 @@ options:
     type: str
     default: token
   login_options:
-    description: Whether each option of that login has a value, by the name of the option.
+    description: Dictionary that indicates, for each O(login_method) option, whether the option is set.
     type: dict
     default: {}
   other_product:
-    description: Whether to accept a snapshot of Vault on OpenBao, or the reverse.
+    description: Whether to accept a Vault snapshot on OpenBao, or vice versa.
     type: bool
     default: false
   hosts:
     description:
-      - Names of the nodes that are hosts of the inventory.
+      - Names of the nodes that are inventory hosts.
     type: list
     elements: str
     default: []
   free_bytes:
     description:
-      - Free bytes for Vault's data on each of O(hosts), in the same order, as
-        M(custodes.security_dr.vault_recovery_lock) returns them. V(-1) if unknown.
+      - Free bytes for Vault's data on each of O(hosts), in the same order, as returned by
+        M(custodes.security_dr.vault_recovery_lock). V(-1) if unknown.
     type: list
     elements: int
     default: []
   settle_timeout:
     description:
-      - Timeout in seconds of the wait for a leader, if a previous run initialized the cluster.
+      - Seconds to wait for a leader, if a previous run initialized the cluster.
     type: float
     default: 30.0
 """
@@ -155,7 +156,7 @@ versions:
   elements: str
   sample: [1.21.0]
 cluster_id:
-  description: ID of the cluster whose data is replaced, V(null) if no data is replaced.
+  description: ID of the cluster whose data is replaced. V(null) if no data is replaced.
   returned: success
   type: str
   sample: null
@@ -166,12 +167,12 @@ leader:
   sample: null
 standby_reads:
   description:
-    - Whether standbys answer reads, as in OpenBao 2.5 and newer, and so have to restart after the restore.
+    - Whether standbys serve reads, as in OpenBao 2.5 and newer, and so have to restart after the restore.
   returned: success
   type: bool
   sample: false
 init_file:
-  description: Path of the temporary cluster's keys, which exist until the recovery is finished.
+  description: Path to the temporary cluster's keys, which exist until the recovery is finished.
   returned: success
   type: str
   sample: /var/lib/vault-recovery/init.json

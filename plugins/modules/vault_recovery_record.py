@@ -2,7 +2,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Documentation of the action plugin that writes the journal and the record of a recovery."""
+"""Documentation for the action plugin that writes the journal and the record of a recovery."""
 
 from __future__ import annotations
 
@@ -14,9 +14,10 @@ description:
   - Used by C(playbooks/recover-vault.yml). Holds the lock that prevents a second recovery. Records each step with its
     time, so that a later run can resume a killed one. Writes the record as JSON, as Markdown and as a self-contained
     HTML page.
-  - Each of these files has mode 0600. If the page cannot be written, a warning says so, and the task does not fail.
-  - The action always runs on the controller, in the process of ansible-playbook.
-  - The lock belongs to the process of ansible-playbook. It ends with that process, even if the process is killed.
+  - Each of these files has mode 0600. If the page cannot be written, the task issues a warning but does not fail.
+  - The action always runs on the controller, in the ansible-playbook process.
+  - The lock belongs to the ansible-playbook process. It is released when that process exits, even if the process is
+    killed.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -35,13 +36,13 @@ attributes:
 options:
   directory:
     description:
-      - Folder of the recovery. Each cluster needs its own folder. It is created with mode 0700.
+      - Recovery working folder. Each cluster needs its own folder. It is created with mode 0700.
     type: path
     required: true
   state:
     description:
       - V(started) locks the folder and starts a recovery, or resumes the previous one.
-      - V(locked) fails if another recovery holds a lock of O(locks), and locks O(store).
+      - V(locked) fails if another recovery holds any lock in O(locks), and locks O(store).
       - V(step) records the end of a step.
       - V(finished) writes the record and deletes the journal and the temporary cluster's keys.
       - V(failed) writes the record and keeps the journal and the keys for the next run.
@@ -57,8 +58,8 @@ options:
     elements: str
   lock_id:
     description:
-      - ID of the locks on the nodes, for O(state=started). By default, a new recovery gets a new ID, and a resumed one
-        keeps it.
+      - ID of the locks on the nodes, for O(state=started). By default, a new recovery gets a new ID, and a resumed
+        recovery keeps its existing ID.
       - Needed if each run has a new O(directory), as in a drill.
     type: str
   holder:
@@ -73,7 +74,7 @@ options:
     default: []
   store:
     description:
-      - Options of the snapshot store, as for one store of M(custodes.security_dr.vault_snapshot_fetch).
+      - Snapshot store options, in the same format as a store entry for M(custodes.security_dr.vault_snapshot_fetch).
     type: dict
     default: {}
   force_unlock:
@@ -93,9 +94,9 @@ options:
     default: {}
   facts:
     description:
-      - Facts for a later run and for the record - C(snapshot), C(safety_snapshot), C(restore), C(checks), C(secrets),
-        C(dynamic_canaries), C(server_versions), C(redundant). If all C(secrets) are readable, the recovery time ends
-        with this step.
+      - Facts for a later run and for the record. The keys are C(snapshot), C(safety_snapshot), C(restore), C(checks),
+        C(secrets), C(dynamic_canaries), C(server_versions), C(redundant). If all C(secrets) are readable, the recovery
+        time ends with this step.
     type: dict
     default: {}
   objective:
@@ -105,12 +106,12 @@ options:
     default: 900.0
   rpo_objective:
     description:
-      - Recovery point objective in seconds, the maximum age of the snapshot. Without it, the record has no verdict on
-        the age.
+      - Recovery point objective in seconds (the maximum snapshot age). If not set, the record does not assess the
+        snapshot age.
     type: float
   problem:
     description:
-      - Reason for the failure of the recovery.
+      - Reason why the recovery failed.
     type: str
     default: ""
   failed_task:
@@ -120,7 +121,7 @@ options:
     default: ""
   versions:
     description:
-      - Versions of programs for the record.
+      - Software versions to include in the record.
     type: dict
     default: {}
 """
@@ -147,14 +148,14 @@ holder:
   type: dict
   sample: {id: 5d0c1f7a, user: ops, host: ops-1, since: "2026-11-24T03:00:00+00:00", directory: /var/lib/vault-recovery}
 keeps_lock:
-  description: Whether the nodes stay locked, because this recovery changed a node and only a run with its folder can
-    resume it.
+  description: Whether the nodes stay locked, because this recovery changed a node and only a run with the same
+    O(directory) can resume the recovery.
   returned: when O(state=finished) or O(state=failed)
   type: bool
   sample: false
 lock:
   description:
-    - Lock of this run of ansible-playbook, with C(path) and C(holder).
+    - Lock held by this ansible-playbook run, with C(path) and C(holder).
     - Value for O(custodes.security_dr.vault_raft_restore#module:lock).
   returned: when O(state=started), not in check mode
   type: dict
@@ -165,7 +166,7 @@ resumed:
   type: bool
   sample: false
 store:
-  description: Whether the lock of this recovery is in O(store).
+  description: Whether this recovery holds a lock in O(store).
   returned: when O(state=locked)
   type: bool
   sample: false

@@ -13,7 +13,7 @@ version_added: 1.0.0
 description:
   - Reads secrets as an application does, and reports which ones are readable. Supports KV version 1 and 2, and paths
     that issue credentials, such as C(database/creds/readonly).
-  - Returns the names of the fields, and their values only with O(values). Revokes the leases that it created.
+  - Returns the field names. Field values are returned only if O(values=true). Revokes the leases that it created.
   - The module does not fail if a secret is missing or permission is denied. It fails if the server is unavailable.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -23,7 +23,7 @@ extends_documentation_fragment:
 attributes:
   check_mode:
     details:
-      - A path that issues credentials creates new ones, also in check mode. The module revokes them immediately.
+      - A path that issues credentials creates new ones, even in check mode. The module revokes them immediately.
 options:
   path:
     description:
@@ -33,7 +33,7 @@ options:
     required: true
   nodes:
     description:
-      - Addresses of nodes. The module reads the secrets at each of them, instead of at O(url).
+      - Addresses of nodes. The module reads the secrets from each node instead of from O(url).
     type: list
     elements: str
     default: []
@@ -44,7 +44,7 @@ options:
     default: false
   wait_timeout:
     description:
-      - Timeout in seconds of the retries while the server is unavailable. With V(0), there are no retries.
+      - Seconds to keep retrying while the server is unavailable. With V(0), there are no retries.
       - The module retries an unreadable secret for at most ten seconds, and a refused login once.
     type: float
     default: 0.0
@@ -97,7 +97,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import prove
 
 SETTLES = 10.0
-"""Seconds of retries for an unreadable secret. A node that loads a snapshot may not have it yet."""
+"""Seconds to retry an unreadable secret. A node that is still loading a snapshot may not have the secret yet."""
 REFUSALS = 1
 """Number of retries after a refused login. After five refused logins, Vault locks the user for 15 minutes."""
 
@@ -122,25 +122,25 @@ def main() -> None:
             raise VaultConfigError("Cannot read secrets: path is empty. Set it to at least one secret.")
         began, refused = time.monotonic(), 0
         while True:
-            late = time.monotonic() >= began + module.params["wait_timeout"]
+            timed_out = time.monotonic() >= began + module.params["wait_timeout"]
             try:
-                proofs = _look(module)
+                proofs = _read_secrets(module)
             except VaultConfigError:
                 raise
             except VaultError as error:
                 refused += isinstance(error, VaultAuthError)
-                if late or refused > REFUSALS:
+                if timed_out or refused > REFUSALS:
                     raise
             else:
                 readable = all(proof["readable"] for proof in proofs)
-                if readable or late or time.monotonic() >= began + SETTLES:
+                if readable or timed_out or time.monotonic() >= began + SETTLES:
                     return {"changed": False, "readable": readable, "secrets": proofs}
             time.sleep(3 if refused else 0.25)
 
     module.run(action)
 
 
-def _look(module: SecurityDrModule) -> list[dict[str, object]]:
+def _read_secrets(module: SecurityDrModule) -> list[dict[str, object]]:
     paths, values = module.params["path"], module.params["values"]
     with module.session(next(iter(module.params["nodes"]), None)) as client:
         nodes = [client.at(url) for url in module.params["nodes"]] or [client]

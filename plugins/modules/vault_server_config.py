@@ -2,7 +2,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Validate the configuration of a Vault server with Vault and write it."""
+"""Validate and write a Vault server configuration."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ version_added: 1.0.0
 description:
   - Writes the configuration, the environment file, the certificates and the systemd unit of a Vault server. It replaces
     each file atomically, and neither starts nor restarts Vault.
-  - Before it writes a file, C(vault operator diagnose) validates the new configuration with the new certificates and
+  - Before any file is written, C(vault operator diagnose) validates the new configuration with the new certificates and
     the new environment, as the user that runs Vault. This includes a test of the seal, and fails for unknown options.
     C(systemd-analyze verify) validates a new unit.
   - The validation uses its own data folder and ports, so it does not affect a running server.
@@ -32,11 +32,11 @@ attributes:
   idempotent:
     support: full
 notes:
-  - Needs systemd and root.
+  - Requires systemd and root.
 options:
   program:
-    description: Path of the Vault program. If it does not exist, such as in check mode before the installation, the
-      module validates nothing.
+    description: Path to the Vault binary. If it does not exist (for example, in check mode before installation),
+      validation is skipped.
     type: path
     required: true
   user:
@@ -44,30 +44,30 @@ options:
     type: str
     required: true
   config_file:
-    description: Path of the configuration. Root owns it, and the group of O(user) reads it.
+    description: Path to the configuration. Root owns it, and the group of O(user) can read it.
     type: path
     default: /etc/vault.d/vault.hcl
   config:
-    description: Content of O(config_file). Do not put a secret into it.
+    description: Content of O(config_file). Do not put secrets in this file.
     type: str
     required: true
   trial_config:
     description:
       - Configuration for the validation, which differs from O(config) in its paths and ports. The module replaces
-        C(@STAGE@) with the path of a temporary folder, which contains the O(certificates) by their names and an empty
-        folder C(data).
+        C(@STAGE@) with the path of a temporary folder, which contains the O(certificates) files and an empty C(data)
+        folder.
     type: str
     required: true
   environment_file:
-    description: Path of the environment file, which only root can read.
+    description: Path to the environment file, which only root can read.
     type: path
     default: /etc/vault.d/vault.env
   environment_content:
-    description: Content of O(environment_file), an C(EnvironmentFile) of systemd, with the secrets of the seal.
+    description: Content of O(environment_file), a systemd C(EnvironmentFile) that holds the seal credentials.
     type: str
     default: ""
   unit_file:
-    description: Path of the systemd unit.
+    description: Path to the systemd unit.
     type: path
     default: /etc/systemd/system/vault.service
   unit:
@@ -75,7 +75,7 @@ options:
     type: str
     required: true
   certificates:
-    description: Certificates and keys. Root owns them, and the group of O(user) reads them.
+    description: Certificates and keys. Root owns them, and the group of O(user) can read them.
     type: list
     elements: dict
     default: []
@@ -85,11 +85,11 @@ options:
         type: path
         required: true
       mode:
-        description: Permissions, octal.
+        description: Permissions in octal notation.
         type: str
         default: "0640"
       name:
-        description: Name of the file in the temporary folder of the validation.
+        description: Name of the file in the temporary validation folder.
         type: str
         required: true
       content:
@@ -107,7 +107,7 @@ options:
         type: path
         required: true
       mode:
-        description: Permissions, octal.
+        description: Permissions in octal notation.
         type: str
         default: "0750"
       own:
@@ -116,14 +116,14 @@ options:
         default: false
   started_file:
     description:
-      - Path of a file that the unit touches as root when it starts Vault, for RV(newer_than_start).
+      - Path to a file that the unit touches as root when it starts Vault, for RV(newer_than_start).
       - A file that another user owns counts as missing.
     type: path
     default: /run/vault.started
 """
 
 EXAMPLES = r"""
-- name: Validate and write the configuration of Vault
+- name: Validate and write the Vault configuration
   custodes.security_dr.vault_server_config:
     program: /usr/local/bin/vault
     user: vault
@@ -154,8 +154,8 @@ changed_paths:
   sample: [/etc/vault.d/vault.hcl]
 newer_than_start:
   description:
-    - Whether the program, the environment, the configuration or the unit on the host was changed after the start of
-      Vault. V(true) if Vault was never started.
+    - Whether the binary, the environment, the configuration or the unit on the host was changed after Vault started.
+      V(true) if Vault was never started.
   returned: success
   type: bool
   sample: true
@@ -217,11 +217,11 @@ def main() -> None:
         wanted = Wanted(
             program=options["program"],
             user=account(options["user"], check=module.check_mode),
-            folders=[Folder(one["path"], octal(one["mode"]), one["own"]) for one in options["folders"]],
+            folders=[Folder(entry["path"], octal(entry["mode"]), entry["own"]) for entry in options["folders"]],
             certificates=[
-                Certificate(one["name"], one["path"], one["content"], octal(one["mode"]))
-                for one in options["certificates"]
-                if one["content"]
+                Certificate(entry["name"], entry["path"], entry["content"], octal(entry["mode"]))
+                for entry in options["certificates"]
+                if entry["content"]
             ],
             environment=Text(options["environment_file"], options["environment_content"]),
             config=Text(options["config_file"], options["config"]),
@@ -229,11 +229,11 @@ def main() -> None:
             unit=Text(options["unit_file"], options["unit"]),
         )
         files = ServerFiles(wanted, run, check=module.check_mode)
-        done = files.apply()
+        result = files.apply()
         return {
-            "changed": bool(done.changed),
-            "changed_paths": done.changed,
-            "diff": done.diff,
+            "changed": bool(result.changed),
+            "changed_paths": result.changed,
+            "diff": result.diff,
             "newer_than_start": files.newer_than(options["started_file"]),
         }
 

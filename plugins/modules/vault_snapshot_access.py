@@ -2,13 +2,13 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Create the access to Vault for nightly snapshots: a policy, an AppRole and a secret ID."""
+"""Set up Vault access for nightly snapshots: a policy, an AppRole and a secret ID."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_snapshot_access
-short_description: Create the least-privilege access to Vault for snapshots
+short_description: Set up least-privilege Vault access for snapshots
 version_added: 1.0.0
 description:
   - Writes an ACL policy that allows only C(read) on C(sys/storage/raft/snapshot) and the revocation of the token
@@ -41,7 +41,7 @@ options:
     type: str
   approle_mount:
     description:
-      - Mount path of AppRole. The module enables it there if necessary.
+      - AppRole mount path. The module enables AppRole at this path if necessary.
     type: str
     default: approle
   bound_cidrs:
@@ -63,7 +63,7 @@ options:
 """
 
 EXAMPLES = r"""
-- name: Create the access for snapshots
+- name: Set up access for snapshots
   custodes.security_dr.vault_snapshot_access:
     url: https://vault-1:8200
     ca_cert: /etc/vault.d/ca.pem
@@ -115,12 +115,12 @@ def main() -> None:
                 "true on the task."
             )
         with module.session() as client:
-            return _give(module, client.at_leader())
+            return _grant_access(module, client.at_leader())
 
     module.run(action)
 
 
-def _give(module: SecurityDrModule, client: VaultClient) -> dict[str, object]:
+def _grant_access(module: SecurityDrModule, client: VaultClient) -> dict[str, object]:
     options, write = module.params, not module.check_mode
     changed = approle.set_policy(client, options["policy"], approle.SNAPSHOT_POLICY, write)
     role, mount = options["role"], options["approle_mount"]

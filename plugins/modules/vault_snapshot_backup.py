@@ -12,10 +12,10 @@ short_description: Store a verified Raft snapshot of Vault in one or more stores
 version_added: 1.0.0
 description:
   - Streams one snapshot from the leader to all stores simultaneously, and verifies it during the download. Then it
-    verifies each stored copy, writes its manifest, and deletes old snapshots according to the retention.
-  - Fails unless every required store has a verified copy. The result has the problem of each store.
+    verifies each stored copy, writes its manifest, and deletes old snapshots according to the retention policy.
+  - Fails unless every required store has a verified copy. The result includes any error for each store.
   - If the Raft index is lower than before, or too many keys are missing since the last valid snapshot, the module
-    stores the snapshot, flags it, and fails. This happens if Vault was initialized again. A flagged snapshot is never
+    stores the snapshot, flags it, and fails. This happens if Vault was reinitialized. A flagged snapshot is never
     restored as the latest one.
   - The nightly agent does the same. Only one backup runs at a time on a host.
 author: the custodes.security_dr authors (@custodes)
@@ -38,12 +38,12 @@ attributes:
 options:
   state_directory:
     description:
-      - Folder for the lock and for the facts of the last snapshot, which the next run needs.
+      - Folder for the lock and for the last snapshot's metadata, which the next run needs.
     type: path
     default: /var/lib/custodes/vault-snapshot
   metrics_file:
     description:
-      - Path of the metrics file for the textfile collector of node_exporter. It has mode 0644. If not set, the module
+      - Path to the metrics file for the node_exporter textfile collector. It has mode 0644. If not set, the module
         writes no metrics.
     type: path
   only_on_leader:
@@ -59,19 +59,19 @@ options:
     default: 0.0
   first_byte_timeout:
     description:
-      - Timeout in seconds until the leader sends the first byte. It reads its whole database first.
+      - Seconds to wait for the first byte of the snapshot. The leader reads its whole database first.
     type: float
     default: 600.0
   max_key_loss_percent:
     description:
-      - Maximum loss of keys in percent, compared with the last valid snapshot. If a snapshot exceeds it, the module
-        flags it.
+      - Maximum percentage of keys that may be missing compared with the last valid snapshot. The module flags a
+        snapshot that exceeds this limit.
     type: float
     default: 50.0
   read_back_every:
     description:
-      - Number of runs between complete downloads of each stored copy for verification, even if the store reports its
-        checksum. V(0) means never, V(1) means every run.
+      - How often to verify each stored copy by downloading it in full, as a number of runs. The download happens even
+        if the store reports a checksum. V(0) means never, V(1) means every run.
     type: int
     default: 7
   accept_flagged:
@@ -108,12 +108,12 @@ EXAMPLES = r"""
 
 RETURN = r"""
 result:
-  description: V(success), V(skipped), V(flagged) or V(failed). The task fails with the last two.
+  description: V(success), V(skipped), V(flagged) or V(failed). The task fails if the result is V(flagged) or V(failed).
   returned: always
   type: str
   sample: success
 problem:
-  description: Reason for the failure and the next step, V(null) on success.
+  description: Reason for the failure and the next step. V(null) on success.
   returned: always
   type: str
   sample: null
@@ -123,7 +123,7 @@ skipped_because:
   type: str
   sample: null
 snapshot:
-  description: Manifest of the snapshot, V(null) if there is no complete snapshot.
+  description: Snapshot manifest. V(null) if there is no complete snapshot.
   returned: always
   type: dict
   sample: {name: prod-20261124T020000Z.snap, index: 4211, size: 48211, cluster_name: prod, flagged: null}
@@ -181,7 +181,7 @@ def main() -> None:
     for warning in report.warnings:
         module.warn(warning)
     result = {
-        "changed": report.result == "success" or any(one["verified"] for one in report.destinations),
+        "changed": report.result == "success" or any(store["verified"] for store in report.destinations),
         "skipped_because": report.skipped,
         **{name: getattr(report, name) for name in ("result", "problem", "snapshot", "destinations", "duration")},
     }

@@ -15,8 +15,8 @@ description:
     manifest. Then it renames the file, which has mode 0600, and writes the manifest as C(<name>.json).
   - If a copy is invalid or cannot be read, the module tries the copy in the next store, then the previous snapshot.
     RV(rejected) lists the rejected copies.
-  - A snapshot that is flagged, or that was never verified in its store, can only be downloaded by its name, with a
-    warning.
+  - A snapshot that is flagged, or that was never verified in its store, can only be downloaded by name. The module then
+    issues a warning.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.store
@@ -35,15 +35,15 @@ attributes:
 options:
   name:
     description:
-      - V(latest), or V(previous) for the snapshot before it.
-      - Or the name of a snapshot, which is then the only candidate.
-      - Or a time in ISO 8601 with its time zone, such as V(2026-11-24T05:30:00Z). It selects the newest snapshot that
-        was taken at or before it.
+      - Snapshot to download. V(latest) selects the newest snapshot, and V(previous) selects the one before it.
+      - A snapshot name selects only that snapshot, with no fallback to older ones.
+      - An ISO 8601 timestamp with a time zone, such as V(2026-11-24T05:30:00Z), selects the newest snapshot taken at or
+        before that time.
     type: str
     default: latest
   dest:
     description:
-      - Path of the new file, or of an existing folder. In a folder, the snapshot keeps its name.
+      - Path to the new file or to an existing folder. If this is a folder, the snapshot keeps its name.
     type: path
     required: true
   candidates:
@@ -53,7 +53,7 @@ options:
     default: 3
   seal_type:
     description:
-      - Seal type of the snapshots to consider, as in their manifests. V(shamir) selects escrow snapshots.
+      - Seal type of the snapshots to consider, as recorded in their manifests. V(shamir) selects escrow snapshots.
     type: str
 """
 
@@ -79,7 +79,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 path:
-  description: Path of the file.
+  description: Path to the file.
   returned: success
   type: str
   sample: /var/lib/custodes/recovery/prod-20261123T020000Z.snap
@@ -89,12 +89,12 @@ name:
   type: str
   sample: prod-20261123T020000Z.snap
 store:
-  description: Store of the snapshot.
+  description: Store that the snapshot came from.
   returned: success
   type: str
   sample: s3://example-vault-snapshots/prod
 taken_at:
-  description: Time of the snapshot, UTC.
+  description: Time the snapshot was taken, in UTC.
   returned: success
   type: str
   sample: "2026-11-23T02:00:00+00:00"
@@ -104,7 +104,7 @@ verified:
   type: bool
   sample: true
 manifest:
-  description: Manifest of the snapshot, V(null) if there is none.
+  description: Snapshot manifest. V(null) if there is none.
   returned: success
   type: dict
   sample: {cluster_name: prod, vault_version: 1.21.0, seal_type: awskms, index: 4102, flagged: null}
@@ -121,7 +121,7 @@ unreachable:
   elements: dict
   sample: []
 size:
-  description: Size of the file in bytes.
+  description: File size in bytes.
   returned: when verified
   type: int
   sample: 48211

@@ -11,9 +11,9 @@ module: vault_snapshot_store_info
 short_description: List the snapshots in one or more stores
 version_added: 1.0.0
 description:
-  - Reads the listings and manifests, but does not download snapshots. A copy is verified if the backup verified it
-    after it stored it. M(custodes.security_dr.vault_snapshot_fetch) verifies it again.
-  - If a store cannot be read, RV(stores) has the problem. The module fails if it can read none of them.
+  - Reads the listings and manifests, but does not download snapshots. A copy is listed as verified if the backup job
+    verified it after the upload. M(custodes.security_dr.vault_snapshot_fetch) verifies it again.
+  - If a store cannot be read, RV(stores) contains the error. The module fails if no store can be read.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.store
@@ -47,7 +47,7 @@ latest:
   type: dict
   sample: {name: prod-20261124T020000Z.snap, store: /var/backups/vault, verified: true, flagged: null}
 snapshots:
-  description: Newest copies. Valid copies are first, then flagged ones, then those that were never verified in their
+  description: Newest copies. Valid copies come first, then flagged ones, then those that were never verified in their
     store.
   returned: success
   type: list
@@ -62,14 +62,14 @@ snapshots:
       problem: null
       manifest: {index: 4211, cluster_name: prod}
 table:
-  description: The same copies as lines for the terminal, newest first.
+  description: The copies in RV(snapshots), formatted as lines for the terminal, newest first.
   returned: success
   type: list
   elements: str
   sample: ["prod-20261124T020000Z.snap  1h 12m  47 KiB  awskms  verified"]
 stores:
-  description: Each store, with the number of its snapshots, the number of those that were never verified there, their
-    size in bytes, and protections that the store does not have.
+  description: Summary of each store, with the snapshot count, the number of unverified snapshots, the total size in
+    bytes, and warnings about missing protections.
   returned: success
   type: list
   elements: dict

@@ -2,7 +2,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Transfer the leadership to another node."""
+"""Transfer leadership to another node."""
 
 from __future__ import annotations
 
@@ -29,13 +29,13 @@ attributes:
 options:
   wait_timeout:
     description:
-      - Timeout in seconds of the wait for another leader.
+      - Seconds to wait for another leader.
     type: float
     default: 30.0
 """
 
 EXAMPLES = r"""
-- name: Transfer the leadership to another node
+- name: Transfer leadership to another node
   custodes.security_dr.vault_step_down:
     url: https://vault-1:8200
     ca_cert: /etc/vault.d/ca.pem
@@ -64,12 +64,12 @@ def main() -> None:
     module = SecurityDrModule({"wait_timeout": {"type": "float", "default": 30.0}})
 
     def action() -> dict[str, object]:
-        leads = is_leader(VaultClient(module.connection()))
+        was_leader = is_leader(VaultClient(module.connection()))
         address = None
-        if leads and not module.check_mode:
+        if was_leader and not module.check_mode:
             with module.session() as client:
                 address = step_down(client, module.params["wait_timeout"])
-        return {"changed": leads, "was_leader": leads, "leader_address": address}
+        return {"changed": was_leader, "was_leader": was_leader, "leader_address": address}
 
     module.run(action)
 

@@ -34,17 +34,17 @@ options:
     required: true
   migrate:
     description:
-      - Whether the key shares are for a seal migration, which the node's configuration has started.
+      - Whether the key shares are for a seal migration that was initiated in the node's configuration.
     type: bool
     default: false
   reset:
     description:
-      - Whether to discard key shares that were sent before, such as by an incomplete run.
+      - Whether to discard previously submitted key shares, for example from an incomplete run.
     type: bool
     default: false
   wait_timeout:
     description:
-      - Timeout in seconds of the wait until a node that is not initialized has joined its cluster.
+      - Seconds to wait for an uninitialized node to join its cluster.
     type: float
     default: 0.0
 """
@@ -65,7 +65,7 @@ sealed:
   type: bool
   sample: false
 progress:
-  description: Number of accepted key shares, V(0) if the node is unsealed.
+  description: Number of accepted key shares. V(0) if the node is unsealed.
   returned: success
   type: int
   sample: 0
@@ -75,7 +75,7 @@ threshold:
   type: int
   sample: 3
 shares:
-  description: Number of existing key shares.
+  description: Total number of key shares.
   returned: success
   type: int
   sample: 5

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The command line of the agent, ``custodes COMMAND``. Each command is a class with an entry in COMMANDS.
+"""The agent's command-line interface, ``custodes COMMAND``. Each command is a class with an entry in COMMANDS.
 
 Exit codes: 0 success; 1 the command ran and failed; 2 it could not start (wrong usage, invalid configuration).
 """
@@ -33,7 +33,7 @@ def main(
     out: Optional[TextIO] = None,
     err: Optional[TextIO] = None,
 ) -> int:
-    """Run the command that argv names. Return the exit code."""
+    """Run the command specified in argv. Return the exit code."""
     argv = sys.argv[1:] if argv is None else argv
     options = Detect.of_service(argv) or _parsed(argv)
     try:
@@ -49,15 +49,15 @@ def _parsed(argv: Sequence[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="custodes", description="Agent of the custodes.security_dr collection.")
     commands = parser.add_subparsers(required=True, metavar="COMMAND", dest="command")
     for command in COMMANDS:
-        about = (command.__doc__ or "").strip()
-        one = commands.add_parser(command.name, help=about, description=about)
-        command.options(one)
-        one.set_defaults(start=command.run)
+        description = (command.__doc__ or "").strip()
+        subparser = commands.add_parser(command.name, help=description, description=description)
+        command.options(subparser)
+        subparser.set_defaults(start=command.run)
     return parser.parse_args(argv)
 
 
 def run() -> NoReturn:
-    """Run main() and exit immediately: Python's normal shutdown would take 5% of a scan."""
+    """Run main() and exit immediately: Python's normal shutdown would take 5% of the scan time."""
     code = main()
     try:
         sys.stdout.flush()

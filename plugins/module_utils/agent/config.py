@@ -18,14 +18,14 @@ CREDENTIAL = "_credential"
 SECRETS = frozenset(
     {"token", "secret_id", "password", "jwt", "aws_secret_key", "aws_security_token", "secret_key", "session_token"}
 )
-"""Names of options that are secret in every section: those of Vault's login methods and of the snapshot stores."""
+"""Vault authentication and snapshot store options that are treated as secrets in every section."""
 
 
 def read_config(path: str, environ: Mapping[str, str]) -> dict[str, Any]:
-    """Read a configuration file. Replace each ``X_credential: NAME`` by ``X`` with the content of the credential.
+    """Read a configuration file. Replace each ``X_credential: NAME`` with ``X``, set to the credential's value.
 
     Credentials are files in ``$CREDENTIALS_DIRECTORY``, which systemd sets for the service. For a manual run they are
-    in the folder ``credentials`` next to the configuration.
+    in the ``credentials`` folder next to the configuration.
 
     Raises:
         ConfigError: a file is missing or damaged, or a configuration with secrets is world-readable.
@@ -79,7 +79,7 @@ def _credential(folder: str, option: str, name: Any) -> str:
     except (OSError, UnicodeDecodeError) as error:
         reason = explain(error) if isinstance(error, OSError) else "it is not text"
         raise ConfigError(
-            f"Cannot read {path}, which {option} names: {reason}. The service gets it by LoadCredential= "
+            f"Cannot read {path}, which {option} names: {reason}. The service loads it with LoadCredential= "
             "in its unit. For a manual run, use root."
         ) from error
     if not value:

@@ -37,23 +37,23 @@ class Detect:
 
     @staticmethod
     def options(parser: argparse.ArgumentParser) -> None:
-        """Add the options of this command."""
-        what = parser.add_mutually_exclusive_group()
-        what.add_argument("--run", action="store_true", help="record the findings and send alerts, as the service does")
-        what.add_argument("--last", action="store_true", help="print the report of the last run without a new scan")
-        what.add_argument("--rebaseline", action="store_true", help="accept the current state as the new baseline")
-        what.add_argument("--check-config", action="store_true", help="only validate the configuration")
+        """Add this command's options."""
+        mode = parser.add_mutually_exclusive_group()
+        mode.add_argument("--run", action="store_true", help="record the findings and send alerts, as the service does")
+        mode.add_argument("--last", action="store_true", help="print the report of the last run without a new scan")
+        mode.add_argument("--rebaseline", action="store_true", help="accept the current state as the new baseline")
+        mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
         parser.add_argument("--yes", action="store_true", help="with --rebaseline: do not ask for confirmation")
         parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
         parser.add_argument("--json", action="store_true", help="print the whole report as one JSON object")
 
     @staticmethod
     def of_service(argv: Sequence[str]) -> Optional[SimpleNamespace]:
-        """Return the options if these are the arguments of the systemd unit: argparse would take 10% of a scan."""
+        """Return the options if argv matches the systemd unit's arguments. This avoids argparse (10% of scan time)."""
         if len(argv) != 4 or list(argv[:3]) != ["detect", "--run", "--config"]:
             return None
-        asked = {"last": False, "rebaseline": False, "check_config": False, "yes": False, "json": False}
-        return SimpleNamespace(command="detect", start=Detect.run, run=True, config=argv[3], **asked)
+        defaults = {"last": False, "rebaseline": False, "check_config": False, "yes": False, "json": False}
+        return SimpleNamespace(command="detect", start=Detect.run, run=True, config=argv[3], **defaults)
 
     @staticmethod
     def run(options: Any, environ: Mapping[str, str], out: TextIO) -> int:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Errors of the agent's service that an operator can fix."""
+"""Agent service errors that an operator can fix."""
 
 from __future__ import annotations
 
@@ -9,4 +9,4 @@ from ..errors import CustodesError
 
 
 class ServiceError(CustodesError):
-    """The agent cannot be installed, or its service does not run. The message names the cause and the next step."""
+    """The agent cannot be installed, or its service is not running. The message gives the cause and the next step."""

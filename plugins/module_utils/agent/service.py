@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Install a command of the agent as a systemd service with a timer, verify it by a run, or remove it completely.
+"""Install an agent command as a systemd service with a timer, verify it with a test run, or remove it completely.
 
 All files are validated in a temporary folder before they replace anything. If a run is killed, the next run completes
 its work: it compares the existing files with the expected ones. Removal uses the configuration to find the other files,
@@ -42,7 +42,7 @@ Run = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]]
 """Runs a program with additional environment variables. Returns exit code, standard output, standard error."""
 
 FOLDERS = {"state_directory": 0o700, "log_directory": 0o700}
-"""Options of a configuration that name a folder. Missing folders are created."""
+"""Configuration options that specify a folder. Missing folders are created."""
 PURGED = {
     "state_directory": ("baseline.json*", "state.json*", LOCK, ".*.partial"),
     "log_directory": ("alerts.log*", "degraded-mode.log*", ".*.partial"),
@@ -52,20 +52,20 @@ JOURNAL_LINES = 20
 MOST = 10
 """Maximum number of findings, and of blind spots, to return for one host."""
 
-_ASKED = ("Id", "LoadState", "ActiveState", "UnitFileState", "NeedDaemonReload", "Result")
+_PROPERTIES = ("Id", "LoadState", "ActiveState", "UnitFileState", "NeedDaemonReload", "Result")
 
 Units = Mapping[str, Mapping[str, str]]
 
 
 class Outcome(NamedTuple):
-    """The changes, or in check mode the planned ones.
+    """The changes that were made (or, in check mode, would be made).
 
     Attributes:
-        changes: a short description of each; empty if everything was up to date.
-        diff: before and after of each file, without secrets.
-        report: of the last run; None if there is none.
+        changes: a short description of each change; empty if everything was up to date.
+        diff: each file's content before and after the change, without secrets.
+        report: the report from the last run, or None if there is none.
         ran: whether the service was started to verify a change or to repeat a failed run.
-        warnings: from systemd about the units.
+        warnings: systemd's warnings about the units.
     """
 
     changes: list[str]
@@ -76,13 +76,13 @@ class Outcome(NamedTuple):
 
 
 class Service:
-    """A command of the agent on this host.
+    """An agent command installed on this host.
 
     Args:
         wanted: the expected files.
         run: runs a program.
         root: folder to use as "/".
-        check: whether to change nothing. The new files are validated nevertheless.
+        check: whether to run in check mode. The new files are still validated.
     """
 
     def __init__(self, wanted: Wanted, run: Run, root: str = "/", *, check: bool = False) -> None:
@@ -93,15 +93,15 @@ class Service:
         self._warnings: list[str] = []
 
     def present(self, *, verify: bool = True) -> Outcome:
-        """Install, configure and start the service, and verify it by a run. Raises ServiceError and FileError."""
+        """Install, configure, start and test-run the service. Raises ServiceError and FileError."""
         self._preflight()
         wanted, agent = self.wanted, self.host.read(self.wanted.path)
         interpreter = wanted.interpreter or interpreter_of(agent) or PYTHON
-        every = files(self.host, wanted, agent, interpreter)
-        todo = [file for file in every if not self.host.is_as(file)]
+        all_files = files(self.host, wanted, agent, interpreter)
+        todo = [file for file in all_files if not self.host.is_as(file)]
         gone = orphans(self.host, wanted, credential_names(wanted.config) | set(wanted.credentials))
         if todo:
-            self._rehearse(every, todo, interpreter)
+            self._rehearse(all_files, todo, interpreter)
         self._folders()
         for file in todo:
             self._do(file.what, self.host.write, file)
@@ -109,7 +109,7 @@ class Service:
             self._do(f"credential {name} removed", self._remove, credential_path(name))
         units = self._systemd(todo)
         changed = bool(self._changes)
-        report, ran = (self._verified(units, every, changed=changed)) if verify else (None, False)
+        report, ran = (self._verified(units, all_files, changed=changed)) if verify else (None, False)
         return Outcome(self._changes, _diff(todo), report, ran, self._warnings)
 
     def absent(self, *, purge: bool = False) -> Outcome:
@@ -203,7 +203,7 @@ class Service:
 
     @contextmanager
     def _scratch(self) -> Iterator[Path]:
-        """Yield a temporary folder in memory, only for root and one run at a time. Delete the files of a killed run."""
+        """Yield a locked, root-only temporary folder in memory. Delete any files left by a killed run."""
         folder = self.host.path(f"/run/custodes-{self.wanted.command}.new")
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         handle = os.open(folder, os.O_RDONLY | os.O_NOFOLLOW)
@@ -223,12 +223,12 @@ class Service:
             shutil.rmtree(folder, ignore_errors=True)
             os.close(handle)
 
-    def _rehearse(self, every: Sequence[File], todo: Sequence[File], interpreter: str) -> None:
+    def _rehearse(self, all_files: Sequence[File], todo: Sequence[File], interpreter: str) -> None:
         """Validate the new configuration with the new agent, and the new units with systemd. Raises ServiceError."""
         with self._scratch() as folder:
             config, credentials = folder / "config" / "new.json", folder / "credentials"
             self._copy_credentials(credentials)
-            for file in every:
+            for file in all_files:
                 target = {
                     self.wanted.path: folder / "agent" / "custodes",
                     self.wanted.config_file: config,
@@ -245,7 +245,7 @@ class Service:
                 self._check_units(folder / "units")
 
     def _copy_credentials(self, folder: Path) -> None:
-        """Copy the credentials that the configuration names but that this task does not manage."""
+        """Copy the credentials that the configuration references but that this task does not manage."""
         for name in credential_names(self.wanted.config) - set(self.wanted.credentials):
             content = self.host.read(credential_path(name))
             if content:
@@ -254,7 +254,7 @@ class Service:
                     new.write(content)
 
     def _startable(self, file: File, interpreter: str) -> bytes:
-        """Return a unit with an existing program, as systemd checks that. At first the agent is not installed yet."""
+        """Return the content to validate. Until the agent exists, units point to Python so systemd accepts them."""
         if file.what.startswith("unit ") and not self._exists(self.wanted.path):
             return file.content.replace(f"={self.wanted.path} ".encode(), f"={interpreter} ".encode())
         return file.content
@@ -271,21 +271,21 @@ class Service:
         command = [interpreter, "-I", str(agent), self.wanted.command, "--check-config", "--config", str(config)]
         code, out, err = self._run(command, {"CREDENTIALS_DIRECTORY": str(credentials)})
         if code != 0:
-            said = (err or out).strip().replace(str(config), self.wanted.config_file)
-            said = said.replace(str(credentials), f"{CONFIG_FOLDER}/credentials")
-            raise ServiceError(f"The configuration is invalid: {said[-1500:]} Nothing was changed.")
+            output = (err or out).strip().replace(str(config), self.wanted.config_file)
+            output = output.replace(str(credentials), f"{CONFIG_FOLDER}/credentials")
+            raise ServiceError(f"The configuration is invalid: {output[-1500:]} Nothing was changed.")
 
     def _check_units(self, folder: Path) -> None:
         names = [str(folder / name) for name in sorted(self.wanted.units)]
         code, out, err = self._run(["systemd-analyze", "verify", "--man=no", *names], {"SYSTEMD_LOG_COLOR": "0"})
-        said = [line.replace(f"{folder}/", "") for line in (out + err).splitlines() if str(folder) in line]
+        output = [line.replace(f"{folder}/", "") for line in (out + err).splitlines() if str(folder) in line]
         # systemd only warns about an invalid value and ignores it, which could leave a timer that never fires. Unknown
-        # names are accepted: older versions of systemd do not know them all.
-        ignored = [line for line in said if "ignoring" in line and "Unknown" not in line]
+        # directives are accepted because older systemd versions do not support all of them.
+        ignored = [line for line in output if "ignoring" in line and "Unknown" not in line]
         if code != 0 or ignored:
-            text = "\n".join(ignored or said) or (out + err).strip()
+            text = "\n".join(ignored or output) or (out + err).strip()
             raise ServiceError(f"systemd rejects these units: {text[-1500:]}\nNothing was changed.")
-        self._warnings += said
+        self._warnings += output
 
     def _systemctl(self, *arguments: str) -> str:
         code, out, err = self._run(["systemctl", *arguments], {})
@@ -296,7 +296,7 @@ class Service:
     def _ask(self) -> dict[str, dict[str, str]]:
         """Return properties of the service and the timer, by unit name."""
         names = [self.wanted.service, self.wanted.timer]
-        blocks = self._systemctl("show", f"--property={','.join(_ASKED)}", *names).split("\n\n")
+        blocks = self._systemctl("show", f"--property={','.join(_PROPERTIES)}", *names).split("\n\n")
         units = [dict(line.split("=", 1) for line in block.splitlines() if "=" in line) for block in blocks]
         by_name = {unit.get("Id"): unit for unit in units}
         return {name: by_name.get(name, {}) for name in names}
@@ -316,11 +316,13 @@ class Service:
             self._do("timer restarted", self._systemctl, "restart", timer)
         return units
 
-    def _verified(self, units: Units, every: Sequence[File], *, changed: bool) -> tuple[Optional[dict[str, Any]], bool]:
-        """Return the report of a run with all current files, and whether it was started now. Raises ServiceError."""
+    def _verified(
+        self, units: Units, all_files: Sequence[File], *, changed: bool
+    ) -> tuple[Optional[dict[str, Any]], bool]:
+        """Return a run report for the current files, and whether a new run was needed. Raises ServiceError."""
         state = units[self.wanted.service]
         report = self._last()
-        fresh = report is not None and not report.get("problem") and self._is_newer(report, every)
+        fresh = report is not None and not report.get("problem") and self._is_newer(report, all_files)
         if self._check or (not changed and fresh and state.get("Result", "success") == "success"):
             return report, False
         if state.get("ActiveState") == "activating":
@@ -344,11 +346,11 @@ class Service:
             return report if isinstance(report, dict) and report else None
         return None
 
-    def _is_newer(self, report: Mapping[str, Any], every: Sequence[File]) -> bool:
-        """Return whether the run started after the last file was written. Its start time has whole seconds."""
+    def _is_newer(self, report: Mapping[str, Any], all_files: Sequence[File]) -> bool:
+        """Return whether the run started after the last file was written. The resolution is one second."""
         with suppress(ValueError, OSError):
             started = datetime.fromisoformat(str(report.get("started")).replace("Z", "+00:00")).timestamp()
-            return all(int(self.host.path(file.path).lstat().st_mtime) <= started for file in every)
+            return all(int(self.host.path(file.path).lstat().st_mtime) <= started for file in all_files)
         return False
 
     def _why(self, err: str, report: Optional[Mapping[str, Any]]) -> str:
@@ -356,24 +358,24 @@ class Service:
         unit = [f"--unit={service}", f"--lines={JOURNAL_LINES}", "--output=cat", "--no-pager"]
         journal = self._run(["journalctl", *unit], {})[1].strip()
         problem = str((report or {}).get("problem") or "").strip()
-        said = problem or err.strip() or "The run wrote no report."
+        output = problem or err.strip() or "The run wrote no report."
         return (
-            f"Everything is installed, but the first run failed: {said}\nEnd of the journal:\n{journal[-3000:]}\n"
+            f"Everything is installed, but the first run failed: {output}\nEnd of the journal:\n{journal[-3000:]}\n"
             f"Fix the cause, then run this again. To test on the host: systemctl start {service}"
         )
 
 
 def summarize(report: Optional[Mapping[str, Any]]) -> dict[str, Any]:
-    """Reduce a run's report to a size that suits a roll-out over many hosts. Keep the most severe findings."""
+    """Reduce a run's report to a size that suits a rollout to many hosts. Keep the most severe findings."""
     report = report or {}
-    order = {severity: place for place, severity in enumerate(reversed(SEVERITIES))}
-    findings = sorted(report.get("findings") or [], key=lambda one: order.get(one.get("severity"), len(order)))
+    order = {severity: rank for rank, severity in enumerate(reversed(SEVERITIES))}
+    findings = sorted(report.get("findings") or [], key=lambda finding: order.get(finding.get("severity"), len(order)))
     kept = ("rule", "severity", "subject", "summary", "state", "first_seen")
     return {
         "version": report.get("version"),
         "baseline": report.get("baseline"),
         "counts": report.get("counts") or {},
-        "findings": [{name: one.get(name) for name in kept} for one in findings[:MOST]],
+        "findings": [{name: finding.get(name) for name in kept} for finding in findings[:MOST]],
         "blind": list(report.get("blind") or [])[:MOST],
         "log_store": report.get("log_store"),
     }

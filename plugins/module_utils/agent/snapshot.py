@@ -30,7 +30,7 @@ class Snapshot:
 
     @staticmethod
     def options(parser: argparse.ArgumentParser) -> None:
-        """Add the options of this command."""
+        """Add this command's options."""
         what = parser.add_mutually_exclusive_group(required=True)
         what.add_argument("--once", action="store_true", help="take one snapshot now")
         what.add_argument("--check-config", action="store_true", help="only validate the configuration")
@@ -47,7 +47,7 @@ class Snapshot:
     def run(options: argparse.Namespace, environ: Mapping[str, str], out: TextIO) -> int:
         """Run this command. Return the exit code. Raises ConfigError."""
         if sys.flags.no_site:
-            # The agent starts without site-packages to make detection faster. This command needs the packages there.
+            # The agent starts without site-packages to make detection faster. This command needs those packages.
             import site  # noqa: PLC0415
 
             site.main()
@@ -111,11 +111,11 @@ def snapshot_text(report: Mapping[str, Any]) -> str:
     if snapshot:
         keys = sum(snapshot["key_counts"].values())
         lines.append(f"  {snapshot['size']} bytes, Raft index {snapshot['index']}, {keys} keys")
-    for one in report["destinations"]:
-        what = "verified" if one["verified"] else "no new snapshot"
-        kept = "unknown" if one["kept"] is None else one["kept"]
-        lines.append(f"  {one['label']}: {what}, {kept} kept, {len(one['pruned'])} pruned")
-        lines += [f"    {one['prune_problem']}"] if one["prune_problem"] else []
+    for destination in report["destinations"]:
+        what = "verified" if destination["verified"] else "no new snapshot"
+        kept = "unknown" if destination["kept"] is None else destination["kept"]
+        lines.append(f"  {destination['label']}: {what}, {kept} kept, {len(destination['pruned'])} pruned")
+        lines += [f"    {destination['prune_problem']}"] if destination["prune_problem"] else []
     lines += [f"  {report['skipped']}"] if report["skipped"] else []
     lines += [f"  Warning: {warning}" for warning in report["warnings"]]
     lines += [f"  {report['problem']}"] if report["problem"] else []

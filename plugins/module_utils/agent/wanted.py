@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The files of one command of the agent on a host: expected and existing content, and diffs without secrets."""
+"""Compare the expected and existing files for an agent command, and build diffs that hide secrets."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from .errors import ServiceError
 CONFIG_FOLDER, UNITS_FOLDER = "/etc/custodes", "/etc/systemd/system"
 MASK = "(hidden)"
 PYTHON = "/usr/bin/python3"
-"""Python for the agent if none is configured and no agent is installed."""
+"""Interpreter to use if none is configured and no agent is installed."""
 
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]*\Z")
 
@@ -30,9 +30,9 @@ class Wanted(NamedTuple):
     """The expected state.
 
     Attributes:
-        command: of the agent, such as "detect".
-        path: of the agent.
-        interpreter: Python for the agent; None keeps that of the installed agent.
+        command: the agent command, such as "detect".
+        path: path to the agent executable.
+        interpreter: the Python interpreter for the agent. None keeps the installed agent's interpreter.
         config: content of the command's configuration file.
         credentials: secrets by name.
         units: content of the systemd units by name: exactly one service and one timer.
@@ -58,7 +58,7 @@ class Wanted(NamedTuple):
         return f"{CONFIG_FOLDER}/{self.command}.json"
 
     def check(self) -> None:
-        """Raise ServiceError for invalid names, and if the units are not one service and one timer."""
+        """Raise ServiceError if a name is invalid or the units are not exactly one service and one timer."""
         for name in (self.command, *self.credentials, *self.units):
             if not _NAME.match(name):
                 raise ServiceError(f"{name!r:.100} is not a valid name. Use letters, digits, '_', '.' and '-'.")
@@ -88,13 +88,13 @@ class File(NamedTuple):
 
 
 class Host:
-    """The files of a host. `root` is the folder to use as "/"."""
+    """Access to a host's files. `root` is the folder to use as "/"."""
 
     def __init__(self, root: str = "/") -> None:
         self.root = root
 
     def path(self, path: str) -> Path:
-        """Return the real location of a path of the host."""
+        """Return the real location of a host path."""
         return Path(self.root, path.lstrip("/"))
 
     def read(self, path: str) -> bytes:
@@ -107,7 +107,7 @@ class Host:
             raise ServiceError(f"Cannot read {path}: {explain(error)}. This task needs root (become).") from error
 
     def json(self, path: str) -> dict[str, Any]:
-        """Return the content of a configuration; empty if it is missing or invalid, because it will be replaced."""
+        """Return a parsed configuration. A missing or invalid file is treated as empty because it will be replaced."""
         with suppress(FileNotFoundError, FileError):
             return read_json(self.path(path))
         return {}
@@ -140,14 +140,14 @@ class Host:
 
 
 def interpreter_of(agent: bytes) -> Optional[str]:
-    """Return the Python in the first line of an installed agent; None if the content is not an agent."""
+    """Return the interpreter from an installed agent's shebang line, or None if the content is not an agent."""
     first = agent[:300].split(b"\n", 1)[0]
     found = re.match(rb"#!(/\S+) -IS?\Z", first)
     return os.fsdecode(found.group(1)) if found else None
 
 
 def files(host: Host, wanted: Wanted, agent: bytes, interpreter: str) -> list[File]:
-    """Return all expected files in the order of writing. The units come last, because they use the other files.
+    """Return all expected files in write order. The units come last, because they use the other files.
 
     Unchanged credentials are included. The diffs do not contain the credentials.
     """
@@ -155,8 +155,8 @@ def files(host: Host, wanted: Wanted, agent: bytes, interpreter: str) -> list[Fi
     found = [File(wanted.path, new, zipapp.MODE, "agent", zipapp.describe(agent), zipapp.describe(new))]
     for name, value in sorted(wanted.credentials.items()):
         path = credential_path(name)
-        there = MASK if host.path(path).exists() else ""
-        found.append(File(path, str(value).encode(), 0o600, f"credential {name}", there, f"{MASK}, new"))
+        existing = MASK if host.path(path).exists() else ""
+        found.append(File(path, str(value).encode(), 0o600, f"credential {name}", existing, f"{MASK}, new"))
     config = (json.dumps(wanted.config, indent=2, sort_keys=True, ensure_ascii=False) + "\n").encode()
     before = shown(host.json(wanted.config_file))
     found.append(File(wanted.config_file, config, 0o600, "configuration", before, shown(wanted.config)))
@@ -195,7 +195,7 @@ def orphans(host: Host, wanted: Wanted, kept: set[str]) -> list[str]:
 
 
 def inline_secrets(config: Any, *, webhook: bool = False) -> Iterator[str]:
-    """Yield the secrets that the configuration itself contains. The URL of a webhook is one, too."""
+    """Yield the secrets stored inline in the configuration, including webhook URLs."""
     if isinstance(config, list):
         for item in config:
             yield from inline_secrets(item, webhook=webhook)
@@ -208,7 +208,7 @@ def inline_secrets(config: Any, *, webhook: bool = False) -> Iterator[str]:
 
 
 def shown(config: Mapping[str, Any]) -> str:
-    """Format a configuration for a diff: JSON without secrets; "" for an empty one."""
+    """Format a configuration for a diff as JSON with secrets masked. Return "" if it is empty."""
     return json.dumps(_masked(config), indent=2, sort_keys=True, ensure_ascii=False) + "\n" if config else ""
 
 

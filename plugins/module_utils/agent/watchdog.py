@@ -28,7 +28,7 @@ class Watchdog:
 
     @staticmethod
     def options(parser: argparse.ArgumentParser) -> None:
-        """Add the options of this command."""
+        """Add this command's options."""
         what = parser.add_mutually_exclusive_group(required=True)
         what.add_argument("--run", action="store_true", help="check the servers and notify, as the service does")
         what.add_argument("--last", action="store_true", help="print the report of the last run without a new check")

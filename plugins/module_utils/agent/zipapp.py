@@ -4,7 +4,7 @@
 """Build the agent as one executable file (PEP 441) from the code that is running now.
 
 The file also contains the byte code. Otherwise zipimport would compile every file at each start, which would double the
-duration of a host scan. Another version of Python, after an update of the host, ignores the byte code and uses the
+duration of a host scan. If a host upgrade changes the Python version, Python ignores the byte code and uses the
 source.
 """
 
@@ -24,7 +24,7 @@ from typing import Optional
 
 from ..host.files import FileError, explain, new_file
 
-# Ansible therefore sends the command line and everything that it imports to the host, with each module that imports
+# This import makes Ansible send the CLI and all its dependencies to the host with every module that imports
 # this file.
 from . import cli
 
@@ -50,18 +50,18 @@ json.dump(compiled, sys.stdout)
 _COMPILE_SECONDS = 60
 
 
-def read_running(path: str) -> bytes:
-    """Return a file of the package that contains this module, by its path in it. Raises OSError if it does not exist.
+def read_package_file(path: str) -> bytes:
+    """Return a file from this package, given its package-relative path. Raises OSError if it does not exist.
 
-    It asks the loader, not the file system, because Ansible runs modules from a zip file.
+    This uses the import loader rather than the file system because Ansible runs modules from a zip file.
     """
     root = os.path.dirname(os.path.dirname(__file__))
     data: bytes = __loader__.get_data(os.path.join(root, *path.split("/")))  # type: ignore[name-defined]
     return data
 
 
-def sources(read: Read = read_running) -> dict[str, bytes]:
-    """Return the command line's file and its imports from this package, by path. Packages end in ``__init__.py``."""
+def sources(read: Read = read_package_file) -> dict[str, bytes]:
+    """Return the CLI module and its imports from this package, by path. Packages end in ``__init__.py``."""
     found: dict[str, bytes] = {}
     waiting = {tuple(cli.__name__.split(".")[-2:])}
     while waiting:
@@ -90,7 +90,7 @@ def _parents(path: str) -> Iterator[str]:
 
 
 def _imported(code: bytes, package: tuple[str, ...]) -> set[tuple[str, ...]]:
-    """Return relative imports of a file, also those within functions. Some of the names may not be modules."""
+    """Return a file's relative imports, including those inside functions. Some of the names may not be modules."""
     found: set[tuple[str, ...]] = set()
     for node in ast.walk(ast.parse(code)):
         if isinstance(node, ast.ImportFrom) and node.level:
@@ -102,13 +102,13 @@ def _imported(code: bytes, package: tuple[str, ...]) -> set[tuple[str, ...]]:
     return found - {()}
 
 
-def build(interpreter: str, read: Read = read_running, *, compiled: bool = True) -> bytes:
+def build(interpreter: str, read: Read = read_package_file, *, compiled: bool = True) -> bytes:
     """Build the executable file.
 
     Args:
-        interpreter: path of the Python that runs it, isolated from the environment and the user's own packages.
-        read: gives a file of the package.
-        compiled: with that Python's byte code; where it is not on this host, there is none.
+        interpreter: path to the Python interpreter. It runs isolated from the environment and user site-packages.
+        read: returns the content of a package file.
+        compiled: whether to include byte code. It is omitted if the interpreter is not installed on this host.
 
     Raises FileError for a path that the kernel would not accept.
     """
@@ -133,7 +133,7 @@ def _packaged(read: Read) -> dict[str, bytes]:
 
 
 def byte_code(interpreter: str, files: Mapping[str, bytes]) -> dict[str, bytes]:
-    """Compile the sources with this Python. Return ``x.pyc`` for each ``x.py``; empty if the Python cannot run.
+    """Compile the sources with `interpreter`. Return ``x.pyc`` for each ``x.py``, or {} if it cannot run.
 
     The result is reproducible: a new process with a fixed hash seed compiles the sources each time.
     """
@@ -155,7 +155,7 @@ def byte_code(interpreter: str, files: Mapping[str, bytes]) -> dict[str, bytes]:
 
 
 def interpreter_of(content: bytes) -> Optional[str]:
-    """Return the Python of an installed agent; None if the content is not an agent."""
+    """Return an installed agent's interpreter, or None if the content is not an agent."""
     first = content.split(b"\n", 1)[0]
     words = first[2:].split() if first.startswith(b"#!") else []
     return os.fsdecode(words[0]) if words else None
@@ -172,7 +172,7 @@ def describe(content: bytes) -> str:
 
 
 def installed(dest: Path) -> tuple[bytes, int]:
-    """Return content and mode of the existing file; empty and 0 if there is none. Raises FileError."""
+    """Return the file's content and mode, or (b"", 0) if it does not exist. Raises FileError."""
     try:
         return dest.read_bytes(), dest.stat().st_mode & 0o7777
     except FileNotFoundError:

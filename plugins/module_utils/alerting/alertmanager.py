@@ -19,16 +19,16 @@ from .errors import AlertingError
 
 NULL_RECEIVER = "null"
 JSM = "https://api.atlassian.com/jsm/ops/integration/"
-"""Jira Service Management accepts Opsgenie's API below this address."""
+"""Jira Service Management serves an Opsgenie-compatible API at this base URL."""
 GROUP_BY = {"critical": ["..."], "warning": ["alertname", "cluster", "instance"]}
 """Critical alerts are not grouped: an alert that joins a group that was already notified waits for group_interval."""
 GROUP_WAIT = {"critical": "10s", "warning": "10s"}
-"""Counts towards the two minutes that every alert may take from the fault to the receiver."""
+"""This delay counts toward the two-minute budget between a fault and its notification."""
 REPEAT = {"critical": "1h", "warning": "12h"}
 HEARTBEAT = {"group_wait": "0s", "group_interval": "1m", "repeat_interval": "30s"}
-"""repeat_interval has to be shorter than group_interval: if they are equal, only every second one is sent (tried)."""
+"""repeat_interval must be shorter than group_interval. In tests, equal values skipped every other heartbeat."""
 SMTP = ("smarthost", "from", "hello", "auth_username", "auth_identity", "require_tls")
-"""The mail options that are not secrets. Alertmanager's `global` section has them with the prefix smtp_."""
+"""Non-secret email options. They go in Alertmanager's `global` section with an smtp_ prefix."""
 
 Receiver = dict[str, Any]
 
@@ -38,7 +38,7 @@ class Secrets:
 
     Args:
         values: the secrets by name.
-        folder: the directory that has one file for each secret, with the secret's name.
+        folder: the directory that contains one file per secret, named after the secret.
 
     Attributes:
         used: the names of the secrets that the configuration reads from files.
@@ -49,47 +49,47 @@ class Secrets:
         self._folder = folder
         self.used: set[str] = set()
 
-    def file(self, name: str, whose: str) -> str:
+    def file(self, name: str, owner: str) -> str:
         """Return the path of the secret's file. Raises AlertingError."""
-        self.value(name, whose)
+        self.value(name, owner)
         self.used.add(name)
         return f"{self._folder}/{name}"
 
-    def value(self, name: str, whose: str) -> str:
-        """Return the secret without surrounding whitespace, such as the line break of a prompt or a file.
+    def value(self, name: str, owner: str) -> str:
+        """Return the secret without surrounding whitespace, such as a trailing newline from a prompt or file.
 
-        Raises AlertingError, which has the secret's name and never its value.
+        Raises AlertingError. The message includes the secret's name but never its value.
         """
         if not re.fullmatch(r"[A-Za-z0-9_-][A-Za-z0-9_.-]*", str(name)):
             raise AlertingError(
-                f"{whose} uses the secret name {name!r:.60}, which is not a valid file name: use letters, digits, _, "
+                f"{owner} uses the secret name {name!r:.60}, which is not a valid file name: use letters, digits, _, "
                 "- and ."
             )
         if name not in self._values:
             known = ", ".join(sorted(self._values)) or "none"
-            raise AlertingError(f"{whose} uses the secret {name}, which does not exist. Defined secrets: {known}.")
+            raise AlertingError(f"{owner} uses the secret {name}, which does not exist. Defined secrets: {known}.")
         value = self._values[name]
         if not isinstance(value, str) or not value.strip():
-            raise AlertingError(f"{whose} needs the secret {name}, which is empty or not a string.")
+            raise AlertingError(f"{owner} needs the secret {name}, which is empty or not a string.")
         if len(value.strip().splitlines()) > 1:
             # Alertmanager would report this only when it sends the next notification.
             raise AlertingError(
-                f"{whose} uses the secret {name}, which has more than one line. Remove the line breaks."
+                f"{owner} uses the secret {name}, which has more than one line. Remove the line breaks."
             )
         return value.strip()
 
 
 def configuration(options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
-    """Return the whole configuration, for YAML or JSON.
+    """Return the whole configuration, ready to serialize as YAML or JSON.
 
     Args:
         options: `receivers` by name; `default`, `critical` and `watchdog`, lists of receiver names; `smtp`, the global
             mail options.
         secrets: the secrets that the receivers use.
 
-    Raises AlertingError, which names the receiver and the option.
+    Raises AlertingError. The message identifies the receiver and the option.
     """
-    receivers = {name: _receiver(name, given, secrets) for name, given in options["receivers"].items()}
+    receivers = {name: _receiver(name, settings, secrets) for name, settings in options["receivers"].items()}
     for part in ("default", "critical", "watchdog"):
         _check_part(part, options[part], options["receivers"])
     if not options["critical"]:
@@ -97,7 +97,7 @@ def configuration(options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any
             "No receiver gets critical alerts. Name at least one receiver in 'critical', preferably two."
         )
     smtp = _smtp(options.get("smtp") or {}, secrets)
-    mails = [name for name, given in options["receivers"].items() if given["type"] == "email"]
+    mails = [name for name, settings in options["receivers"].items() if settings["type"] == "email"]
     if mails and not smtp:
         raise AlertingError(f"The receiver {mails[0]} sends mail, but 'smtp' does not set smarthost and from.")
     routes = [_heartbeat_route(name, options["receivers"][name]) for name in options["watchdog"]]
@@ -110,7 +110,7 @@ def configuration(options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any
         "route": {"receiver": NULL_RECEIVER, "routes": routes},
         "receivers": [*receivers.values(), {"name": NULL_RECEIVER}],
         "inhibit_rules": [
-            # While a node is down, do not notify about its consequences.
+            # While a node is down, suppress the alerts that its failure causes.
             {
                 "source_matchers": ['alertname="VaultDown"'],
                 "target_matchers": ['alertname=~"VaultAutopilotUnhealthy|VaultNoFailureTolerance"'],
@@ -138,9 +138,9 @@ def _check_part(part: str, names: Sequence[str], receivers: Mapping[str, Any]) -
             raise AlertingError(
                 f"'{part}' names the receiver {name} of the type heartbeat, which does not notify on-call."
             )
-    twice = next((name for name in names if list(names).count(name) > 1), None)
-    if twice:
-        raise AlertingError(f"'{part}' names the receiver {twice} twice, which is not a second path.")
+    duplicate = next((name for name in names if list(names).count(name) > 1), None)
+    if duplicate:
+        raise AlertingError(f"'{part}' names the receiver {duplicate} twice, which is not a second path.")
 
 
 def _waits(severity: str) -> dict[str, Any]:
@@ -157,7 +157,7 @@ def _route(name: str, matcher: str, waits: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _heartbeat_route(name: str, receiver: Mapping[str, Any]) -> dict[str, Any]:
-    """Match every Watchdog, or that of one Prometheus: otherwise a running server hides that the other one stopped."""
+    """Route Watchdog alerts, optionally for one Prometheus only, so a healthy server cannot mask a failed one."""
     route = _route(name, 'alertname="Watchdog"', HEARTBEAT)
     if "prometheus" in receiver:
         # Matchers are quoted like JSON strings.
@@ -165,15 +165,15 @@ def _heartbeat_route(name: str, receiver: Mapping[str, Any]) -> dict[str, Any]:
     return route
 
 
-def _smtp(given: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
-    options = dict(given)
+def _smtp(settings: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
+    options = dict(settings)
     password = options.pop("auth_password_secret", None)
     unknown = sorted(options.keys() - set(SMTP))
     if unknown:
         raise AlertingError(
             f"'smtp' has no option {unknown[0]}. Valid options: {', '.join((*SMTP, 'auth_password_secret'))}."
         )
-    missing = [name for name in ("smarthost", "from") if given and not options.get(name)]
+    missing = [name for name in ("smarthost", "from") if settings and not options.get(name)]
     if missing:
         raise AlertingError(f"'smtp' does not set {missing[0]}, which is required.")
     if password:
@@ -181,12 +181,12 @@ def _smtp(given: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     return {f"smtp_{name}": value for name, value in options.items()}
 
 
-def _receiver(name: str, given: Any, secrets: Secrets) -> Receiver:
+def _receiver(name: str, settings: Any, secrets: Secrets) -> Receiver:
     if name == NULL_RECEIVER:
-        raise AlertingError(f"A receiver must not have the name {name}: the receiver without notifications has it.")
-    if not isinstance(given, Mapping):
+        raise AlertingError(f"A receiver must not have the name {name}: it is reserved for discarding alerts.")
+    if not isinstance(settings, Mapping):
         raise AlertingError(f"The receiver {name} is not a dictionary with a type and its options.")
-    options = dict(given)
+    options = dict(settings)
     kind = options.pop("type", None)
     if kind not in _KINDS:
         raise AlertingError(f"The receiver {name} has the unknown type {kind!r:.40}. Valid types: {', '.join(_KINDS)}.")
@@ -202,7 +202,7 @@ def _receiver(name: str, given: Any, secrets: Secrets) -> Receiver:
     return {"name": name, key: [shape(f"The receiver {name}", options, secrets)]}
 
 
-def _http_url(whose: str, url: Any, what: str) -> str:
+def _http_url(owner: str, url: Any, what: str) -> str:
     try:
         parts = urlsplit(url if isinstance(url, str) else "")
         good = parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0
@@ -210,18 +210,18 @@ def _http_url(whose: str, url: Any, what: str) -> str:
         good = False
     if not good or re.search(r"\s", url):
         # The URL is not shown, because it may be a secret.
-        raise AlertingError(f"{whose}: {what} is not an http:// or https:// URL with a host.")
+        raise AlertingError(f"{owner}: {what} is not an http:// or https:// URL with a host.")
     return str(url)
 
 
-def _webhook(whose: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
+def _webhook(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     if ("url" in options) == ("url_secret" in options):
-        raise AlertingError(f"{whose} needs either url or url_secret, the name of a secret.")
+        raise AlertingError(f"{owner} needs either url or url_secret, the name of a secret.")
     secret = options.get("url_secret")
-    url = _http_url(whose, secrets.value(secret, whose) if secret else options["url"], secret or "url")
+    url = _http_url(owner, secrets.value(secret, owner) if secret else options["url"], secret or "url")
     token = options.get("token_secret")
     kind = options.get("token_type", "Bearer")
-    authorization = {"type": kind, "credentials_file": secrets.file(token, whose)} if token else None
+    authorization = {"type": kind, "credentials_file": secrets.file(token, owner)} if token else None
     return {"url": url, "send_resolved": True, **_http(authorization, options.get("ca_cert"))}
 
 
@@ -232,36 +232,36 @@ def _http(authorization: Optional[dict[str, str]], ca_cert: Optional[str]) -> di
     return {"http_config": config} if config else {}
 
 
-def _heartbeat(whose: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
+def _heartbeat(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     name = options.get("prometheus", "any")
     if not isinstance(name, str) or not name.strip():
-        raise AlertingError(f"{whose}: 'prometheus' is not a name. Give the label prometheus of one server's Watchdog.")
-    return {**_webhook(whose, options, secrets), "send_resolved": False}
+        raise AlertingError(f"{owner}: 'prometheus' is not a name. Use the prometheus label from a Watchdog alert.")
+    return {**_webhook(owner, options, secrets), "send_resolved": False}
 
 
-def _slack(whose: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
+def _slack(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     channel = {"channel": options["channel"]} if "channel" in options else {}
     text = "{{ range .Alerts }}{{ .Annotations.summary }} {{ .Annotations.runbook_url }}\n{{ end }}"
-    _http_url(whose, secrets.value(options["url_secret"], whose), options["url_secret"])
-    return {"api_url_file": secrets.file(options["url_secret"], whose), "send_resolved": True, "text": text, **channel}
+    _http_url(owner, secrets.value(options["url_secret"], owner), options["url_secret"])
+    return {"api_url_file": secrets.file(options["url_secret"], owner), "send_resolved": True, "text": text, **channel}
 
 
-def _pagerduty(whose: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
-    return {"routing_key_file": secrets.file(options["key_secret"], whose), "send_resolved": True}
+def _pagerduty(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
+    return {"routing_key_file": secrets.file(options["key_secret"], owner), "send_resolved": True}
 
 
-def _opsgenie(whose: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
-    address = {"api_url": _http_url(whose, options["api_url"], "api_url")} if "api_url" in options else {}
-    return {"api_key_file": secrets.file(options["key_secret"], whose), "send_resolved": True, **address}
+def _opsgenie(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
+    address = {"api_url": _http_url(owner, options["api_url"], "api_url")} if "api_url" in options else {}
+    return {"api_key_file": secrets.file(options["key_secret"], owner), "send_resolved": True, **address}
 
 
-def _jsm(whose: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
-    return _opsgenie(whose, {"api_url": JSM, **options}, secrets)
+def _jsm(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
+    return _opsgenie(owner, {"api_url": JSM, **options}, secrets)
 
 
-def _email(whose: str, options: Mapping[str, Any], _secrets: Secrets) -> dict[str, Any]:
+def _email(owner: str, options: Mapping[str, Any], _secrets: Secrets) -> dict[str, Any]:
     if not isinstance(options["to"], str) or "@" not in options["to"]:
-        raise AlertingError(f"{whose}: 'to' is not a mail address.")
+        raise AlertingError(f"{owner}: 'to' is not a mail address.")
     return {"to": options["to"], "send_resolved": True}
 
 
@@ -269,7 +269,7 @@ _HOOK = ("url", "url_secret", "token_secret", "token_type", "ca_cert")
 _Kind = tuple[str, tuple[str, ...], tuple[str, ...], Callable[[str, Mapping[str, Any], Secrets], dict[str, Any]]]
 _KINDS: dict[str, _Kind] = {
     "webhook": ("webhook_configs", (), _HOOK, _webhook),
-    # Every service that expects regular POST requests: healthchecks.io, Dead Man's Snitch, Opsgenie's heartbeats.
+    # For any service that expects regular POST requests: healthchecks.io, Dead Man's Snitch, Opsgenie's heartbeats.
     "heartbeat": ("webhook_configs", (), (*_HOOK, "prometheus"), _heartbeat),
     "slack": ("slack_configs", ("url_secret",), ("channel",), _slack),
     "pagerduty": ("pagerduty_configs", ("key_secret",), (), _pagerduty),

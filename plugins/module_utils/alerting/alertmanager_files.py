@@ -27,13 +27,13 @@ from .prometheus import Http
 
 HEADER = b"# Written by custodes.security_dr.alertmanager_config, which replaces all of it. Previous file: *.orig\n"
 SECRETS = "alertmanager-secrets"
-"""The directory of the secrets, next to the configuration."""
+"""The secrets directory, located next to the configuration."""
 FILE_MODE = 0o640
 FOLDER_MODE = 0o750
 LONGEST = 1024 * 1024
 """Maximum size of a configuration or a secret, in bytes."""
 PAUSE = 0.5
-"""Seconds between two connection attempts."""
+"""Seconds between connection attempts."""
 
 
 class Running:
@@ -41,8 +41,8 @@ class Running:
 
     Args:
         url: the base URL, with the path of a reverse proxy if there is one.
-        ca_cert: path of the CA certificates in PEM; None uses the system's.
-        patience: seconds to wait until an Alertmanager that was just started answers.
+        ca_cert: path to a PEM CA bundle. None uses the system trust store.
+        patience: seconds to wait for a newly started Alertmanager to respond.
 
     Raises AlertingError.
     """
@@ -90,7 +90,7 @@ class Running:
 
 
 def hash_of(data: bytes) -> int:
-    """Return the value that alertmanager_config_hash has for this file: the first 48 bits of its MD5, little-endian."""
+    """Return the alertmanager_config_hash value for this file: the first 48 bits of its MD5, little-endian."""
     return int.from_bytes(hashlib.md5(data, usedforsecurity=False).digest()[:6], "little")
 
 
@@ -100,7 +100,7 @@ def text_of(config: Mapping[str, Any]) -> bytes:
 
 
 def shown(content: Optional[Content]) -> str:
-    """Return a configuration for the diff: webhook URLs without their path, nothing that the module did not write."""
+    """Return a configuration for the diff. Hide webhook URL paths and any content that the module did not write."""
     if content is None:
         return ""
     if not content.data.startswith(HEADER):
@@ -123,7 +123,7 @@ class ConfigFiles:
         dest: path of the configuration, as in Alertmanager's --config.file.
         group: the group that Alertmanager runs as.
         check: runs amtool on a file and returns its exit code and output.
-        running: the Alertmanager to reload and verify; None skips both.
+        running: the Alertmanager to reload and verify; None skips both steps.
 
     Its methods raise AlertingError, and FileError if a file cannot be read or written.
     """
@@ -147,20 +147,22 @@ class ConfigFiles:
 
     def wanted(self, config: bytes, secrets: Mapping[str, str]) -> list[Change]:
         """Return the changes for state=present: first the secrets, then the configuration, then the files to remove."""
-        now = read(self.dest, LONGEST)
-        every = [self._file(os.path.join(self.secrets_folder, name), text.encode()) for name, text in secrets.items()]
-        if now and not now.data.startswith(HEADER):
-            every.append(Change(self._original, read(self._original, LONGEST), now))
-        every.append(self._file(self.dest, config))
-        every += self._secrets_gone(secrets)
-        return [one for one in every if one.before != one.after]
+        current = read(self.dest, LONGEST)
+        candidates = [
+            self._file(os.path.join(self.secrets_folder, name), text.encode()) for name, text in secrets.items()
+        ]
+        if current and not current.data.startswith(HEADER):
+            candidates.append(Change(self._original, read(self._original, LONGEST), current))
+        candidates.append(self._file(self.dest, config))
+        candidates += self._secrets_gone(secrets)
+        return [change for change in candidates if change.before != change.after]
 
     def unwanted(self) -> list[Change]:
         """Return the changes for state=absent, which restore the configuration from before the first run."""
-        now, original = read(self.dest, LONGEST), read(self._original, LONGEST)
-        if now is None or not now.data.startswith(HEADER):
-            # A run that was interrupted has restored the configuration, but not removed the other files.
-            left = [Change(self._original, original, None)] if original and original == now else []
+        current, original = read(self.dest, LONGEST), read(self._original, LONGEST)
+        if current is None or not current.data.startswith(HEADER):
+            # An interrupted run may have restored the configuration without removing the other files.
+            left = [Change(self._original, original, None)] if original and original == current else []
             return [*left, *self._secrets_gone(())]
         if original is None:
             raise AlertingError(
@@ -168,7 +170,7 @@ class ConfigFiles:
                 f"another {self.dest}, or remove Alertmanager."
             )
         return [
-            Change(self.dest, now, original),
+            Change(self.dest, current, original),
             Change(self._original, original, None),
             *self._secrets_gone(()),
         ]
@@ -188,63 +190,63 @@ class ConfigFiles:
 
     def check(self, changes: Sequence[Change]) -> None:
         """Run amtool on the configuration, in a temporary file that Alertmanager does not read."""
-        after = next((one.after for one in changes if one.path == self.dest), None)
+        after = next((change.after for change in changes if change.path == self.dest), None)
         if after is None:
             return
         trial = f"{self.dest}.{os.getpid()}.trial"
         try:
             put(trial, after._replace(mode=0o600))
-            code, said = self._check(trial)
+            code, output = self._check(trial)
         finally:
             with suppress(FileNotFoundError):
                 os.unlink(trial)
         if code != 0:
-            said = said.replace(trial, self.dest).strip()[-1500:]
-            raise AlertingError(f"amtool rejects {self.dest}: {said} Nothing was changed.")
+            output = output.replace(trial, self.dest).strip()[-1500:]
+            raise AlertingError(f"amtool rejects {self.dest}: {output} Nothing was changed.")
 
     def stale(self, changes: Sequence[Change]) -> bool:
-        """Return whether Alertmanager runs with a configuration other than the wanted one."""
+        """Return whether Alertmanager is running with a configuration other than the desired one."""
         if self._running is None:
             return False
-        after = next((one.after for one in changes if one.path == self.dest), None) or read(self.dest, LONGEST)
+        after = next((change.after for change in changes if change.path == self.dest), None) or read(self.dest, LONGEST)
         return after is not None and self._running.config_hash() != hash_of(after.data)
 
     def apply(self, changes: Sequence[Change]) -> None:
         """Write the files, reload Alertmanager and verify that it uses them. On failure, restore all files."""
-        there = os.path.isdir(self.secrets_folder)
+        existed = os.path.isdir(self.secrets_folder)
         try:
             self._make_folder(changes)
-            for one in changes:
-                if one.after is not None:
-                    put(one.path, one.after)
+            for change in changes:
+                if change.after is not None:
+                    put(change.path, change.after)
             self._reload()
         except (AlertingError, FileError) as error:
-            for one in changes:
-                put(one.path, one.before)
-            if not there:
+            for change in changes:
+                put(change.path, change.before)
+            if not existed:
                 self._remove_folder()
             with suppress(AlertingError, FileError):
                 self._reload()
             raise AlertingError(f"{error} The previous files were restored.") from error
         # Alertmanager no longer reads these files.
-        for one in changes:
-            if one.after is None:
-                put(one.path, None)
+        for change in changes:
+            if change.after is None:
+                put(change.path, None)
         self._remove_folder()
 
     def _reload(self) -> None:
         if self._running is None:
             return
-        now = read(self.dest, LONGEST)
+        current = read(self.dest, LONGEST)
         self._running.reload()
-        if now is not None and self._running.config_hash() != hash_of(now.data):
+        if current is not None and self._running.config_hash() != hash_of(current.data):
             raise AlertingError(
                 f"Alertmanager at {self._running.url} was reloaded, but does not use {self.dest}: its --config.file "
                 "names another file, or the address is that of another Alertmanager."
             )
 
     def _make_folder(self, changes: Sequence[Change]) -> None:
-        if not any(one.after and os.path.dirname(one.path) == self.secrets_folder for one in changes):
+        if not any(change.after and os.path.dirname(change.path) == self.secrets_folder for change in changes):
             return
         try:
             # Never follow a link that Alertmanager's user may have created.
@@ -260,6 +262,6 @@ class ConfigFiles:
             raise AlertingError(f"Cannot create {self.secrets_folder}: {explain(error)}.") from error
 
     def _remove_folder(self) -> None:
-        # A directory that still has secrets stays.
+        # Keep the directory if it still contains secrets.
         with suppress(OSError):
             os.rmdir(self.secrets_folder)

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Send alerts to Alertmanager, list those that fire, and check whether an alert arrived at its receiver.
+"""Send alerts to Alertmanager, list firing alerts, and check whether an alert arrived at its receiver.
 
 Sources: Alertmanager's API v2 (api/v2/openapi.yaml); PagerDuty's REST API, "List incidents"; Opsgenie's Alert API,
 "List alerts"; Jira Service Management's operations API, "List alerts".
@@ -23,7 +23,7 @@ Send = Callable[..., Answer]
 """Sends a request: method, path and optionally a JSON body."""
 
 PAUSE = 0.5
-"""Seconds between two requests."""
+"""Seconds between requests."""
 API = {
     "pagerduty": "https://api.pagerduty.com",
     "opsgenie": "https://api.opsgenie.com",
@@ -33,11 +33,11 @@ RECEIVERS = ("webhook", "pagerduty", "opsgenie", "jsm")
 
 
 class Alertmanager:
-    """One Alertmanager.
+    """A client for one Alertmanager instance.
 
     Args:
         send: sends a request.
-        url: the address that error messages name.
+        url: the address to show in error messages.
     """
 
     def __init__(self, send: Send, url: str) -> None:
@@ -45,7 +45,7 @@ class Alertmanager:
         self._url = url
 
     def active(self) -> list[dict[str, Any]]:
-        """Return labels, annotations and startsAt of the alerts that fire and are neither silenced nor inhibited.
+        """Return labels, annotations and startsAt of firing alerts that are neither silenced nor inhibited.
 
         Raises AlertingError.
         """
@@ -61,7 +61,7 @@ class Alertmanager:
         """Send one alert.
 
         Args:
-            start, end: seconds since 1970. An alert whose end has passed is resolved.
+            start, end: seconds since the epoch. An alert with an end time in the past is resolved.
 
         Raises AlertingError.
         """
@@ -82,12 +82,12 @@ def matching(alerts: Sequence[Mapping[str, Any]], labels: Mapping[str, str]) -> 
 
 
 class Receiver:
-    """A receiver, asked for the alerts that arrived there.
+    """A client that queries a receiver for delivered alerts.
 
     Args:
         kind: one of RECEIVERS.
         send: sends a request to the receiver's API; for a webhook, to the URL that returns the received alerts.
-        where: the address that error messages name.
+        where: the address to show in error messages.
     """
 
     def __init__(self, kind: str, send: Send, where: str) -> None:
@@ -96,10 +96,10 @@ class Receiver:
         self._where = where
 
     def arrived(self, marker: str, since: float) -> Optional[dict[str, Any]]:
-        """Return `id` and `acknowledged` of the alert that contains the marker; None if it did not arrive.
+        """Return `id` and `acknowledged` of the alert that contains the marker, or None if it did not arrive.
 
         Args:
-            since: seconds since 1970; older alerts are ignored.
+            since: seconds since the epoch; older alerts are ignored.
 
         Raises AlertingError.
         """
@@ -108,14 +108,14 @@ class Receiver:
             raise AlertingError(f"{self._where} answers {status}: {body.strip()[:200]!r}. Check its token and address.")
         if self._kind == "webhook":
             return {"id": marker, "acknowledged": None} if marker in body else None
-        answer = _json(body)
+        response = _json(body)
         key = {"pagerduty": "incidents", "opsgenie": "data", "jsm": "values"}[self._kind]
-        if not isinstance(answer, Mapping) or not isinstance(answer.get(key), list):
+        if not isinstance(response, Mapping) or not isinstance(response.get(key), list):
             raise AlertingError(f"{self._where} answers without a list of {key}: {body.strip()[:200]!r}.")
-        for one in answer[key]:
-            if marker in json.dumps(one):
-                acknowledged = one.get("status") == "acknowledged" or bool(one.get("acknowledged"))
-                return {"id": str(one.get("id", "")), "acknowledged": acknowledged}
+        for alert in response[key]:
+            if marker in json.dumps(alert):
+                acknowledged = alert.get("status") == "acknowledged" or bool(alert.get("acknowledged"))
+                return {"id": str(alert.get("id", "")), "acknowledged": acknowledged}
         return None
 
     def _path(self, since: float) -> str:
@@ -130,7 +130,7 @@ class Receiver:
 
 
 def headers(kind: str, token: str) -> dict[str, str]:
-    """Return the authentication headers for a receiver's API; none without a token."""
+    """Return the authentication headers for a receiver's API, or {} if there is no token."""
     if not token:
         return {}
     if kind == "pagerduty":
@@ -144,10 +144,10 @@ def wait_for(
     sleep: Callable[[float], None] = time.sleep,
     clock: Callable[[], float] = time.monotonic,
 ) -> tuple[Any, float, str]:
-    """Call `look` until it returns something or the time is over.
+    """Call `look` until it returns a truthy value or the timeout expires.
 
     Returns:
-        The last result, the seconds that passed, and the error of the last call or "".
+        The last result, the elapsed seconds, and the error from the last call or "".
     """
     began = clock()
     while True:

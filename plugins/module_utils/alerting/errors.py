@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Errors of Prometheus, Alertmanager and receivers, with messages for the operator."""
+"""Errors from Prometheus, Alertmanager and receivers, with messages for the operator."""
 
 from __future__ import annotations
 
@@ -9,4 +9,4 @@ from ..errors import CustodesError
 
 
 class AlertingError(CustodesError):
-    """The message names the attempted action, the address, the answer and the next step."""
+    """The message includes the attempted action, the address, the response and the next step."""

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A client for Prometheus' HTTP API: reload it, and read which alerts it evaluates."""
+"""A Prometheus HTTP API client that triggers reloads and lists the loaded alerting rules."""
 
 from __future__ import annotations
 
@@ -33,9 +33,9 @@ class Http:
 
     Args:
         url: the address, with the path prefix if there is one.
-        ca_cert: path of the CA certificates; the system's if empty.
-        username, password: for basic authentication; none if empty.
-        timeout: seconds.
+        ca_cert: path to the CA bundle. If empty, the system trust store is used.
+        username, password: optional credentials for basic authentication.
+        timeout: request timeout in seconds.
         what: the name of the server in error messages.
         headers: additional headers.
     """
@@ -57,8 +57,8 @@ class Http:
         self._what = what
         self._headers = dict(headers or {})
         if username:
-            both = base64.b64encode(f"{username}:{password}".encode()).decode()
-            self._headers["Authorization"] = f"Basic {both}"
+            encoded = base64.b64encode(f"{username}:{password}".encode()).decode()
+            self._headers["Authorization"] = f"Basic {encoded}"
         try:
             context = ssl.create_default_context(cafile=ca_cert or None)
         except OSError as error:
@@ -68,13 +68,13 @@ class Http:
         )
 
     def __call__(self, method: str, path: str, body: Any = None) -> Answer:
-        """Send a request, optionally with a JSON body; return status and body. Raises AlertingError if none comes."""
+        """Send a request (JSON body optional) and return the response. Raises AlertingError if there is no response."""
         content = None if body is None else json.dumps(body).encode()
         headers = self._headers if body is None else {**self._headers, "Content-Type": "application/json"}
         request = urllib.request.Request(self.url + path, content, method=method, headers=headers)  # noqa: S310
         try:
-            with self._opener.open(request, timeout=self._timeout) as answer:
-                return answer.status, answer.read(_LONGEST).decode(errors="replace")
+            with self._opener.open(request, timeout=self._timeout) as response:
+                return response.status, response.read(_LONGEST).decode(errors="replace")
         except urllib.error.HTTPError as error:
             with error:
                 return error.code, error.read(_LONGEST).decode(errors="replace")
@@ -89,7 +89,7 @@ class Http:
 
 class _NoRedirect(urllib.request.HTTPRedirectHandler):
     def redirect_request(self, *args: Any, **kwargs: Any) -> None:
-        """Follow no redirect: the credentials are meant for the given address only."""
+        """Do not follow redirects: the credentials are meant for the given address only."""
 
 
 @dataclass(frozen=True)
@@ -97,8 +97,8 @@ class Loaded:
     """The state of a running Prometheus.
 
     Attributes:
-        at: when it last loaded its configuration, in seconds since 1970; None if unknown.
-        good: whether the last attempt to load it succeeded.
+        at: when it last loaded its configuration, in seconds since the epoch; None if unknown.
+        good: whether the last configuration reload succeeded.
         alerts: the names of the alerts in each rule file, by path, in order.
     """
 
@@ -108,11 +108,11 @@ class Loaded:
 
 
 class Prometheus:
-    """One Prometheus.
+    """A client for one Prometheus server.
 
     Args:
         http: sends a request; takes method and path.
-        url: the address that error messages name.
+        url: the address to show in error messages.
     """
 
     def __init__(self, http: Callable[[str, str], Answer], url: str) -> None:
@@ -120,17 +120,17 @@ class Prometheus:
         self._url = url
 
     def lifecycle(self) -> bool:
-        """Return whether Prometheus accepts reload requests by HTTP. Raises AlertingError."""
+        """Return whether Prometheus accepts reload requests over HTTP. Raises AlertingError."""
         return bool(self._get("/api/v1/status/flags").get("web.enable-lifecycle") == "true")
 
     def loaded(self) -> Loaded:
         """Return the loaded configuration's state and alerts. Raises AlertingError."""
-        about = self._get("/api/v1/status/runtimeinfo")
+        runtime = self._get("/api/v1/status/runtimeinfo")
         alerts: dict[str, list[str]] = {}
         for group in self._get("/api/v1/rules?type=alert").get("groups") or []:
             names = alerts.setdefault(group.get("file", ""), [])
             names.extend(rule["name"] for rule in group.get("rules") or [])
-        return Loaded(_seconds(about.get("lastConfigTime")), bool(about.get("reloadConfigSuccess")), alerts)
+        return Loaded(_seconds(runtime.get("lastConfigTime")), bool(runtime.get("reloadConfigSuccess")), alerts)
 
     def slow_scrapes(self, longest: float) -> dict[str, float]:
         """Return the scrape intervals longer than `longest` seconds, by job. Raises AlertingError."""
@@ -143,7 +143,7 @@ class Prometheus:
         return {job: seconds for job, seconds in intervals.items() if seconds > longest}
 
     def reload(self) -> None:
-        """Reload Prometheus by HTTP. Raises AlertingError if it rejects the request or the configuration."""
+        """Reload Prometheus over HTTP. Raises AlertingError if it rejects the request or the configuration."""
         status, body = self._http("POST", "/-/reload")
         if status == 200:
             return
@@ -170,7 +170,7 @@ class Prometheus:
 
 
 def no_lifecycle(url: str) -> str:
-    """Return the error message for a Prometheus that does not accept reload requests by HTTP."""
+    """Return the error message for a Prometheus that does not accept reload requests over HTTP."""
     return (
         f"Prometheus at {url} does not accept reload requests by HTTP. Start it with --web.enable-lifecycle, or use "
         "the "
@@ -179,7 +179,7 @@ def no_lifecycle(url: str) -> str:
 
 
 def duration(text: str) -> float:
-    """Return the seconds of a duration in Prometheus' format, such as 1m30s. Raises AlertingError."""
+    """Convert a Prometheus duration, such as 1m30s, to seconds. Raises AlertingError."""
     if not _DURATION.fullmatch(text):
         raise AlertingError(f"{text!r} is not a valid duration such as 10s or 1m30s.")
     return sum(int(number) * _UNITS[unit] for number, unit in _PART.findall(text))

@@ -19,14 +19,14 @@ _POLL_SECONDS = 0.5
 
 
 class Server(Protocol):
-    """The part of Prometheus that Reload needs."""
+    """The part of the Prometheus client that Reload needs."""
 
     def loaded(self) -> Loaded:
         """Return the loaded configuration's state and alerts."""
 
 
 def alerts_in(path: str) -> list[str]:
-    """Return the alert names in a rule file, in order; none if the file does not exist. Raises AlertingError."""
+    """Return the alert names in a rule file, in order, or [] if the file does not exist. Raises AlertingError."""
     try:
         with open(path, encoding="utf-8") as file:
             return _ALERT.findall(file.read())
@@ -37,17 +37,17 @@ def alerts_in(path: str) -> list[str]:
 
 
 def newest(paths: Sequence[str]) -> float:
-    """Return the newest modification time of these files, in seconds since 1970; 0 if none exists."""
+    """Return the newest modification time of these files, in seconds since the epoch, or 0 if none exists."""
     return max((os.stat(path).st_mtime for path in paths if os.path.exists(path)), default=0.0)
 
 
 class Reload:
-    """One reload of Prometheus.
+    """A single Prometheus reload.
 
     Args:
-        server: Prometheus.
-        expected: the expected alert names by rule file; none for a file that was removed.
-        changed_at: when the files were last changed, in seconds since 1970.
+        server: the Prometheus client.
+        expected: the expected alert names by rule file. The list is empty for a removed file.
+        changed_at: when the files were last changed, in seconds since the epoch.
     """
 
     def __init__(self, server: Server, expected: Mapping[str, Sequence[str]], changed_at: float) -> None:
@@ -56,7 +56,7 @@ class Reload:
         self._changed_at = changed_at
 
     def is_needed(self) -> bool:
-        """Return whether Prometheus runs with older or other files. Raises AlertingError."""
+        """Return whether Prometheus is running with outdated or different files. Raises AlertingError."""
         # Prometheus reports whole seconds.
         return self._behind(self._server.loaded(), math.floor(self._changed_at))
 
@@ -67,8 +67,8 @@ class Reload:
 
         Args:
             trigger: makes Prometheus reload.
-            clock: returns seconds since 1970.
-            sleep: waits for the given seconds.
+            clock: returns seconds since the epoch.
+            sleep: waits for the given number of seconds.
             wait: maximum time, in seconds.
 
         Raises:

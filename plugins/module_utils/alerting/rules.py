@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Select the alert rules of one Prometheus from the file that has all rules."""
+"""Select the alert rules for one Prometheus server from the complete rule file."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from typing import Any
 from .errors import AlertingError
 
 ALWAYS = "prometheus"
-"""The component whose rules every Prometheus gets."""
+"""The component whose rules are installed on every Prometheus server."""
 
 # As in Prometheus' model.LabelNameRE. A job name is inserted into PromQL between quotes, without escaping.
 _LABEL_NAME = re.compile(r"[a-zA-Z_][a-zA-Z0-9_]*\Z")
@@ -28,7 +28,7 @@ def components(source: Mapping[str, Any]) -> set[str]:
 
 
 def _component(rule: Mapping[str, Any]) -> str:
-    # Rules of other roles have no such label: the role installs or omits their whole file.
+    # Rules from other roles have no such label: the role installs or omits their whole file.
     component: str = rule["labels"].get("component", ALWAYS)
     return component
 
@@ -49,10 +49,10 @@ def select(
     """Return the rules for one Prometheus.
 
     Args:
-        source: the content of a rule file. Rules without a label `component` are always kept.
+        source: the content of a rule file. Rules without a `component` label are always kept.
         wanted: the components that this Prometheus monitors; `prometheus` is always included.
-        renamed: the actual job names, by the job names in the source.
-        prometheus: the name of this Prometheus, for the label `prometheus` of its Watchdog. Two servers that share an
+        renamed: the actual job names, keyed by the job names in the source.
+        prometheus: the name of this Prometheus, for the `prometheus` label on Watchdog. Two servers that share an
             Alertmanager need separate heartbeats.
         labels: additional labels for every alert.
 
@@ -98,7 +98,7 @@ def _rename(expression: str, renamed: Mapping[str, str]) -> str:
     def matcher(found: re.Match[str]) -> str:
         names = [renamed.get(name, name) for name in found[2].split("|")]
         if found[1] == "=~":
-            # The dot is the only character in a job name with a meaning in regular expressions.
+            # The dot is the only character in a job name that is special in regular expressions.
             names = [name.replace(".", "[.]") for name in names]
         return f'job{found[1]}"{"|".join(names)}"'
 
@@ -106,7 +106,7 @@ def _rename(expression: str, renamed: Mapping[str, str]) -> str:
 
 
 def _refuse_one_name(known: Collection[str], renamed: Mapping[str, str]) -> None:
-    """Refuse the same name for two jobs: the rules of each would match the targets of the other."""
+    """Reject duplicate job names, because each job's rules would match the other job's targets."""
     named: dict[str, list[str]] = {}
     for job in sorted(known):
         named.setdefault(renamed.get(job, job), []).append(job)

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The interface of certificate authorities. Register new authorities in providers.py."""
+"""The certificate authority interface. Register new authorities in providers.py."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ class NewRoot(NamedTuple):
     Attributes:
         name: name of the root in the authority.
         common_name: common name of the subject.
-        ttl: lifetime in the format of Vault, such as ``87600h``.
+        ttl: lifetime as a Vault duration, such as ``87600h``.
         key_type: ``rsa`` or ``ec``.
     """
 
@@ -28,11 +28,11 @@ class CertificateAuthority(Protocol):
     """An authority that lists its issuers."""
 
     def describe_issuers(self) -> list[dict[str, Any]]:
-        """Return a row for each root and issuer, as RETURN of ca_issuer_info documents it. Raises CaError."""
+        """Return a row for each root and issuer, as documented in ca_issuer_info. Raises CaError."""
 
 
 class RotatingAuthority(CertificateAuthority, Protocol):
-    """An authority whose roots can be changed through its API. With `dry`, the methods change nothing."""
+    """An authority whose roots can be changed through its API. If `dry` is set, nothing is changed."""
 
     def prepare(self, root: NewRoot, dry: bool = False) -> tuple[Optional[str], bool]:
         """Create a root that does not sign yet, or find an existing one. Raises CaError.
@@ -42,7 +42,7 @@ class RotatingAuthority(CertificateAuthority, Protocol):
         """
 
     def activate(self, reference: str, dry: bool = False) -> bool:
-        """Make the authority sign with this issuer. Return whether that is a change. Raises CaError."""
+        """Make the authority sign with this issuer. Return whether anything changed. Raises CaError."""
 
     def retire(self, reference: str, dry: bool = False) -> bool:
-        """Revoke an issuer that no longer signs. Return whether that is a change. Raises CaError."""
+        """Revoke an issuer that no longer signs. Return whether anything changed. Raises CaError."""

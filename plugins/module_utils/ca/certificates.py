@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Parse the certificates of certificate authorities, and create signing requests."""
+"""Parse CA certificates and create signing requests."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ else:
 
 
 def parse_certificate(pem: str, title: str) -> x509.Certificate:
-    """Parse one certificate in PEM. `title` names its source in errors. Raises CaError."""
+    """Parse one certificate in PEM. `title` identifies the source in errors. Raises CaError."""
     try:
         return x509.load_pem_x509_certificate(pem.encode())
     except (ValueError, AttributeError) as error:
@@ -29,7 +29,7 @@ def parse_certificate(pem: str, title: str) -> x509.Certificate:
 
 
 def to_pem(der: bytes, title: str) -> str:
-    """Convert a certificate from DER to PEM. `title` names its source in errors. Raises CaError."""
+    """Convert a certificate from DER to PEM. `title` identifies the source in errors. Raises CaError."""
     try:
         return x509.load_der_x509_certificate(der).public_bytes(serialization.Encoding.PEM).decode()
     except ValueError as error:
@@ -37,26 +37,26 @@ def to_pem(der: bytes, title: str) -> str:
 
 
 def describe_certificate(pem: str, title: str) -> dict[str, Any]:
-    """Return the fields of a certificate that modules return. `title` names its source. Raises CaError."""
-    one = parse_certificate(pem, title)
+    """Return the fields of a certificate that modules return. `title` identifies the source. Raises CaError."""
+    certificate = parse_certificate(pem, title)
     return {
         "certificate": pem.strip() + "\n",
-        "fingerprint_sha256": one.fingerprint(hashes.SHA256()).hex(),
-        "subject": one.subject.rfc4514_string(),
-        "issuer": one.issuer.rfc4514_string(),
-        "serial": f"{one.serial_number:x}",
-        "not_after": one.not_valid_after_utc.isoformat(),
+        "fingerprint_sha256": certificate.fingerprint(hashes.SHA256()).hex(),
+        "subject": certificate.subject.rfc4514_string(),
+        "issuer": certificate.issuer.rfc4514_string(),
+        "serial": f"{certificate.serial_number:x}",
+        "not_after": certificate.not_valid_after_utc.isoformat(),
     }
 
 
 def total_lifetime(pem: str, title: str) -> float:
     """Return the total lifetime of a certificate in seconds. Raises CaError."""
-    one = parse_certificate(pem, title)
-    return (one.not_valid_after_utc - one.not_valid_before_utc).total_seconds()
+    certificate = parse_certificate(pem, title)
+    return (certificate.not_valid_after_utc - certificate.not_valid_before_utc).total_seconds()
 
 
 def subject_key_id(pem: str, title: str) -> str:
-    """Return the subject key identifier in hexadecimal, empty if the certificate has none. Raises CaError."""
+    """Return the subject key identifier in hexadecimal, or empty if the certificate has none. Raises CaError."""
     try:
         found = parse_certificate(pem, title).extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
     except x509.ExtensionNotFound:

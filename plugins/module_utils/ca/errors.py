@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Errors of certificate authorities."""
+"""Certificate authority errors."""
 
 from __future__ import annotations
 
@@ -9,4 +9,4 @@ from ..errors import CustodesError
 
 
 class CaError(CustodesError):
-    """A request to a certificate authority failed. The message has the request, the answer and the next step."""
+    """A request to a certificate authority failed. The message includes the request, response and the next step."""

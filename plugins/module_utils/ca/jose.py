@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """JOSE for the JWK provisioners of step-ca: decrypt their key, and sign a one-time token with it.
 
-Supports only the defaults of step: PBES2-HS256+A128KW with AES-GCM, and keys on NIST curves. Sources: RFC 7515, RFC
+Supports only the step CLI defaults: PBES2-HS256+A128KW with AES-GCM, and keys on NIST curves. Sources: RFC 7515, RFC
 7516, RFC 7518 (4.8 and 5.3), RFC 7519.
 """
 
@@ -34,7 +34,7 @@ _CONTENTS = ("A128GCM", "A192GCM", "A256GCM")
 _SUPPORTED = f"Only {_ALGORITHM} with AES-GCM is supported, the default of step."
 _CURVES = {"P-256": "ES256", "P-384": "ES384", "P-521": "ES512"}
 MOST_ITERATIONS = 10_000_000
-"""Maximum number of PBKDF2 iterations, as the server chooses the number. The default of step is 600,000."""
+"""Upper limit on the PBKDF2 iteration count, which the server controls. The step CLI default is 600,000."""
 
 
 def decrypt_key(encrypted: str, password: str) -> dict[str, Any]:
@@ -44,19 +44,19 @@ def decrypt_key(encrypted: str, password: str) -> dict[str, Any]:
         CaError: the password is wrong, or the format is not supported. The message never contains the password.
     """
     try:
-        opened = json.loads(_plain(encrypted, password))
+        jwk = json.loads(_decrypt(encrypted, password))
     except (InvalidUnwrap, InvalidTag) as error:
         raise CaError(
             "The provisioner's key cannot be decrypted with this password. Give the password of this provisioner."
         ) from error
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise CaError(f"The provisioner's encrypted key is damaged. {_SUPPORTED}") from error
-    if not isinstance(opened, dict):
+    if not isinstance(jwk, dict):
         raise CaError("The provisioner's encrypted key was decrypted, but it is not a JWK.")
-    return opened
+    return jwk
 
 
-def _plain(encrypted: str, password: str) -> bytes:
+def _decrypt(encrypted: str, password: str) -> bytes:
     protected, wrapped, nonce, text, tag = encrypted.split(".")
     header = json.loads(base64url_decode(protected))
     algorithm, content, iterations = header["alg"], header["enc"], int(header["p2c"])

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Open the certificate authority that the options of a module name."""
+"""Open the certificate authority specified in the module options."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ class Module(Protocol):
     params: Mapping[str, Any]
 
     def run_command(self, args: Any) -> tuple[int, str, str]:
-        """Run a program of this host."""
+        """Run a program on this host."""
 
     def session(self) -> AbstractContextManager[Any]:
         """Log in to Vault."""
@@ -26,7 +26,7 @@ class Module(Protocol):
 
 @contextmanager
 def open_authority(module: Module) -> Iterator[Any]:
-    """Open the authority that the module's options name: a VaultPki, a Spire or a StepCa.
+    """Open the authority specified in the module options: a VaultPki, a Spire or a StepCa.
 
     Raises CaError and VaultError.
     """

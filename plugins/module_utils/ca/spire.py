@@ -1,12 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Manage the X.509 authorities of SPIRE with ``spire-server`` on the host of the server.
+"""Manage the X.509 authorities of SPIRE with ``spire-server`` on the SPIRE server host.
 
 Implemented from the documented output of ``spire-server localauthority x509`` and ``spire-server bundle show`` (SPIRE
 1.12 and newer), not tested on a running SPIRE. Each change is verified, even if the command succeeds.
 
-Source: SPIRE, doc/spire_server.md, and the JSON in the tests of its command line.
+Source: SPIRE, doc/spire_server.md, and the JSON in its CLI tests.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ Run = Callable[[Sequence[str]], tuple[int, str, str]]
 """Function that runs a command and returns its exit code, standard output and standard error."""
 
 STATES = {"active": "active", "prepared": "standby", "old": "old"}
-"""The slots of SPIRE, and the state that the modules return for each."""
+"""Mapping from SPIRE slots to the states that the modules return."""
 
 
 class Spire:
@@ -34,7 +34,7 @@ class Spire:
     Args:
         run: function that runs a command.
         program: name or path of ``spire-server``.
-        socket: path of the API socket of the server; defaults to that of SPIRE.
+        socket: path to the server's API socket. If omitted, SPIRE uses its default.
     """
 
     def __init__(self, run: Run, program: str = "spire-server", socket: Optional[str] = None) -> None:
@@ -43,36 +43,36 @@ class Spire:
         self._socket = ["-socketPath", socket] if socket else []
 
     def authorities(self) -> dict[str, Mapping[str, Any]]:
-        """Return the authorities in the slots active, prepared and old, without empty slots. Raises CaError."""
-        answer = self._call("localauthority", "x509", "show")
+        """Return the authorities in the active, prepared and old slots, omitting empty slots. Raises CaError."""
+        response = self._call("localauthority", "x509", "show")
         found: dict[str, Mapping[str, Any]] = {}
         for slot in STATES:
-            one = answer.get(slot)
-            if isinstance(one, dict) and one.get("authority_id"):
-                found[slot] = one
+            entry = response.get(slot)
+            if isinstance(entry, dict) and entry.get("authority_id"):
+                found[slot] = entry
         return found
 
     def bundle(self) -> dict[str, tuple[str, bool]]:
-        """Return the roots that workloads trust by subject key ID: PEM, and whether it is tainted. Raises CaError."""
-        answer = self._call("bundle", "show").get("x509_authorities")
-        if not isinstance(answer, list):
+        """Return (PEM, tainted) for each root that workloads trust, keyed by subject key ID. Raises CaError."""
+        response = self._call("bundle", "show").get("x509_authorities")
+        if not isinstance(response, list):
             raise CaError(f"{self._program} bundle show returned no x509_authorities. SPIRE 1.12 or newer is required.")
         found = {}
-        for one in answer:
+        for entry in response:
             try:
-                der = base64.b64decode(one["asn1"], validate=True)
+                der = base64.b64decode(entry["asn1"], validate=True)
             except (KeyError, TypeError, binascii.Error) as error:
                 raise CaError(f"{self._program} bundle show returned a root without a valid certificate.") from error
             pem = to_pem(der, "spire-server bundle show")
-            found[subject_key_id(pem, "spire-server bundle show")] = (pem, bool(one.get("tainted")))
+            found[subject_key_id(pem, "spire-server bundle show")] = (pem, bool(entry.get("tainted")))
         return found
 
     def describe_issuers(self) -> list[dict[str, Any]]:
         """See CertificateAuthority. Return the authorities in SPIRE's slots, then the other roots in the bundle."""
         bundle = self.bundle()
         found = []
-        for slot, one in self.authorities().items():
-            key = one["authority_id"]
+        for slot, entry in self.authorities().items():
+            key = entry["authority_id"]
             pem = bundle.pop(key.lower(), ("", False))[0]
             found.append({"id": key, "name": "", "state": STATES[slot], **_describe(pem)})
         found += [
@@ -94,7 +94,7 @@ class Spire:
         return after["authority_id"], True
 
     def activate(self, authority: str, dry: bool = False) -> bool:
-        """Sign with the prepared authority; True if it was not active before. Raises CaError if it is not prepared."""
+        """Activate the prepared authority and return whether it changed. Raises CaError if it is not prepared."""
         slots = self.authorities()
         if _is_in(slots, "active", authority):
             return False
@@ -113,7 +113,7 @@ class Spire:
         return True
 
     def retire(self, authority: str, dry: bool = False) -> bool:
-        """Taint the old authority, so that every agent gets new certificates, then revoke it. Return if it changed.
+        """Taint the old authority so that all agents get new certificates, then revoke it. Return whether it changed.
 
         Raises:
             CaError: the authority is active or prepared, an upstream authority signed it, or it stays in the bundle.
@@ -152,12 +152,12 @@ class Spire:
                 "module on the SPIRE server's host, as a user with access to its socket."
             )
         try:
-            answer = json.loads(output)
+            response = json.loads(output)
         except ValueError:
-            answer = None
-        if not isinstance(answer, dict):
+            response = None
+        if not isinstance(response, dict):
             raise CaError(f"{command_line} returned no JSON object. SPIRE 1.12 or newer is required.")
-        return answer
+        return response
 
 
 def _is_in(slots: Mapping[str, Mapping[str, Any]], slot: str, authority: str) -> bool:
@@ -165,7 +165,7 @@ def _is_in(slots: Mapping[str, Mapping[str, Any]], slot: str, authority: str) ->
 
 
 def _format_slots(slots: Mapping[str, Mapping[str, Any]]) -> str:
-    return ", ".join(f"{slot} is {one['authority_id']}" for slot, one in slots.items()) or "it has no authorities"
+    return ", ".join(f"{slot} is {entry['authority_id']}" for slot, entry in slots.items()) or "it has no authorities"
 
 
 def _describe(pem: str) -> dict[str, Any]:

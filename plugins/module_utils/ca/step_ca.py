@@ -3,9 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Read the health and the roots of step-ca, and request certificates from it.
 
-The API of step-ca cannot change its roots. They are files that ``ca.json`` names, which step-ca reads when it starts.
-So this module cannot prepare or activate a root. It only shows whether step-ca serves the root that the operator
-installed.
+The step-ca API cannot change roots: step-ca reads them at startup from the files specified in ``ca.json``. This module
+therefore cannot prepare or activate a root. It only shows whether step-ca serves the root that the operator installed.
 
 Source of paths and fields: smallstep/certificates v0.30.2, ``api/api.go``, ``api/sign.go`` and
 ``authority/provisioner/jwk.go``.
@@ -30,17 +29,17 @@ else:
     REQUESTS_IMPORT_ERROR = None
 
 TOKEN_SECONDS = 300
-"""Lifetime of a one-time token in seconds, the same as that of step."""
+"""Lifetime of a one-time token in seconds. Matches the step CLI."""
 
 
 class StepCa:
-    """Client of one step-ca.
+    """Client for one step-ca server.
 
     Args:
         url: URL with scheme, host and port.
-        ca_cert: PEM file of the root to verify step-ca with; None uses the trust store of the system.
-        timeout: timeout of a request in seconds.
-        session: session of `requests`.
+        ca_cert: PEM file of the root to verify step-ca with; None uses the system trust store.
+        timeout: request timeout in seconds.
+        session: `requests` session.
         clock: function that returns the current Unix time.
     """
 
@@ -62,7 +61,7 @@ class StepCa:
         self._verify = ca_cert or True
         self._timeout = timeout
         self._session = session or requests.Session()
-        # A CA bundle or proxy in the environment would override the options of the operator.
+        # A CA bundle or proxy in the environment would override the operator's settings.
         self._session.trust_env = False
         self._clock = clock
 
@@ -88,7 +87,7 @@ class StepCa:
         return self._certificates("roots")
 
     def intermediates(self) -> list[str]:
-        """Return the signing intermediates in PEM, empty for step-ca before 0.26. Raises CaError."""
+        """Return the signing intermediates in PEM, or empty for step-ca before 0.26. Raises CaError."""
         try:
             return self._certificates("intermediates")
         except CaNotFoundError:
@@ -100,23 +99,23 @@ class StepCa:
         cursor = ""
         # The maximum page size is 100. The limit of 100 pages prevents an endless loop if a cursor repeats.
         for number in range(100):
-            answer = self._call("GET", f"provisioners?limit=100{f'&cursor={cursor}' if number else ''}")
-            page = answer.get("provisioners")
+            response = self._call("GET", f"provisioners?limit=100{f'&cursor={cursor}' if number else ''}")
+            page = response.get("provisioners")
             found += [one for one in page or [] if isinstance(one, dict)]
-            cursor = str(answer.get("nextCursor") or "")
+            cursor = str(response.get("nextCursor") or "")
             if not cursor:
                 break
         return found
 
     def sign(self, name: str, request: str, provisioner: str, password: str, ttl: str = "") -> list[str]:
-        """Sign a request with a one-time token of a JWK provisioner.
+        """Sign a request with a one-time token from a JWK provisioner.
 
         Args:
             name: DNS name in the request.
             request: signing request in PEM.
             provisioner: name of the provisioner.
             password: password of the provisioner's encrypted key.
-            ttl: lifetime of the certificate as a duration of Go (``5m``); defaults to that of the provisioner.
+            ttl: lifetime of the certificate as a Go duration (``5m``). Defaults to the provisioner's setting.
 
         Returns:
             The chain in PEM, with the certificate first.
@@ -126,8 +125,8 @@ class StepCa:
         """
         token = self._token(name, self._jwk(provisioner, password), provisioner)
         body = {"csr": request, "ott": token, **({"notAfter": ttl} if ttl else {})}
-        answer = self._call("POST", "1.0/sign", body)
-        chain = answer.get("certChain") or [one for one in (answer.get("crt"), answer.get("ca")) if one]
+        response = self._call("POST", "1.0/sign", body)
+        chain = response.get("certChain") or [one for one in (response.get("crt"), response.get("ca")) if one]
         if not chain or not all(isinstance(one, str) for one in chain):
             raise CaError(f"{self.url}/1.0/sign returned no certificate. Check that url is the address of step-ca.")
         return list(chain)
@@ -171,7 +170,7 @@ class StepCa:
     def _call(self, method: str, path: str, body: Any = None) -> Mapping[str, Any]:
         where = f"{self.url}/{path}"
         try:
-            answer = self._session.request(
+            response = self._session.request(
                 method, where, json=body, timeout=self._timeout, verify=self._verify, allow_redirects=False
             )
         except (requests.RequestException, OSError) as error:
@@ -180,15 +179,15 @@ class StepCa:
             # Only the type of the error is shown, as its text may contain parts of the request.
             raise CaError(f"{method} {where} failed ({type(error).__name__}). {hint}") from error
         try:
-            data = answer.json()
+            data = response.json()
         except ValueError:
             data = None
-        if answer.status_code == 404:
+        if response.status_code == 404:
             raise CaNotFoundError(f"{method} {where} returned HTTP 404. Check that url is the address of step-ca.")
-        if not 200 <= answer.status_code < 300:
+        if not 200 <= response.status_code < 300:
             reason = data.get("message") if isinstance(data, dict) else None
             raise CaError(
-                f"{method} {where} returned HTTP {answer.status_code}: {reason or 'no reason given'}. "
+                f"{method} {where} returned HTTP {response.status_code}: {reason or 'no reason given'}. "
                 "See the log of step-ca."
             )
         if not isinstance(data, dict):

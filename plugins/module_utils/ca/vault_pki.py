@@ -4,7 +4,7 @@
 """Rotate the root in a mount of Vault's PKI secrets engine.
 
 The mount holds several issuers. A new root is created, becomes the default issuer, and then the old root is revoked.
-The caller has to verify that every host trusts the new root before it signs. This module never deletes an issuer or its
+The caller must verify that every host trusts the new root before it signs. This module never deletes an issuer or its
 key.
 
 Source of paths and fields: Vault's API documentation, "PKI secrets engine" (since 1.11).
@@ -26,7 +26,7 @@ ROOT_KEYS = {"rsa": 4096, "ec": 384}
 """Key types of a root and their sizes in bits, chosen for a lifetime of years."""
 
 Request = Callable[..., Any]
-"""Function like VaultClient.request: takes method, path and ``json=``, returns Vault's answer, raises VaultError."""
+"""Function like VaultClient.request: takes method, path and ``json=``, returns the response, raises VaultError."""
 
 
 @dataclass(frozen=True)
@@ -35,9 +35,9 @@ class Issuer:
 
     Attributes:
         id: ID of the issuer in Vault.
-        name: name of the issuer, empty if it has none.
+        name: name of the issuer, or empty if it has none.
         certificate: certificate in PEM.
-        key_id: ID of the key, empty if the mount does not have the key and the issuer cannot sign.
+        key_id: ID of the key, or empty if the mount does not have the key and the issuer cannot sign.
         revoked: whether the issuer is revoked.
     """
 
@@ -67,7 +67,7 @@ class VaultPki:
         )
 
     def issuers(self) -> list[Issuer]:
-        """Return all issuers of the mount in the order of Vault."""
+        """Return all issuers of the mount in the order that Vault lists them."""
         try:
             listed = self._call("LIST", "issuers")
         except VaultApiError as error:
@@ -78,7 +78,7 @@ class VaultPki:
         return [self.issuer(key) for key in listed.get("keys") or []]
 
     def default(self) -> str:
-        """Return the ID of the default issuer, empty if the mount has none."""
+        """Return the ID of the default issuer, or empty if the mount has none."""
         return self._call("GET", "config/issuers").get("default") or ""
 
     def describe_issuers(self) -> list[dict[str, Any]]:
@@ -100,19 +100,19 @@ class VaultPki:
     def prepare(self, root: NewRoot, dry: bool = False) -> tuple[Optional[str], bool]:
         """See RotatingAuthority. The root's key never leaves Vault.
 
-        A repeated call finds the root by its name, so an interrupted rotation can continue. The default issuer does not
+        A repeated call finds the root by name, so an interrupted rotation can continue. The default issuer does not
         change, even if the mount follows its latest issuer, because no host trusts the new root yet.
 
         Raises CaError if the root with this name is valid for less than `ttl`.
         """
-        asked = seconds(root.ttl)
+        requested = seconds(root.ttl)
         made, new = next((issuer for issuer in self.issuers() if issuer.name == root.name), None), False
         if made is None:
             if dry:
                 return None, True
             made, new = self._generate(root), True
         lifetime = total_lifetime(made.certificate, self.mount)
-        if lifetime < asked:
+        if lifetime < requested:
             raise CaError(
                 f"The root {root.name} of {self.mount} is valid for {lifetime / 86400:.0f} days, not for {root.ttl}: "
                 "Vault limits it to the mount's max_lease_ttl without a warning. It does not sign. Raise the maximum "
@@ -130,7 +130,7 @@ class VaultPki:
         return self.issuer(self._field(made, "issuer_id", "root/rotate/internal"))
 
     def activate(self, reference: str, dry: bool = False) -> bool:
-        """Make an issuer the default and verify it. Return whether it changed. With `dry`, change nothing.
+        """Make an issuer the default and verify it. Return whether it changed. If `dry` is set, change nothing.
 
         Raises:
             CaError: the issuer has no key in this mount or is revoked, or Vault did not store the default.
@@ -155,7 +155,7 @@ class VaultPki:
         return True
 
     def retire(self, reference: str, dry: bool = False) -> bool:
-        """Revoke an issuer permanently. Return whether it changed. With `dry`, change nothing.
+        """Revoke an issuer permanently. Return whether it changed. If `dry` is set, change nothing.
 
         Raises:
             CaError: the issuer is the default or a role uses it, so new certificates could no longer be issued.
@@ -182,12 +182,12 @@ class VaultPki:
     def issue(self, name: str, role: str, ttl: str = "") -> list[str]:
         """Issue a test certificate from a role and discard its key.
 
-        Uses ``issue``, because ``sign`` rejects requests with another key type than that of the role.
+        Uses ``issue``, because ``sign`` rejects requests whose key type differs from the role's.
 
         Args:
             name: DNS name of the certificate.
             role: name of the role in the mount.
-            ttl: lifetime of the certificate; defaults to that of the role.
+            ttl: lifetime of the certificate; defaults to the role's TTL.
 
         Returns:
             The chain in PEM, with the certificate first and the root last.
@@ -195,20 +195,20 @@ class VaultPki:
         body = {"common_name": name, **({"ttl": ttl} if ttl else {})}
         data = self._call("POST", f"issue/{role}", body)
         certificate = self._field(data, "certificate", f"issue/{role}")
-        above = data.get("ca_chain") or [self._field(data, "issuing_ca", f"issue/{role}")]
-        return [certificate, *(str(one) for one in above)]
+        ca_chain = data.get("ca_chain") or [self._field(data, "issuing_ca", f"issue/{role}")]
+        return [certificate, *(str(one) for one in ca_chain)]
 
     def _bound_to(self, issuer: Issuer) -> list[str]:
         """Return the roles that refer to the issuer by ID or name. Roles that this login cannot read are skipped."""
         found = []
-        for name in self._unless_hidden("LIST", "roles").get("keys") or []:
-            role = self._unless_hidden("GET", f"roles/{name}")
+        for name in self._read_if_permitted("LIST", "roles").get("keys") or []:
+            role = self._read_if_permitted("GET", f"roles/{name}")
             if role.get("issuer_ref") in {issuer.id, issuer.name} - {""}:
                 found.append(str(name))
         return found
 
-    def _unless_hidden(self, method: str, path: str) -> Mapping[str, Any]:
-        """Return the data of a path, empty if it does not exist or this login has no permission to read it."""
+    def _read_if_permitted(self, method: str, path: str) -> Mapping[str, Any]:
+        """Return the data of a path, or empty if it does not exist or this login has no permission to read it."""
         try:
             return self._call(method, path)
         except VaultApiError as error:
@@ -217,8 +217,8 @@ class VaultPki:
             raise
 
     def _call(self, method: str, path: str, body: Any = None) -> Mapping[str, Any]:
-        answer = self._request(method, f"{self.mount}/{path}", json=body)
-        data = answer.get("data") if isinstance(answer, Mapping) else None
+        response = self._request(method, f"{self.mount}/{path}", json=body)
+        data = response.get("data") if isinstance(response, Mapping) else None
         if data is None and method == "POST":
             return {}
         if not isinstance(data, Mapping):
@@ -241,7 +241,7 @@ def _default(issuer: str) -> dict[str, Any]:
 
 
 def seconds(ttl: str) -> int:
-    """Convert a duration of Vault (``87600h``, ``3650d`` or a number of seconds) to seconds. Raises CaError."""
+    """Convert a Vault duration (``87600h``, ``3650d`` or a number of seconds) to seconds. Raises CaError."""
     found = re.fullmatch(r"([0-9]{1,12})([smhd]?)", ttl.strip())
     if not found:
         raise CaError(f"'{ttl}' is not a valid duration. Give ttl as a number and one of s, m, h, d, such as 87600h.")

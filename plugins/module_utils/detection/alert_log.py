@@ -32,14 +32,14 @@ def append(path: str, events: Sequence[Mapping[str, Any]], max_bytes: int, keep:
     """Append the events that the log does not contain yet, and sync it. Create the log if it does not exist.
 
     Args:
-        path: of the log. Its folder is created with mode 0700; the parent folder must exist.
+        path: path to the log. Its folder is created with mode 0700; the parent folder must exist.
         events: the events from Memory.update. Events that an interrupted run has already written are skipped.
-        max_bytes: the log is rotated before it exceeds this size. The events of one call stay in one file.
+        max_bytes: the log is rotated before it exceeds this size. Events from one call go to the same file.
         keep: number of rotated files to keep.
 
     Returns the mark that `tampered` needs in the next run.
 
-    Raises DetectionError if the log cannot be written or the folder is not safe. Then pass the same events again.
+    Raises DetectionError if the log cannot be written or the folder is not safe. Retry with the same events.
     """
     lines = {str(event["id"]): _line(event) for event in events}
     with _explained(path), _folder(path) as folder:
@@ -52,7 +52,7 @@ def append(path: str, events: Sequence[Mapping[str, Any]], max_bytes: int, keep:
 
 
 def note(path: str, line: str, now: float, max_bytes: int, keep: int) -> None:
-    """Append a line of text with the time. Rotate, create and raise as `append` does, but do not sync."""
+    """Append a timestamped line of text. Rotate, create and raise as `append` does, but do not sync."""
     text = f"{utc(now)} {one_line(line)}\n"
     with _explained(path), _folder(path) as folder:
         _append(folder, path, text.encode(), max_bytes, keep, sync=False)
@@ -76,7 +76,7 @@ def tampered(path: str, mark: Mapping[str, Any]) -> list[Finding]:
 
 
 def _size_now(path: str, inode: int) -> Optional[int]:
-    """Return the size of the former log, which may have another name in the same folder; None if it does not exist."""
+    """Return the size of the previous log (possibly renamed within its folder), or None if it does not exist."""
     folder, name = os.path.split(path)
     try:
         beside = [each for each in os.listdir(folder) if each.startswith(name)]
@@ -111,7 +111,7 @@ def _explained(path: str) -> Iterator[None]:
 
 @contextmanager
 def _folder(path: str) -> Iterator[int]:
-    """Open the log's folder, so that it cannot be replaced meanwhile. Raises OSError and DetectionError."""
+    """Open the log's folder, so that it cannot be replaced while in use. Raises OSError and DetectionError."""
     folder = os.path.dirname(path)
     with suppress(FileExistsError):
         os.mkdir(folder, 0o700)
@@ -228,7 +228,7 @@ def _is_whole(line: bytes) -> bool:
 
 
 def _tail(folder: int, name: str, most: int) -> bytes:
-    """Return the last bytes of a file; empty if it does not exist or is not a regular file. Raises OSError."""
+    """Return the last bytes of a file (empty if it does not exist or is not a regular file). Raises OSError."""
     try:
         handle = os.open(name, _READ, dir_fd=folder)
     except FileNotFoundError:

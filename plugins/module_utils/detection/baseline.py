@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Write and load the baseline, the host's known good state, and find the changes since."""
+"""Write and load the baseline (the host's known good state), and detect deviations from it."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from .scanners import accounts
 
 VERSION = 1
 LARGEST = 64 * 2**20
-"""Maximum bytes of a baseline to read. A baseline of 400 items has 60 kB."""
+"""Maximum bytes of a baseline to read. A baseline of 400 items takes 60 kB."""
 
 _FILE = re.compile(rb'\{"sha256":"([0-9a-f]{64})","baseline":(\{.*\})\}\n\Z', re.DOTALL)
 _SHAPE = (str, str, str, int, int, int, str)
@@ -41,7 +41,7 @@ class BaselineDamaged(DetectionError):  # noqa: N818
 
 
 class Baseline(NamedTuple):
-    """Attributes: items by path; host, its name when the baseline was written; written, ISO 8601 in UTC."""
+    """Attributes: items by path; host, the hostname when the baseline was written; written, ISO 8601 in UTC."""
 
     items: Mapping[str, Item]
     host: str
@@ -55,7 +55,7 @@ def write(path: Name, items: Mapping[str, Item], now: float, host: Optional[str]
     so that every accidental change is detected. It is not a signature: root can write another baseline.
 
     Args:
-        now: seconds since 1970.
+        now: seconds since the epoch.
         host: name of the host. Defaults to this host's name.
 
     Raises FileError.
@@ -119,7 +119,7 @@ def _item(fields: Sequence[Any]) -> Item:
 
 
 def renewed(old: Optional[Baseline], inventory: Inventory) -> dict[str, Item]:
-    """Return the items of a new baseline: the current ones, and the old ones in places that cannot be read now."""
+    """Return the items for a new baseline: all current items, plus old items from locations that are now unreadable."""
     kept = {path: item for path, item in (old.items if old else {}).items() if inventory.is_unseen(path)}
     return {**kept, **inventory.items}
 
@@ -147,13 +147,13 @@ def compare(
 ) -> list[Finding]:
     """Return findings for all changes, and for preloaded libraries and additional accounts with the user ID 0.
 
-    A change by a package is a package.changed finding instead. It remains one until the next baseline, because each run
+    A change made by a package is reported as package.changed until the next baseline, because each run
     compares the file with the package's checksum. The baseline is never updated automatically.
 
     Args:
         old: None if there is no baseline yet.
-        inventory: of all scanners, merged. An item that is missing here counts as deleted.
-        reader: of the same scan, to read excerpts of the files.
+        inventory: the merged inventory from all scanners. An item that is missing here counts as deleted.
+        reader: the reader from the same scan, used for file excerpts.
     """
     changed = pending(old, inventory) if old else []
     explained = {}
@@ -255,6 +255,6 @@ def _content(path: str, item: Item, reader: Reader) -> dict[str, Any]:
 
 
 def _key(path: str, item: Item, state: str) -> tuple[str, ...]:
-    # Two different names that print alike must be two findings.
+    # Two different names that look the same when printed must produce separate findings.
     name = hashlib.sha256(os.fsencode(path)).hexdigest()
     return (path, name, state, item.kind, item.sha256, f"{item.uid}:{item.gid}", f"{item.mode:o}", item.note)

@@ -17,7 +17,7 @@ class Change(NamedTuple):
     Attributes:
         path: as in an inventory.
         before, after: None if the item did not exist; at least one of them is an item.
-        what: ("added",), ("deleted",), or the changed ones of content, target, owner, mode and kind.
+        what: ("added",), ("deleted",), or the attributes that changed (content, target, owner, mode, kind).
     """
 
     path: str
@@ -27,7 +27,7 @@ class Change(NamedTuple):
 
     @property
     def item(self) -> Item:
-        """The item after the change; the former item if it was deleted."""
+        """The item after the change, or the previous item if it was deleted."""
         return cast("Item", self.after or self.before)
 
 

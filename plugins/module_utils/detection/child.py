@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run a function in a child process, in parallel with this process: for work that waits or is slow to import."""
+"""Run a function concurrently in a child process. This suits work that blocks or has slow imports."""
 
 from __future__ import annotations
 
@@ -18,9 +18,9 @@ LONGEST_RESULT = 4 * 1024 * 1024
 
 
 class Child:
-    """A function that runs in a child process. Use it as a context manager: it stops the process at the end.
+    """A function that runs in a child process. Use it as a context manager to stop the process on exit.
 
-    The child process inherits no locks, and no open files except the standard streams. It ends after `longest` seconds
+    The child process inherits no locks, and no open files except the standard streams. It exits after `longest` seconds
     even if its parent has died.
 
     Args:
@@ -50,7 +50,7 @@ class Child:
         self.stop()
 
     def result(self) -> Any:
-        """Wait for the function's result; None if the child process failed or timed out. Call this once."""
+        """Wait for and return the result, or None if the child process failed or timed out. Call this once."""
         try:
             return json.loads(self._read())
         except ValueError:
@@ -67,7 +67,7 @@ class Child:
                 os.waitpid(pid, 0)
 
     def _read(self) -> bytes:
-        """Return the complete output of the child process; empty if it does not finish in time."""
+        """Return the complete output of the child process (empty if it does not finish in time)."""
         import select  # noqa: PLC0415 - only needed in some processes that import this module
 
         data = b""

@@ -11,9 +11,9 @@ from collections.abc import Iterator
 
 HIDDEN = "***"
 READ = 2 * 1024 * 1024
-"""Maximum bytes to read of a command line: the kernel's default limit for a program's arguments."""
+"""Maximum bytes to read from a command line. This is the kernel's default limit for a program's arguments."""
 MOST = 10_000
-"""Maximum number of arguments to scan. It bounds the time that a hostile command line can cost."""
+"""Maximum number of arguments to scan. This limits the time spent on a malicious command line."""
 SHOWN = 4096
 """Maximum bytes of a command line to show; the number of remaining bytes is appended."""
 
@@ -22,7 +22,7 @@ _CONFIDENTIAL = (
     r"private[_-]?key|authori[sz]ation)"
 )
 _VALUE = r"""["']?(?:(?:bearer|basic|token)\s{1,3})?[^\s&;"',]+"""
-# Every repetition has a limit, so that a hostile text cannot make the search slow.
+# Every repetition has a limit, so that malicious input cannot make the search slow.
 # Compiled on demand: most hosts never need them.
 _OPTION = rf"(?i)-{{1,2}}(?:[\w.-]{{0,40}}{_CONFIDENTIAL}[\w.-]{{0,40}}|(?:[\w-]{{0,40}}-)?(?:pass|auth|key)|p)"
 _NAMED = rf"""(?i)({_CONFIDENTIAL}[\w.-]{{0,40}}["']?\s{{0,3}}[=:]\s{{0,3}}){_VALUE}"""
@@ -36,7 +36,7 @@ _ALONE_IN_URL = r"(?i)\b(https?://)[^\s/@:]+(?=@)"
 
 
 def arguments(command: bytes) -> Iterator[str]:
-    """Yield up to MOST arguments of a command line. A process title is a single text and is split at its spaces."""
+    """Yield up to MOST arguments of a command line. A process title is a single string and is split on spaces."""
     text = command.rstrip(b"\0")
     for argument in text.split(b"\0", MOST)[:MOST] if b"\0" in text else text.split(None, MOST)[:MOST]:
         yield os.fsdecode(argument)
@@ -69,7 +69,7 @@ def shown(command: bytes) -> str:
 
 
 def masked(argument: str) -> str:
-    """Replace passwords, tokens and credentials in URLs by ``***`` in one argument."""
+    """Replace passwords, tokens and credentials in URLs with ``***`` in one argument."""
     text = re.sub(_IN_URL, rf"\1:{HIDDEN}@", argument)
     for pattern in (_ALONE_IN_URL, _NAMED, _FOLLOWED, _USER, _GLUED):
         text = re.sub(pattern, rf"\1{HIDDEN}", text)

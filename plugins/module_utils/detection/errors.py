@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Errors of host detection that an operator can fix."""
+"""Host detection errors that an operator can fix."""
 
 from __future__ import annotations
 
@@ -9,4 +9,4 @@ from ..errors import CustodesError
 
 
 class DetectionError(CustodesError):
-    """The scan cannot start or cannot store its findings. The message names the cause and the next step."""
+    """The scan cannot start or cannot store its findings. The message gives the cause and the next step."""

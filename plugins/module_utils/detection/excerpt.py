@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Select the lines of a changed file that help to judge the change and cannot contain a secret."""
+"""Select the lines of a changed file that help to assess the change and cannot contain a secret."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _KEY_TYPE = re.compile(r"(?:ssh|ecdsa|sk-ssh|sk-ecdsa)-[\w@.-]+\Z")
 
 
 def lines(rule: str, text: str) -> list[str]:
-    """Return at most MOST_LINES lines that show the purpose of the content; none if it may contain secrets."""
+    """Return at most MOST_LINES lines that show the purpose of the content, or [] if it may contain secrets."""
     shown = _SHOWN.get(rule, _nothing)(text)
     if rule in _COMMANDS:
         masked = [line if line.endswith("=…") else commands.masked(line) for line in shown[:MOST_LINES]]
@@ -30,7 +30,7 @@ def lines(rule: str, text: str) -> list[str]:
 
 
 def _plain(text: str) -> list[str]:
-    """Return lines without comments. Of assignments, show only the name: cron's environment may contain a password."""
+    """Return lines without comments. For assignments, show only the name: cron's environment may contain a password."""
     stripped = (line.strip() for line in text.split("\n"))
     kept = [line for line in stripped if line and (not line.startswith("#") or line.startswith(("#!", "#include")))]
     return [_ASSIGNMENT.sub(r"\1…", line) if _ASSIGNMENT.match(line) else line for line in kept]
@@ -53,9 +53,9 @@ def _at(text: str) -> list[str]:
 
 
 def _keys(text: str) -> list[str]:
-    """Return type, fingerprint (as of `ssh-keygen -l`) and comment of each key. Skip its options: they may be secret.
+    """Return type, fingerprint (as in `ssh-keygen -l`) and comment of each key. Skip its options: they may be secret.
 
-    For sshd_config, return the settings that name key files.
+    For sshd_config, return the settings that specify key files.
     """
     kept = []
     for line in text.split("\n"):

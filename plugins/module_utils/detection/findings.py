@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Findings of a scan. Every text is safe to print in one line, even if a hostile process has chosen it."""
+"""Scan findings. Every string is safe to print on one line, even if it comes from a malicious process."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from typing import Any, NamedTuple, Optional
 from .rules import RULES
 
 LONGEST = 400
-"""Maximum characters of one value; longer values are shortened in the middle."""
+"""Maximum length of a value in characters; longer values are shortened in the middle."""
 MOST = 20
-"""Maximum items of a list, and keys of a mapping."""
+"""Maximum number of items in a list or keys in a mapping."""
 
 
 class Finding(NamedTuple):
@@ -54,8 +54,8 @@ class Scan(NamedTuple):
     """Result of one scanner.
 
     Attributes:
-        findings: of its rules.
-        blind: a sentence for each place that it could not read. While there is one, the scanner's earlier findings do
+        findings: the findings from the scanner's rules.
+        blind: a message for each unreadable location. As long as there are any, the scanner's earlier findings do
             not count as resolved.
     """
 
@@ -77,7 +77,7 @@ def found(
     key: Sequence[str],
     severity: Optional[str] = None,
 ) -> Finding:
-    """Return a finding with printable texts. The severity defaults to that of the rule."""
+    """Return a finding with printable strings. The severity defaults to that of the rule."""
     return Finding(
         rule,
         severity or RULES[rule].severity,
@@ -89,7 +89,7 @@ def found(
 
 
 def one_line(text: str, longest: int = LONGEST) -> str:
-    """Escape every non-printable character, and shorten a long text in its middle.
+    """Escape every non-printable character, and truncate long text in the middle.
 
     Newlines, ANSI sequences, bidirectional overrides, and the surrogates that represent bytes outside UTF-8 become
     visible, so that terminals and logs show one harmless line.
@@ -110,7 +110,7 @@ def _escaped(char: str) -> str:
 
 
 def safe(value: Any) -> Any:
-    """Return a JSON value with every text as one_line, and at most MOST items in each list or mapping."""
+    """Return a JSON value with one_line() applied to every string and at most MOST items in each list or mapping."""
     if isinstance(value, str):
         return one_line(value)
     if isinstance(value, Mapping):

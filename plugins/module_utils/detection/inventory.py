@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Record files and folders of a host in a form that allows to compare two runs.
+"""Record a host's files and folders in a form that can be compared between runs.
 
 The files are untrusted: an intruder may have created them, and may change them during the scan. The reader opens only
 regular files, limits every read, and never touches a network file system, because an unavailable server would block
@@ -28,7 +28,7 @@ MOST_HASHED = 256 * 2**20
 MOST_ENTRIES = 20_000
 """Maximum number of entries to read from one folder."""
 MOST_LISTED = 100_000
-"""Maximum number of entries to read in one run; ten times as many in folders of root."""
+"""Maximum number of entries to read in one run. The limit is ten times higher for root-owned folders."""
 ROOT = 0
 MOST_LINKS = 40
 """Maximum number of symbolic links in one path, as in Linux (path_resolution(7))."""
@@ -58,8 +58,8 @@ class Item(NamedTuple):
     Attributes:
         rule: the rule that reports its addition, change or deletion, a key of RULES.
         kind: file, link, folder, fifo, socket, device or account.
-        sha256: of the content, for a link of its target's content; "" if the content is not read.
-        uid, gid, mode: for a link those of its target, if the target's content is read. The mode has twelve bits.
+        sha256: hash of the content (for a link, the target's content), or "" if the content is not read.
+        uid, gid, mode: for a link, these describe the target if its content is read. The mode has twelve bits.
         note: target of a link, or size of a file that is too long to hash completely.
     """
 
@@ -77,7 +77,7 @@ class Inventory(NamedTuple):
 
     Attributes:
         items: by path, or by path and name for files with several items ("/etc/passwd:toor").
-        blind: a sentence for each place that could not be read.
+        blind: a message for each location that could not be read.
         unseen: paths that could not be read. Baseline items at or below them do not count as deleted.
     """
 
@@ -93,7 +93,7 @@ class Inventory(NamedTuple):
             self.blind.append(sentence)
 
     def is_unseen(self, path: str) -> bool:
-        """Return whether the path is at or below a place that could not be read."""
+        """Return whether the path is at or below a location that could not be read."""
         while path and self.unseen:
             if path in self.unseen:
                 return True
@@ -107,7 +107,7 @@ def empty() -> Inventory:
 
 
 def merge(*parts: Inventory) -> Inventory:
-    """Merge inventories. For a path in several of them, the first one applies."""
+    """Merge inventories. If a path appears in more than one, the first takes precedence."""
     whole = empty()
     for part in parts:
         for path, item in part.items.items():
@@ -126,7 +126,7 @@ class _SkippedError(OSError):
 
 
 class _TooMuchError(OSError):
-    """A limit for the whole run is reached; `sentence` names it."""
+    """A per-run limit was reached. `sentence` describes the limit."""
 
     def __init__(self, sentence: str) -> None:
         super().__init__(sentence)
@@ -192,7 +192,7 @@ class Reader:
         return done or "/"
 
     def _target(self, path: str) -> str:
-        """Return the target of a link; "" if the path is not a link."""
+        """Return the target of a link, or "" if the path is not a link."""
         kind = self._closed.get(path)
         if kind is not None:
             raise _SkippedError(path, kind)
@@ -286,7 +286,7 @@ class Reader:
             os.close(handle)
 
     def text(self, into: Inventory, path: str, limit: int = HASHED) -> str:
-        """Return the start of a file as text; "" if it does not exist or cannot be read."""
+        """Return the start of a file as text, or "" if it does not exist or cannot be read."""
         try:
             return os.fsdecode(self.content(path, limit))
         except OSError as error:
@@ -323,7 +323,7 @@ class Reader:
         target = os.readlink(self.root + path)
         if follow:
             try:
-                # The hashed bytes count for the owner of the link, not for the owner of the file.
+                # The hashed bytes count against the link owner's budget, not the file owner's.
                 return self._item(self.real(path), rule, follow=False, asked=status.st_uid)._replace(
                     kind="link", note=target
                 )
@@ -369,7 +369,7 @@ def _plain(rule: str, kind: str, status: os.stat_result) -> Item:
 def _network_mounts(root: str) -> dict[str, str]:
     """Return mount points and types of file systems that may not respond, except for the root file system.
 
-    Source of the format: proc_pid_mountinfo(5).
+    Format reference: proc_pid_mountinfo(5).
     """
     try:
         with open(f"{root}/proc/self/mountinfo", "rb") as file:

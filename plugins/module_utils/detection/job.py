@@ -33,11 +33,11 @@ class ScanResult(NamedTuple):
     """Result of scanning the host.
 
     Attributes:
-        scans: by scanner.
+        scans: results by scanner name.
         inventory: content for a baseline.
-        reader: of the same scan.
+        reader: the reader used for this scan.
         log_store: one of infrastructure.STATES.
-        baseline: for the report: state, time of writing, number of items.
+        baseline: the baseline's state, timestamp and item count, for the report.
     """
 
     scans: dict[str, Scan]
@@ -63,7 +63,7 @@ def scan_host(
     root: str = "/",
     background: Optional[Background] = None,
 ) -> ScanResult:
-    """Run all scanners. Change nothing, except that `record` writes the baseline of a host without one.
+    """Run all scanners. Change nothing, except that `record` writes a baseline if the host has none.
 
     Start the child processes unless `background` is given. Raises FileError if the baseline cannot be written.
     """
@@ -124,7 +124,7 @@ def preview(
     root: str = "/",
     background: Optional[Background] = None,
 ) -> dict[str, Any]:
-    """Scan now and return the report; record and send nothing. For `background` see scan_host()."""
+    """Scan now and return the report without recording or sending anything. For `background` see scan_host()."""
     began, now = time.monotonic(), clock()
     memory = Memory.load(settings.memory)
     seen = scan_host(settings, memory, now, record=False, root=root, background=background)
@@ -135,7 +135,7 @@ def preview(
 
 
 def last(settings: Settings) -> dict[str, Any]:
-    """Return the report of the last recorded run; empty if there was none. Raises DetectionError."""
+    """Return the report of the last recorded run (empty if there was none). Raises DetectionError."""
     memory = Memory.load(settings.memory)
     if memory.damage:
         raise DetectionError(
@@ -155,7 +155,7 @@ def run(
     """Scan, record the findings, send the alerts and return the report. Its `problem` is None if everything succeeded.
 
     If the findings cannot be saved, each run sends them again: a full disk must not suppress alerts. They are logged
-    only after they could be saved, because otherwise each run would log them again.
+    only after they have been saved, because otherwise each run would log them again.
 
     Args:
         background: see scan_host().
@@ -233,7 +233,8 @@ def _notify(
     if events and log:
         try:
             memory.log = alerts.append(log, events, settings.log_max_bytes, settings.log_keep)
-            # Save this only after the events are in the spool. After a crash both get the events again, with equal IDs.
+            # Save this only after the events are in the spool. After a crash, the log and the spool
+            # receive the events again with the same IDs.
             memory.pending = []
         except DetectionError as error:
             problems.append(str(error))

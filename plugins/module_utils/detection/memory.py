@@ -8,7 +8,7 @@ find it again. There is one event for the start, one for the end, and reminders 
 only a start event: those of severity info, and those whose rule reports a past event (Rule.past). They are removed
 without an event if they were not found for the reminder interval.
 
-This order writes every event to the log exactly once, wherever a run is killed::
+The following sequence logs every event exactly once, no matter when a run is killed::
 
     memory.update(…)                                      # adds to memory.pending
     memory.save(path)
@@ -35,7 +35,7 @@ FORMAT = 1
 MOST_KNOWN = 500
 """Maximum recorded findings per severity, so that many minor findings cannot displace a critical one."""
 MOST_PENDING = 10_000
-"""Maximum events that wait for an unwritable log. At this limit, findings wait until they can become events."""
+"""Maximum number of events queued while the log is unwritable. At this limit, new findings are deferred."""
 MOST_DAMAGED = 5
 """Maximum number of damaged files to keep."""
 
@@ -46,14 +46,14 @@ Event = dict[str, Any]
 
 
 class Known(NamedTuple):
-    """An episode of a finding. Times are whole seconds since 1970 by the host's clock.
+    """An episode of a finding. Times are whole seconds since the epoch by the host's clock.
 
     Attributes:
         scanner: the last scanner that found it.
         episode: start time and number of the scan. The number keeps it unique if the clock was set back.
         reminders: number of reminders so far.
-        quiet: there is only a start event.
-        state: after the last scan: new, ongoing or reminded.
+        quiet: whether the episode has only a start event.
+        state: the state after the last scan (new, ongoing or reminded).
     """
 
     scanner: str
@@ -73,7 +73,7 @@ class Memory:
     Attributes:
         known: current episodes, by fingerprint.
         pending: events that may not be in the log yet.
-        delivery: state of the delivery to webhooks.
+        delivery: webhook delivery state.
         last_run: report of the last run.
         log: result of alert_log.append, for alert_log.tampered.
         scans: number of scans so far.
@@ -93,7 +93,7 @@ class Memory:
     def load(cls, path: Name) -> Memory:
         """Load a file without changing it. Return an empty state if the file is missing or damaged.
 
-        Raises DetectionError if this user may not read the file.
+        Raises DetectionError if this user lacks permission to read the file.
         """
         try:
             with open(path, "rb") as file:
@@ -145,12 +145,12 @@ class Memory:
         """Record the results of the scanners. Return the resulting events and add them to `pending`.
 
         Args:
-            scans: by name of the scanner. Findings of a missing scanner stay open. The name "memory" is reserved.
-            now: seconds since 1970. May be earlier than in the last scan.
+            scans: results by scanner name. Findings from a missing scanner stay open. The name "memory" is reserved.
+            now: seconds since the epoch. May be earlier than in the last scan.
             host: this host's name, for the receivers of the events.
             reminder: seconds after which an open finding is reported again. A higher severity is reported immediately.
 
-        While MOST_PENDING events wait for the log, nothing is recorded and no event returned; a later run does that.
+        While MOST_PENDING events are queued for the log, nothing is recorded or returned. A later run catches up.
         """
         if len(self.pending) >= MOST_PENDING:
             return []
@@ -183,7 +183,7 @@ class Memory:
         return [{"state": one.state, **_fields(one)} for one in order]
 
     def _pieces(self) -> Iterator[bytes]:
-        """Yield the content as JSON in pieces: as a whole, thousands of findings need several times the memory."""
+        """Yield the content as JSON chunks. Encoding thousands of findings together takes several times the memory."""
         small = {
             "format": FORMAT,
             "scans": self.scans,
@@ -203,7 +203,7 @@ class Memory:
     def _seen(self, scans: Mapping[str, Scan]) -> tuple[dict[str, tuple[str, Finding]], dict[str, bool]]:
         """Return the findings with their scanner, most severe first; and whether each scanner could read everything.
 
-        Blind spots are findings of separate scanners, which themselves are never blind.
+        Blind spots are reported as findings from separate pseudo-scanners, which have no blind spots of their own.
         """
         all_scans = {"memory": Scan(self._own(), [])}
         for name, scan in scans.items():
@@ -234,7 +234,7 @@ class Memory:
         return gone
 
     def _again(self, known: Optional[Known], scanner: str, finding: Finding, second: int, reminder: float) -> Known:
-        """Return the episode after this scan has found it, or a new episode."""
+        """Return the updated episode for a finding, or start a new episode."""
         if known is None:
             episode = f"{second}.{self.scans}"
             return Known(scanner, episode, second, second, second, 0, _quiet(finding), "new", finding)

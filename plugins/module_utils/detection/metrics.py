@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Metrics of a run for Prometheus: its success and the number of findings. The findings themselves are in the log."""
+"""Prometheus metrics for a run's status and finding counts. The findings themselves are in the log."""
 
 from __future__ import annotations
 
@@ -25,8 +25,8 @@ def render(report: Mapping[str, Any], ended: float) -> str:
     """Return the metrics as text for textfile.write.
 
     Args:
-        report: of the run. Metrics without a value are omitted, for example after an early failure.
-        ended: end of the run in seconds since 1970.
+        report: the run report. Metrics without a value are omitted, for example after an early failure.
+        ended: end of the run in seconds since the epoch.
     """
     baseline, delivery = report.get("baseline") or {}, report.get("delivery") or {}
     store = report.get("log_store")
@@ -53,14 +53,14 @@ def render(report: Mapping[str, Any], ended: float) -> str:
 
 
 def _findings(report: Mapping[str, Any]) -> list[tuple[Mapping[str, str], Any]]:
-    """Count findings by severity and rule. Each severity has a zero without a rule, so that sums are never absent."""
+    """Count findings by severity and rule. Add a zero-valued series per severity so that sums are never absent."""
     findings = report.get("findings")
     if findings is None:
         return []
     counts = {(severity, ""): 0 for severity in SEVERITIES}
-    for one in findings:
-        which = one["severity"], one["rule"]
-        counts[which] = counts.get(which, 0) + 1
+    for finding in findings:
+        key = finding["severity"], finding["rule"]
+        counts[key] = counts.get(key, 0) + 1
     return [({"severity": severity, "rule": rule}, count) for (severity, rule), count in sorted(counts.items())]
 
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check whether a changed file matches an installed package, so that updates cause no findings: Debian and derivatives.
+"""Check whether a changed file matches an installed package (Debian family only), so updates cause no findings.
 
 The check reads dpkg's own files and starts no program: /var/lib/dpkg/info/*.md5sums, the Conffiles section of
 /var/lib/dpkg/status, /var/lib/ucf/hashfile, and the links that deb-systemd-helper records. RPM is not supported,
@@ -10,7 +10,7 @@ because its database format cannot be read this way: operators write a new basel
 This check only reduces the number of findings after updates. Root can forge these lists; accept_package_changes: false
 disables the check. Changes of owner or mode, new setuid files and deletions are never accepted: the checksums do not
 cover owner and mode, and no list names the package of a deleted file. A link is accepted if a package contains it, or
-if a package's script enabled one of its units by it, even if an administrator has disabled that unit since.
+if a package's script created the link to enable a unit, even if an administrator has since disabled that unit.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ ENABLED = {
 }
 """Folders in which deb-systemd-helper(1p) records the links that package scripts created."""
 LARGEST = 64 * 2**20
-"""Maximum bytes to read of a dpkg file."""
+"""Maximum bytes to read from a dpkg file."""
 
 _NEVER = ("persistence.ld_preload", "persistence.uid0")
 _PLACES = ("/etc/", "/usr/", "/lib", "/bin/", "/sbin/")
@@ -49,21 +49,21 @@ class _Wanted(NamedTuple):
     link: str
 
 
-_Questions = dict[str, list[tuple[str, _Wanted]]]
-"""By each name of a file: the path of the change, and the file to find."""
+_Lookups = dict[str, list[tuple[str, _Wanted]]]
+"""Maps each file name to the changed path and the file to find."""
 
 
 def explain(reader: Reader, changes: Sequence[Change]) -> dict[str, str]:
-    """Return the changes that packages made: paths with the names of the packages.
+    """Return the changes that packages made, as a mapping from path to package name.
 
     This takes 50 ms on a host with 700 packages, and 5 ms if only files in /etc have changed.
     """
-    wanted: _Questions = {}
+    wanted: _Lookups = {}
     for change in changes:
-        one = _wanted(reader, change)
-        if one is not None:
-            for name in _names(one.path):
-                wanted.setdefault(name, []).append((change.path, one))
+        candidate = _wanted(reader, change)
+        if candidate is not None:
+            for name in _names(candidate.path):
+                wanted.setdefault(name, []).append((change.path, candidate))
     explained: dict[str, str] = {}
     if wanted:
         _by_conffiles(reader, wanted, explained)
@@ -72,7 +72,7 @@ def explain(reader: Reader, changes: Sequence[Change]) -> dict[str, str]:
 
 
 def _wanted(reader: Reader, change: Change) -> Optional[_Wanted]:
-    """Return the file that a package must contain to accept the change; None if the change is never accepted."""
+    """Return the file that a package must contain to accept the change, or None if the change is never accepted."""
     after = change.after
     if after is None or after.rule in _NEVER or not change.path.startswith(_PLACES):
         return None
@@ -106,37 +106,37 @@ def _names(path: str) -> list[str]:
     return [path, path[len("/usr") :]] if path.startswith(_MERGED) else [path]
 
 
-def _by_conffiles(reader: Reader, wanted: _Questions, explained: dict[str, str]) -> None:
-    """Search Conffiles in the status file: " PATH MD5 [obsolete]". Source of the format: deb-conffiles(5)."""
+def _by_conffiles(reader: Reader, wanted: _Lookups, explained: dict[str, str]) -> None:
+    """Search Conffiles in the status file: " PATH MD5 [obsolete]". Format reference: deb-conffiles(5)."""
     names = [name for name in wanted if name.startswith("/etc/")]
     if not names:
         return
     status, ucf = _read(reader, STATUS), _read(reader, UCF)
     for name in names:
-        for path, one in wanted[name]:
-            if one.link:
+        for path, candidate in wanted[name]:
+            if candidate.link:
                 continue
-            at = status.find(b"\n %s %s" % (os.fsencode(name), one.md5))
+            at = status.find(b"\n %s %s" % (os.fsencode(name), candidate.md5))
             if at >= 0:
                 start = status.rfind(b"\nPackage: ", 0, at)
                 package = status[start + len(b"\nPackage: ") :].partition(b"\n")[0] if start >= 0 else b"dpkg"
                 explained[path] = os.fsdecode(package)
-            elif b"\n%s  %s\n" % (one.md5, os.fsencode(name)) in b"\n" + ucf:
+            elif b"\n%s  %s\n" % (candidate.md5, os.fsencode(name)) in b"\n" + ucf:
                 explained[path] = "ucf"
 
 
-def _by_checksums(reader: Reader, wanted: _Questions, explained: dict[str, str]) -> None:
-    """Search the checksum lists: "MD5  PATH", without the leading slash. Source of the format: deb-md5sums(5)."""
+def _by_checksums(reader: Reader, wanted: _Lookups, explained: dict[str, str]) -> None:
+    """Search the checksum lists: "MD5  PATH", without the leading slash. Format reference: deb-md5sums(5)."""
     lines: dict[bytes, list[tuple[str, _Wanted]]] = {}
-    for name, asked in wanted.items():
+    for name, candidates in wanted.items():
         if not name.startswith("/etc/"):
-            for path, one in asked:
-                lines.setdefault(b"%s  %s" % (one.md5, os.fsencode(name[1:])), []).append((path, one))
-    left = {path for asked in lines.values() for path, _one in asked}
+            for path, candidate in candidates:
+                lines.setdefault(b"%s  %s" % (candidate.md5, os.fsencode(name[1:])), []).append((path, candidate))
+    left = {path for candidates in lines.values() for path, _one in candidates}
     for package in _newest_first(reader) if left else ():
         for line in lines.keys() & _read(reader, f"{INFO}/{package}.md5sums").split(b"\n"):
-            for path, one in lines[line]:
-                if not one.link or _is_link_of(reader, one.link, package):
+            for path, candidate in lines[line]:
+                if not candidate.link or _is_link_of(reader, candidate.link, package):
                     explained[path] = package.partition(":")[0]
                     left.discard(path)
         if not left:

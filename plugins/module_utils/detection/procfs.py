@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Read /proc: processes, their programs, open sockets and the processes that own them.
 
-Sources of the formats: proc(5), and the kernel's Documentation/filesystems/proc.rst and
+Format references: proc(5), and the kernel's Documentation/filesystems/proc.rst and
 Documentation/networking/proc_net_tcp.rst. A process may end during the scan: every method may then raise
 FileNotFoundError or ProcessLookupError, which is normal. PermissionError means that the process could not be read.
 """
@@ -38,7 +38,7 @@ class Owners(NamedTuple):
     """Processes that own sockets.
 
     Attributes:
-        found: inode → process ID, the lowest of those that have the socket open.
+        found: inode → lowest ID among the processes that have the socket open.
         denied: the open files of some processes cannot be listed.
         cut: more than LINKS_MOST files were open; the rest was not checked.
     """
@@ -49,14 +49,14 @@ class Owners(NamedTuple):
 
 
 class Proc:
-    """One /proc for one scan. It reads each table once and caches it.
+    """A view of /proc for a single scan. It reads each table once and caches it.
 
-    A process is identified by its ID as text. All methods also accept a thread, "ID/task/THREAD": if the first thread
+    Process IDs are strings. All methods also accept a thread ("ID/task/THREAD"). If the first thread
     of a process has ended, only its other threads show the program.
     """
 
     def __init__(self, root: str = "/proc", users: str = "/etc/passwd") -> None:
-        """Read nothing yet. `users` is the passwd file for user names, because NSS could query the network."""
+        """Set up lazy reads. User names come from the passwd file `users`, because NSS could query the network."""
         self.root = root
         self._users = users
         self._names: dict[int, str] | None = None
@@ -106,7 +106,7 @@ class Proc:
     def live_thread(self, pid: str) -> str | None:
         """Return a thread that still runs a program in a process whose first thread has ended, or None."""
         task = f"{self.root}/{pid}/task"
-        # The folder has one link per thread and 2 more. This check is cheap, and there are hundreds of kernel threads.
+        # The folder has one link per thread plus 2. This check is cheap, and there are hundreds of kernel threads.
         if os.stat(task).st_nlink < 4:
             return None
         for thread in sorted(os.listdir(task), key=int)[1:9]:
@@ -234,7 +234,7 @@ class Proc:
         return sockets, problems
 
     def connections(self, ports: frozenset[int], folder: str = "net") -> tuple[list[Socket], list[str]]:
-        """Return TCP connections, open or opening, to a peer's port in `ports`, and reading errors.
+        """Return established or pending TCP connections to the remote `ports`, and any read errors.
 
         `folder` is "net" for this network namespace, whose listeners are then cached, or "ID/net" for that of a
         process.
@@ -260,7 +260,8 @@ class Proc:
         return found is None or int(found.group(1)) > 0
 
     def _read_table(self, protocol: str, ports: frozenset[int], folder: str) -> tuple[list[Socket], list[Socket]]:
-        # To read a table, the kernel walks the connections of all namespaces: milliseconds, even for an empty table.
+        # To read a table, the kernel walks the connections of all namespaces.
+        # This takes milliseconds even if the table is empty.
         if self._unused(protocol, folder):
             return [], []
         try:
@@ -316,7 +317,7 @@ def container_of(cgroup: str) -> str:
 
     It recognizes Docker, Podman, containerd and CRI-O (with and without Kubernetes), LXC, systemd-nspawn, and other
     runtimes whose paths contain an ID of 64 hexadecimal digits. Container monitors and virtual machines count as
-    processes of the host.
+    host processes.
     """
     for line in cgroup.splitlines():
         match = re.search(_CONTAINER, line.split(":", 2)[-1])
@@ -344,7 +345,7 @@ def _read_users(path: str) -> dict[int, str]:
 
 
 def _chunks(path: str) -> Iterator[bytes]:
-    """Yield a file in pieces that end at a line's end."""
+    """Yield a file in chunks that end on line boundaries."""
     fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK)
     try:
         rest = b""

@@ -24,7 +24,7 @@ LONGEST = 60.0
 
 
 class Running:
-    """Both scans in progress. Use it as a context manager: it stops the child process at the end."""
+    """The running process and listener scans. Use it as a context manager to stop the child process on exit."""
 
     def __init__(self, work: Callable[[], dict[str, Scan]]) -> None:
         self._work = work

@@ -17,11 +17,11 @@ MOST_OF_A_RULE = 5
 MOST_BLIND = 5
 _DELIVERY = ("sent", "waiting", "rejected", "dropped")
 WIDEST = 160
-"""Maximum characters of a subject and of a summary."""
+"""Maximum length of a subject or summary in characters."""
 
 
 def text(report: Mapping[str, Any]) -> str:
-    """Format the report, whose JSON docs/guides/host-detection.md describes. The JSON contains all that is cut here."""
+    """Format the report as abridged text. For the complete JSON format, see docs/guides/host-detection.md."""
     findings = report.get("findings") or []
     lines = [*_heading(report, findings), *_findings(findings), *_blind(report.get("blind") or []), *_state(report)]
     return "".join(f"{one_line(line)}\n" for line in lines)
@@ -98,5 +98,5 @@ def _cut(value: str) -> str:
 
 
 def _when(time: Any) -> str:
-    """Format a time of a report for display."""
+    """Format a report timestamp for display."""
     return f"{str(time)[:16].replace('T', ' ')} UTC" if time else "at an unknown time"

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Summarize a roll-out of host detection after each batch: a table, a JSON file, and the unfinished hosts."""
+"""Summarize a host detection rollout after each batch: a table, a JSON file, and the unfinished hosts."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ Hosts = dict[str, dict[str, Any]]
 
 
 class Batch(NamedTuple):
-    """Attributes: hosts of the batch; every, all hosts of the play in its order; results of the batch by host."""
+    """Attributes: hosts (in this batch), every (all play hosts, in order), results (for this batch, by host)."""
 
     hosts: Sequence[str]
     every: Sequence[str]
@@ -34,7 +34,7 @@ class Batch(NamedTuple):
 
     @property
     def first(self) -> bool:
-        """Whether this is the first batch. An existing summary is then from an earlier roll-out."""
+        """Whether this is the first batch. If so, any existing summary is from an earlier rollout."""
         return bool(set(self.every[:1]) & set(self.hosts))
 
 
@@ -54,9 +54,9 @@ def outcome(result: Optional[Mapping[str, Any]]) -> dict[str, Any]:
 
 
 def add(folder: Path, batch: Batch, now: datetime, *, write: bool = True) -> dict[str, Any]:
-    """Add a batch to the saved summary. Return the lines of the `table`, and the `reasons` by failed host of the batch.
+    """Add a batch to the saved summary. Return the `table` lines and the batch's failure `reasons` by host.
 
-    If the folder cannot be written, the table says so and the roll-out continues.
+    If the folder cannot be written, the table includes a warning and the rollout continues.
     """
     of_batch = {host: outcome(batch.results.get(host)) for host in batch.hosts}
     hosts: Hosts = {}
@@ -73,7 +73,7 @@ def add(folder: Path, batch: Batch, now: datetime, *, write: bool = True) -> dic
             lines += [f"To continue, add: --limit @{folder / UNFINISHED}"] if unfinished else []
         except FileError as error:
             lines += ["", f"The summary was not saved. {error}"]
-    failed = {host: one["reason"] for host, one in of_batch.items() if one["state"] in _TROUBLE}
+    failed = {host: entry["reason"] for host, entry in of_batch.items() if entry["state"] in _TROUBLE}
     return {"table": lines, "reasons": failed}
 
 
@@ -85,9 +85,9 @@ def table(hosts: Mapping[str, Mapping[str, Any]], waiting: Sequence[str]) -> lis
     lines = [_line(_HEADS, widths), *(_line(row, widths) + _reason(hosts[row[0]]) for row in rows)]
     if len(order) > ROWS:
         lines.append(f"and {len(order) - ROWS} more hosts, none in a worse state")
-    states = [one["state"] for one in hosts.values()]
+    states = [entry["state"] for entry in hosts.values()]
     done = len(states) - sum(states.count(state) for state in _TROUBLE)
-    sums = {name: sum((one.get("counts") or {}).get(name, 0) for one in hosts.values()) for name in _DESCENDING}
+    sums = {name: sum((entry.get("counts") or {}).get(name, 0) for entry in hosts.values()) for name in _DESCENDING}
     found = ", ".join(f"{count} {name}" for name, count in sums.items() if count) or "none"
     progress = f"{done} done ({states.count('changed')} changed), " + ", ".join(
         f"{states.count(state)} {state}" for state in _TROUBLE
@@ -103,32 +103,32 @@ def _write(folder: Path, hosts: Hosts, unfinished: Iterable[str], now: datetime)
     try:
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     except OSError as error:
-        raise FileError(f"Cannot create {folder}: {explain(error)}. Choose a folder that you may write.") from error
+        raise FileError(f"Cannot create {folder}: {explain(error)}. Choose a folder that is writable.") from error
     write_json(folder / SUMMARY, {"updated": now.strftime("%Y-%m-%dT%H:%M:%SZ"), "hosts": hosts})
     with new_file(folder / UNFINISHED) as file:
         file.write("".join(f"{host}\n" for host in unfinished).encode())
 
 
-def _rank(one: Mapping[str, Any]) -> tuple[int, ...]:
-    counts = one.get("counts") or {}
-    trouble = _TROUBLE.index(one["state"]) if one["state"] in _TROUBLE else len(_TROUBLE)
-    return (trouble, *(-counts.get(name, 0) for name in _DESCENDING[:-1]), -len(one.get("blind") or []))
+def _rank(entry: Mapping[str, Any]) -> tuple[int, ...]:
+    counts = entry.get("counts") or {}
+    trouble = _TROUBLE.index(entry["state"]) if entry["state"] in _TROUBLE else len(_TROUBLE)
+    return (trouble, *(-counts.get(name, 0) for name in _DESCENDING[:-1]), -len(entry.get("blind") or []))
 
 
-def _row(host: str, one: Mapping[str, Any]) -> tuple[str, ...]:
-    counts, baseline = one.get("counts") or {}, one.get("baseline") or {}
-    scanned = one.get("version") is not None
+def _row(host: str, entry: Mapping[str, Any]) -> tuple[str, ...]:
+    counts, baseline = entry.get("counts") or {}, entry.get("baseline") or {}
+    scanned = entry.get("version") is not None
     numbers = [str(counts.get(name, 0)) if scanned else "-" for name in _DESCENDING]
-    blind = str(len(one.get("blind") or [])) if scanned else "-"
-    return (host, one["state"], one.get("version") or "-", baseline.get("state") or "-", *numbers, blind)
+    blind = str(len(entry.get("blind") or [])) if scanned else "-"
+    return (host, entry["state"], entry.get("version") or "-", baseline.get("state") or "-", *numbers, blind)
 
 
 def _line(row: Sequence[str], widths: Sequence[int]) -> str:
     return "  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip()
 
 
-def _reason(one: Mapping[str, Any]) -> str:
-    return f"  {one['reason']}" if one.get("reason") else ""
+def _reason(entry: Mapping[str, Any]) -> str:
+    return f"  {entry['reason']}" if entry.get("reason") else ""
 
 
 def _first_line(text: Any) -> str:

@@ -1,9 +1,9 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The rules of host detection, one record per rule. The table in the documentation is generated from them.
+"""Host detection rules, one record per rule. The table in the documentation is generated from them.
 
-Techniques are those of MITRE ATT&CK (Enterprise).
+Technique IDs come from MITRE ATT&CK (Enterprise).
 """
 
 from __future__ import annotations
@@ -20,13 +20,13 @@ class Rule(NamedTuple):
 
     Attributes:
         severity: one of SEVERITIES.
-        technique: number of the ATT&CK technique; "" where the finding is no sign of an attack.
+        technique: the ATT&CK technique ID, or "" if the finding does not indicate an attack.
         detects: the condition, for the documentation.
-        false_positives: ordinary work that has the same sign; "" where none is known.
+        false_positives: legitimate activity that also triggers the rule, or "" if none is known.
         advice: the next step for the person who receives the alert.
         noun: for a rule about files, the kind of file, as the subject of a sentence such as "A cron job was added".
         deleted: for a rule about files, the severity when the file was deleted.
-        past: the finding reports a past event. That the event does not happen again does not resolve the finding.
+        past: whether the finding reports a past event. Such a finding is not resolved just because it does not recur.
     """
 
     severity: str

@@ -38,9 +38,9 @@ class Settings(NamedTuple):
     """The configuration of one run.
 
     Attributes:
-        state_directory: for the baseline, the state between runs, and the lock.
-        log_directory: for alerts.log and degraded-mode.log.
-        metrics_file: for node_exporter's textfile collector; None disables it.
+        state_directory: directory for the baseline, the state between runs, and the lock.
+        log_directory: directory for alerts.log and degraded-mode.log.
+        metrics_file: output file for node_exporter's textfile collector; None disables it.
         reminder: seconds after which an open finding is reported again.
         log_max_bytes, log_keep: size at which a log is rotated, and number of rotated files to keep.
         accept_package_changes: whether to accept changes that match an installed Debian package.
@@ -76,28 +76,28 @@ class Settings(NamedTuple):
     @classmethod
     def from_config(cls, config: Mapping[str, Any], now: float, version: str = "") -> Settings:
         """Validate a configuration. `now` determines which allowlist entries have expired. Raises ConfigError."""
-        given = read(config, "file", _OPTIONS)
+        values = read(config, "file", _OPTIONS)
         # Templates may set an empty string to disable the metrics.
-        given["metrics_file"] = given["metrics_file"] or None
+        values["metrics_file"] = values["metrics_file"] or None
         for name in ("state_directory", "log_directory", "metrics_file"):
-            if given[name] is not None and not given[name].startswith("/"):
-                raise ConfigError(f"The configuration's {name} must be an absolute path, not {given[name]!r:.80}.")
+            if values[name] is not None and not values[name].startswith("/"):
+                raise ConfigError(f"The configuration's {name} must be an absolute path, not {values[name]!r:.80}.")
         today = time.strftime("%Y-%m-%d", time.gmtime(now))
-        allow, expired = allowlist.general(given["allow"], today)
-        listening = listeners.Options.from_config(given["listeners"], today)
+        allow, expired = allowlist.general(values["allow"], today)
+        listening = listeners.Options.from_config(values["listeners"], today)
         return cls(
-            given["state_directory"],
-            given["log_directory"],
-            given["metrics_file"],
-            given["reminder_hours"] * 3600.0,
-            given["log_max_bytes"],
-            given["log_keep"],
-            given["accept_package_changes"],
+            values["state_directory"],
+            values["log_directory"],
+            values["metrics_file"],
+            values["reminder_hours"] * 3600.0,
+            values["log_max_bytes"],
+            values["log_keep"],
+            values["accept_package_changes"],
             allow,
             [*expired, *listening.expired],
-            processes.Options.from_config(given["processes"]),
+            processes.Options.from_config(values["processes"]),
             listening,
-            persistence.Options.from_config(given["persistence"]),
-            infrastructure.Options.from_config(given["infrastructure"]),
-            delivery.Options.from_config(given["delivery"], version),
+            persistence.Options.from_config(values["persistence"]),
+            infrastructure.Options.from_config(values["infrastructure"]),
+            delivery.Options.from_config(values["delivery"], version),
         )

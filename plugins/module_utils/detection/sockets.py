@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Parse tcp, tcp6, udp and udp6 of /proc/net. Source of the format: the kernel's proc_net_tcp.rst.
+"""Parse tcp, tcp6, udp and udp6 in /proc/net. Format reference: the kernel's proc_net_tcp.rst.
 
 A table may have 100,000 lines of which three matter, so one regular expression selects them.
 """
@@ -24,9 +24,9 @@ class Socket(NamedTuple):
     Attributes:
         protocol: "tcp" or "udp".
         address, peer: 4 or 16 bytes in network order. An IPv4 address in IPv6 notation has 4 bytes.
-        port, peer_port: numbers.
+        port, peer_port: local and remote port numbers.
         uid: user ID of the process that opened it.
-        inode: of the socket, the same as in the link /proc/PID/fd/N.
+        inode: the socket's inode, as shown in the link /proc/PID/fd/N.
     """
 
     protocol: str
@@ -44,7 +44,7 @@ class Socket(NamedTuple):
 
 
 def tcp(chunks: Iterable[bytes], ports: frozenset[int]) -> tuple[list[Socket], list[Socket]]:
-    """Return the listeners of a table, and the outgoing connections, open or opening, to one of the ports.
+    """Return a table's listeners and its established or pending outgoing connections to any of the ports.
 
     Incoming connections are ignored. Without ports, reading stops after the listeners.
     """

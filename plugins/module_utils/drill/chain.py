@@ -1,10 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tamper-evident records of drills: each record has its own hash and the hash of the previous record.
+"""Tamper-evident drill records: each record contains its own hash and the hash of the previous record.
 
-A person who can write to the folder can create a new chain of hashes. Two things reveal that: a hash that was stored
-elsewhere, such as in the ticket of a drill, or signatures.
+Anyone with write access to the folder can rebuild the hash chain. To detect a rebuilt chain, sign the records or store
+a hash elsewhere, such as in the drill's ticket.
 """
 
 from __future__ import annotations
@@ -63,7 +63,7 @@ def problems(records: Sequence[tuple[str, Record]], known_sha256: Optional[str] 
     """Return a sentence for each record that was modified, removed, added or reordered.
 
     Args:
-        records: file name and content of each record, the oldest first.
+        records: file name and content of each record, oldest first.
         known_sha256: hash of a record that was stored elsewhere. Without it, the removal of the newest records is not
             detected.
     """
@@ -109,7 +109,7 @@ def _file_of(previous: Any) -> str:
 
 
 def read(folder: Path) -> list[tuple[str, dict[str, Any]]]:
-    """Return file name and content of each finished record in a folder, the oldest first.
+    """Return the file name and content of each finished record in a folder, oldest first.
 
     Raises:
         DrillError: a record cannot be read.

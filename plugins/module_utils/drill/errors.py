@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The error of a drill."""
+"""Drill errors."""
 
 from __future__ import annotations
 
@@ -9,4 +9,4 @@ from ..errors import CustodesError
 
 
 class DrillError(CustodesError):
-    """The message says what was tried, on which record or host, and what to do next."""
+    """A drill operation failed. The message includes the operation, the record or host, and the next step."""

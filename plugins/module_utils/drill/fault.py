@@ -1,11 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Inject a fault on a host, confirm that it is in force, and roll it back.
+"""Inject a fault on a host, confirm that it is in effect, and roll it back.
 
 Before the fault is injected, a rollback timer is started on the host: a transient systemd timer, or a background
-process on hosts without systemd. It rolls the fault back after a time limit, also if the controller is lost.
-The module drill_fault uses this file. It writes NAME.json to the state folder, and the timer writes NAME.rolled-back.
+process on hosts without systemd. It rolls the fault back after a time limit, even if the controller is lost.
+The drill_fault module uses this file. It writes NAME.json to the state folder, and the timer writes NAME.rolled-back.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ class Fault:
         description: shown in the record, such as ``systemctl stop loki.service``.
         inject: command that injects the fault.
         rollback: command that rolls the fault back.
-        check: command that succeeds while the service is healthy, and fails while the fault is in force.
+        check: command that succeeds while the service is healthy, and fails while the fault is in effect.
     """
 
     name: str
@@ -99,7 +99,7 @@ def desired_replicas(
     """Return the desired number of replicas of a workload.
 
     Args:
-        state: state of an injected fault, from `Injector.state`. It has the number from before the fault.
+        state: state of an injected fault, from `Injector.state`. It contains the original replica count.
 
     Raises:
         DrillError: kubectl fails.
@@ -136,8 +136,8 @@ class Injector:
 
     Args:
         folder: folder for the state of the injected faults. It is in /run, so a reboot deletes it.
-        run, now, sleep: collaborators.
-        systemd: whether systemd is the init system. None detects it.
+        run, now, sleep: dependencies that tests can replace.
+        systemd: whether systemd is the init system. If None, this is detected automatically.
     """
 
     def __init__(
@@ -155,17 +155,17 @@ class Injector:
         self._systemd = SYSTEMD.is_dir() if systemd is None else systemd
 
     def inject(self, fault: Fault, rollback_after: float, wait: float) -> dict[str, Any]:
-        """Start the rollback timer, inject the fault, and wait until it is in force.
+        """Start the rollback timer, inject the fault, and wait until it is in effect.
 
         Args:
             rollback_after: seconds until the rollback timer rolls the fault back.
-            wait: seconds until the fault must be in force. After that it is rolled back immediately.
+            wait: seconds until the fault must be in effect. After that it is rolled back immediately.
 
         Returns:
             ``changed`` and ``fault``, the fault in the format of a drill record.
 
         Raises:
-            DrillError: the service is not healthy, the timer cannot be started, or the fault is not in force in time.
+            DrillError: the service is not healthy, the timer cannot be started, or the fault is not in effect in time.
             FileError: the state cannot be written.
         """
         _check_name(fault.name)
@@ -217,7 +217,7 @@ class Injector:
         """Roll the fault back, wait until the service is healthy, and stop the rollback timer.
 
         In the result, ``rolled_back_by`` is ``drill``, ``timer`` if the rollback timer ran first, or ``other`` if the
-        service was healthy again before both.
+        service recovered before either the drill or the timer rolled the fault back.
 
         Raises:
             DrillError: the rollback fails. The rollback timer stays active.
@@ -298,7 +298,7 @@ class Injector:
             return
         pid, started = state.get("timer_pid"), state.get("timer_started")
         if pid and started and _start_time(pid) == started:
-            # The shell has its own session, so the signal also ends its sleep.
+            # The shell has its own session, so the signal also terminates its sleep command.
             os.killpg(pid, signal.SIGTERM)
 
     def _file(self, name: str) -> Path:
@@ -338,7 +338,7 @@ def _unit(name: str) -> str:
 
 
 def _start_time(pid: int) -> Optional[str]:
-    """Return the start time of a process. It detects that a process ID was reused."""
+    """Return the start time of a process, which is used to detect PID reuse."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[19]
     except (OSError, IndexError):

@@ -12,7 +12,7 @@ from typing import Any, Optional
 from .times import stamp
 
 Result = dict[str, Any]
-"""The result of a part so far, as `Drill.finish_part` takes it."""
+"""The result of a part so far, in the format that `Drill.finish_part` expects."""
 
 _EARLY_ROLLBACK = {
     "timer": "The rollback timer rolled the fault back before the part was finished. The measured value is invalid.",
@@ -28,7 +28,7 @@ def skip_reason(window_end: Optional[str], firing: Mapping[str, Any], now: datet
 
     Args:
         window_end: end of the maintenance window, such as ``2026-11-27T22:00Z``. None if production is not affected.
-        firing: result of the module alertmanager_alert_info. If the module failed, alerts cannot be ruled out.
+        firing: result of the alertmanager_alert_info module. If the module failed, alerts cannot be ruled out.
     """
     if window_end is None:
         return ""
@@ -42,7 +42,7 @@ def skip_reason(window_end: Optional[str], firing: Mapping[str, Any], now: datet
 
 
 def merge(result: Result, more: Mapping[str, Any]) -> Result:
-    """Return the result with more values. Lists, measurements and reasons for a failure accumulate."""
+    """Merge additional values into the result. Lists, measurements and failure reasons accumulate."""
     merged = dict(result)
     for name, value in more.items():
         if name == "failure_reason" and value:
@@ -65,10 +65,10 @@ def of_failure(task: Mapping[str, Any]) -> Result:
 
 
 def of_fault(task: Mapping[str, Any], known: Optional[Mapping[str, Any]]) -> Result:
-    """Return the fault and the problems of its rollback.
+    """Return the fault and any rollback problems.
 
     Args:
-        task: result of the module drill_fault, with its ``host`` and the requested ``state``.
+        task: result of the drill_fault module, with its ``host`` and the requested ``state``.
         known: the fault as it was recorded before.
     """
     if "fault" not in task:

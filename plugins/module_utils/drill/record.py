@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The record of a drill, from its start to its end: the lock, the journal and the open findings.
+"""Maintain the drill record from start to finish, including the lock, the journal and the open findings.
 
 The journal is saved to disk after each change, so that a killed drill gets a record, too.
 Format of a record: docs/reference/schemas/drill-record.schema.json.
@@ -32,16 +32,16 @@ PASSED, FAILED, SKIPPED, ABORTED = "passed", "failed", "skipped", "aborted"
 DUE_DAYS = 30
 """Default number of days until a finding is due."""
 RETIRED_DAYS = 200
-"""A part without a record for this long is no longer part of the drills, and has no metric. Rehearsals count."""
+"""Days without a drill or rehearsal after which a part is considered retired and its metric is dropped."""
 
-# Text that differs in each drill: log markers, and folders and records of recoveries.
+# Text that differs in each drill: log markers, recovery folders and recovery records.
 _VARIABLE = re.compile(r"\bmarker-[0-9a-f-]{8,}|\brecovery-\d{8}T[\w.-]+")
 
 Json = dict[str, Any]
 
 
 class Drill:
-    """The folder of the records, and the drill that is running.
+    """The records folder and the drill in progress.
 
     Args:
         folder: created with mode 0700 if it does not exist.
@@ -107,7 +107,10 @@ class Drill:
         return {"changed": True, "drill": drill, "killed_record": killed_record}
 
     def start_part(self, name: str, title: str, objective: Mapping[str, Any], now: datetime) -> Json:
-        """Add a part to the journal, so that the record of a killed drill has it. Raises FileError, DrillError."""
+        """Add a part to the journal, so that it is recorded even if the drill is killed.
+
+        Raises FileError, DrillError.
+        """
         drill = self._drill()
         drill["parts"].append(
             {
@@ -239,7 +242,7 @@ def _failure(part: Mapping[str, Any], result: Mapping[str, Any], mode: str) -> O
     if measured is None:
         return f"Nothing was measured for the objective: {objective['description']}."
     if measured > objective["maximum"]:
-        # The part has the measured value. Here it would create a new finding in each drill.
+        # Omit the measured value, which the part already records. Otherwise, every drill would create a new finding.
         return f"Objective missed: {objective['description']}, at most {objective['maximum']:g} {objective['unit']}."
     return None
 
@@ -247,7 +250,7 @@ def _failure(part: Mapping[str, Any], result: Mapping[str, Any], mode: str) -> O
 def _add_finding(drill: Json, part: str, text: str, owner: str, due: str) -> None:
     known = next((one for one in drill["findings"] if one["part"] == part and _same(one["text"], text)), None)
     if known is not None:
-        # The same problem again: reopen the finding.
+        # The problem has recurred, so reopen the finding.
         known.update(status="open", closed=None, text=text)
         return
     number = 1 + sum(one["first_seen_in"] == drill["id"] for one in drill["findings"])
@@ -272,7 +275,7 @@ def _same(one: str, other: str) -> bool:
 def _open_findings(
     records: Sequence[tuple[str, Mapping[str, Any]]], closed: Sequence[Mapping[str, Any]], now: datetime
 ) -> list[Json]:
-    """Return the open findings of the newest record. Those in `closed` get the status closed."""
+    """Return the open findings of the newest record. Findings listed in `closed` are marked as closed."""
     newest = records[-1][1]["findings"] if records else []
     findings = [dict(one) for one in newest if one["status"] == "open"]
     by_id = {one["id"]: one for one in findings}
@@ -281,7 +284,7 @@ def _open_findings(
         finding = by_id.get(closing["id"])
         entry = (closing["by"], closing["text"])
         if any(closing["id"] == one["id"] and one["closed"] and _entry(one["closed"]) == entry for one in earlier):
-            # An earlier drill has used this entry, and the operator's variables still have it. If the finding was
+            # An earlier drill already used this entry, but it is still in the operator's variables. If the finding was
             # reopened since, only a new entry closes it.
             continue
         if finding is None:
@@ -298,7 +301,7 @@ def _entry(closed: Mapping[str, Any]) -> tuple[str, str]:
 
 
 def metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
-    """Return the metrics of all drills in the text format of Prometheus.
+    """Return the metrics of all drills in the Prometheus text format.
 
     Only a drill sets the time at which a part last passed. A rehearsal does not, but its parts get a metric, too.
     """

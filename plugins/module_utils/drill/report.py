@@ -35,7 +35,7 @@ def html(records: Records, problems: Sequence[str], today: str) -> str:
     """Return the report as an HTML page.
 
     Args:
-        records: file name and content of each record, the oldest first.
+        records: file name and content of each record, oldest first.
         problems: signs of tampering, from `chain.problems`.
         today: date such as 2026-11-27. Findings that were due before it are overdue.
     """
@@ -59,7 +59,7 @@ def html(records: Records, problems: Sequence[str], today: str) -> str:
 
 
 def timeline(record: Record) -> str:
-    """Draw each part of a drill as a bar, with the time during which its fault was in force."""
+    """Draw each part of a drill as a bar, with the time during which its fault was in effect."""
     started = seconds(record["started_at"])
     bars = []
     for part in record["parts"]:
@@ -80,7 +80,7 @@ def _in_force(part: Record, started: float) -> Optional[tuple[float, float, str]
 
 
 def markdown(records: Records, problems: Sequence[str], today: str) -> str:
-    """Return the report as Markdown, without the charts. The arguments are those of `html`."""
+    """Return the report as Markdown, without the charts. Takes the same arguments as `html`."""
     drills = [record for _name, record in records if record["mode"] == "drill"]
     lines = ["# Disaster recovery drills", ""]
     lines += [f"**The records were tampered with.** {_plain(problem)}" for problem in problems]
@@ -172,7 +172,7 @@ def _evidence(part: Record) -> list[str]:
 
 
 def _plain(text: str) -> str:
-    """Return a text on one line, with the special characters of Markdown and HTML escaped."""
+    """Return the text on one line, with Markdown and HTML special characters escaped."""
     flat = " ".join(str(text).split())
     for sign in "\\`*_[]<>|#":
         flat = flat.replace(sign, f"\\{sign}")

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Convert the results of a part's tasks to the part's entry in the drill record.
 
-The filter drill_result uses these functions. All times are from the clock of the controller.
+The drill_result filter uses these functions. All times are from the controller's clock.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ Result = dict[str, Any]
 
 
 def vault(record: Mapping[str, Any], file: str, tries: int) -> Result:
-    """Return the result of a recovery of Vault.
+    """Return the result of a Vault recovery.
 
     Args:
         record: record of the recovery.
-        file: file of that record.
+        file: path to the record.
         tries: number of failed attempts to connect from the DR cluster to production.
     """
     snapshot, canaries = record["snapshot"], record["secrets"]
@@ -44,10 +44,10 @@ def vault(record: Mapping[str, Any], file: str, tries: int) -> Result:
 
 
 def logs(markers: Sequence[Mapping[str, Any]], found: Sequence[Mapping[str, Any]], backend: str) -> Result:
-    """Return the result of the log lines.
+    """Return the result of the log delivery check.
 
     Args:
-        markers: the logged line of each host.
+        markers: the marker line logged on each host.
         found: the search results for these lines, in the same order.
         backend: name of the log backend that was searched.
     """
@@ -71,7 +71,7 @@ def certificates(
     Args:
         before, after: certificates of the endpoints before and after the renewal.
         failed_renewal: result of the renewal command while the CA was unavailable.
-        seconds: time from the return of the CA to the new certificate.
+        seconds: time from CA recovery until the new certificate is served.
     """
     new = {one["serial"] for one in after} - {one["serial"] for one in before}
     return {
@@ -88,8 +88,8 @@ def alert(since: float, arrived: Mapping[str, Any], description: str) -> Result:
     """Return the result of an alert that arrived at its receiver.
 
     Args:
-        since: start of the cause of the alert, in seconds since 1970.
-        arrived: result of the module alert_receiver_info.
+        since: time when the alert condition began, in seconds since the Unix epoch.
+        arrived: result of the alert_receiver_info module.
         description: name of the alert for the evidence.
     """
     return {

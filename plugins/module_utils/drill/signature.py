@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Sign and verify the SHA-256 of drill records. Without the key, a person cannot create a valid chain of records.
+"""Sign and verify the SHA-256 of drill records. Without the key, an attacker cannot create a valid chain of records.
 
 Sources: ssh-keygen(1), "-Y sign" and "-Y verify"; Vault's API documentation, "Transit secrets engine".
 """
@@ -42,9 +42,9 @@ class Ssh:
     """Sign and verify with SSH keys.
 
     Args:
-        key: to sign, file of the private key, or of the public key if ssh-agent has the private key. To verify, the
-            identity of the signer in the file `signers`.
-        signers: to verify, file of the allowed signers.
+        key: for signing, the private key file (or the public key file if ssh-agent holds the private key). For
+            verification, the signer's identity in the `signers` file.
+        signers: allowed signers file, used for verification.
     """
 
     method = "ssh"
@@ -112,8 +112,8 @@ class Transit:
         return self._call("verify", {"input": _input(digest), "signature": signature}).get("valid") is True
 
     def _call(self, verb: str, body: Mapping[str, Any]) -> Mapping[str, Any]:
-        answer = self._request("POST", f"{self._mount}/{verb}/{self.key}", json=body)
-        data = answer.get("data") if isinstance(answer, Mapping) else None
+        response = self._request("POST", f"{self._mount}/{verb}/{self.key}", json=body)
+        data = response.get("data") if isinstance(response, Mapping) else None
         if not isinstance(data, Mapping):
             raise DrillError(
                 f"{self._mount}/{verb}/{self.key} returned no data. Check that {self._mount} is a transit engine."

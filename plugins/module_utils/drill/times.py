@@ -14,6 +14,6 @@ def stamp(now: datetime) -> str:
 
 
 def seconds(time: str) -> float:
-    """Return a time of a record as seconds since 1970."""
+    """Convert a record timestamp to seconds since the Unix epoch."""
     # Python 3.9 does not parse Z.
     return datetime.fromisoformat(time.replace("Z", "+00:00")).timestamp()

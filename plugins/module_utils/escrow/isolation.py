@@ -33,14 +33,14 @@ def refuse_when_reachable(
     Raises:
         EscrowError: A target is reachable or invalid.
     """
-    places = []
+    addresses = []
     for target in targets:
         match = _TARGET.fullmatch(target)
         if match is None or not 0 < int(match.group(2)) < 65536:
             raise EscrowError(f"'{target}' in must_not_reach is not HOST:PORT. Nothing was started. Correct it.")
-        places.append((match.group(1), int(match.group(2))))
+        addresses.append((match.group(1), int(match.group(2))))
 
-    found = [target for target, yes in zip(targets, accepting(places, timeout, connect)) if yes]
+    found = [target for target, reachable in zip(targets, accepting(addresses, timeout, connect)) if reachable]
     if found:
         raise EscrowError(
             f"This host reaches {', '.join(found)}: a restored copy of Vault would revoke leases there that are in "

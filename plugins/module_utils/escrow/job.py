@@ -34,14 +34,14 @@ class Request:
 
     Attributes:
         source: Snapshot of a Vault that a KMS unseals.
-        shares: Recovery key shares of the snapshot's origin.
+        shares: Recovery key shares of the origin cluster.
         seal: Seal stanza of the origin, with credentials if the environment has none.
-        stores: Stores for the escrow snapshot. Each one gets a copy.
+        stores: Stores for the escrow snapshot. Each store receives a copy.
         canaries: KV paths that must be readable in the escrow snapshot.
         must_not_reach: ``host:port`` of the systems whose leases a restored copy would revoke.
         binary: Path or name of the vault program.
         work_directory: Parent folder for the data of the ephemeral nodes.
-        timeout: Longest wait for a single operation, in seconds.
+        timeout: Timeout for a single operation, in seconds.
     """
 
     source: Path
@@ -66,7 +66,7 @@ def bare_environment(environ: Mapping[str, str]) -> dict[str, str]:
 
 
 def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) -> dict[str, Any]:
-    """Create and store the escrow snapshot in every store that has none of the same source. Verify existing ones.
+    """Create and store the escrow snapshot in every store that lacks one for this source. Verify existing ones.
 
     Args:
         request: The options of the run.
@@ -118,33 +118,33 @@ def _create(
 ) -> dict[str, Any]:
     steps = Steps()
     with scratch_folder(request.work_directory) as folder:
-        made = folder / "escrow.snap"
+        escrow_file = folder / "escrow.snap"
         with ScratchNode(folder / "kms", request.binary, node_environment(environ), request.timeout) as node:
             _unused, manifest = migrate(
-                node, request.seal, request.source, request.shares, made, request.timeout, steps
+                node, request.seal, request.source, request.shares, escrow_file, request.timeout, steps
             )
         with ScratchNode(folder / "shamir", request.binary, bare_environment(environ), request.timeout) as node:
-            secrets = verify_escrow(node, made, request.shares, request.canaries, request.timeout, steps)
+            secrets = verify_escrow(node, escrow_file, request.shares, request.canaries, request.timeout, steps)
         with steps.step("Store the escrow snapshot and verify every copy"):
-            # The name and taken_at are those of the source: a recovery loses all writes since that time.
+            # The name and taken_at come from the source snapshot: a recovery loses all writes since that time.
             taken_at = datetime.fromisoformat(source["taken_at"])
             manifest = {
                 **manifest,
-                # It must differ from the name of the source, because `_store` deletes an unverified file of this name.
+                # The name must differ from the source name, because `_store` deletes an unverified file of this name.
                 "name": file_name(Origin(f"{manifest['cluster_name'] or 'vault'}-escrow"), taken_at),
                 "taken_at": source["taken_at"],
                 "node": None,
                 "escrow_of": {name: source[name] for name in ("sha256", "index")},
             }
             for store in stores:
-                _store(made, store, manifest)
+                _store(escrow_file, store, manifest)
     return {"name": manifest["name"], "manifest": manifest, "canaries": secrets, "steps": steps.done}
 
 
 def _verify_existing(
     request: Request, environ: Mapping[str, str], store: Store, manifest: Mapping[str, Any]
 ) -> dict[str, Any]:
-    """Verify an existing escrow snapshot like a new one, because a manifest proves nothing. Raise EscrowError."""
+    """Verify an existing escrow snapshot in full, because its manifest alone is not proof. Raise EscrowError."""
     steps, name = Steps(), manifest["name"]
     with scratch_folder(request.work_directory) as folder:
         copy = folder / "escrow.snap"
@@ -164,13 +164,13 @@ def _verify_existing(
     return {"canaries": secrets, "steps": steps.done}
 
 
-def _store(made: Path, store: Store, manifest: Mapping[str, Any]) -> None:
+def _store(escrow_file: Path, store: Store, manifest: Mapping[str, Any]) -> None:
     """Write the escrow snapshot to the store, read it back, and only then write its manifest."""
     name = str(manifest["name"])
     if any(one.name == name and not one.has_manifest for one in store.listing()):
-        # A killed run has left this file before it was verified.
+        # A killed run left this unverified file behind.
         store.delete(name)
-    with made.open("rb") as file, store.writer(name) as writer:
+    with escrow_file.open("rb") as file, store.writer(name) as writer:
         while chunk := file.read(CHUNK):
             writer.write(chunk)
     prove(store, name, manifest["sha256"], read_back=True)

@@ -32,7 +32,7 @@ from .errors import EscrowError
 
 PREFIX = "custodes-escrow-"
 STOP_GRACE = 30.0
-"""Seconds that Vault has to stop after SIGTERM."""
+"""Seconds to wait for Vault to stop after SIGTERM."""
 
 _PR_SET_PDEATHSIG = 1
 """From linux/prctl.h: send this process a signal when its parent thread ends."""
@@ -56,13 +56,13 @@ def scratch_folder(parent: Path) -> Iterator[Path]:
         lock = os.open(folder / "lock", os.O_RDWR | os.O_CREAT, 0o600)
     except OSError as error:
         raise FileError(f"Cannot create a work folder in {parent}: {explain(error)}. Set another folder.") from error
-    ends = (signal.SIGTERM, signal.SIGHUP)
-    before = {number: signal.signal(number, _exit_on_signal) for number in ends}
+    exit_signals = (signal.SIGTERM, signal.SIGHUP)
+    before = {number: signal.signal(number, _exit_on_signal) for number in exit_signals}
     try:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield folder
     finally:
-        for number in ends:
+        for number in exit_signals:
             signal.signal(number, signal.SIG_IGN)
         try:
             shutil.rmtree(folder)
@@ -96,7 +96,7 @@ class ScratchNode:
         folder: New folder for the files of this node. It is created here.
         binary: Path or name of the vault program.
         environ: Complete environment of the Vault process.
-        timeout: Longest wait for a state of the node, in seconds.
+        timeout: Maximum time to wait for the node to reach a state, in seconds.
     """
 
     def __init__(
@@ -133,7 +133,7 @@ class ScratchNode:
 
     def client(self, token: Optional[str] = None) -> VaultClient:
         """Return a client for this node."""
-        # The proxies of the environment must not be used for loopback.
+        # Proxies set in the environment must not be used for loopback.
         connection = Connection(self.address, ca_cert=str(self.folder / "ca.pem"), proxies={}, retries=0)
         return VaultClient(connection, token)
 
@@ -216,8 +216,8 @@ class ScratchNode:
             "api_addr": self.address,
             "cluster_addr": f"https://{LOOPBACK}:{cluster_port}",
             "disable_mlock": True,
-            # Vault 2 and OpenBao 2.5.3 generate a root token from key shares only with this option and the one of the
-            # listener. Other versions log that the options are unknown. Only this host reaches the node.
+            # Vault 2 and OpenBao 2.5.3 generate a root token from key shares only with both this option and the
+            # listener option. Other versions log that the options are unknown. Only this host can reach the node.
             "enable_unauthenticated_access": ["generate-root"],
             "storage": {
                 "raft": {"path": str(self.folder / "data"), "node_id": "escrow", "performance_multiplier": "1"}

@@ -63,11 +63,11 @@ def migrate(
         source: Snapshot to restore.
         shares: Recovery key shares of the origin.
         dest: File for the new snapshot.
-        wait: Longest time for a restore or a snapshot, in seconds.
+        wait: Timeout for a restore or a snapshot, in seconds.
         steps: Completed steps. This function appends its own.
 
     Returns:
-        The facts of the new snapshot, and its manifest.
+        The metadata of the new snapshot, and its manifest.
 
     Raises:
         EscrowError, VaultError, SnapshotError, FileError: A step has failed.
@@ -96,10 +96,10 @@ def migrate(
 
 
 def _short_lived(root: VaultClient) -> str:
-    """Return a root token that expires, also in every copy of the snapshot, and revoke the current root token."""
-    answer = root.request("POST", "auth/token/create-orphan", json={"policies": ["root"], "ttl": TOKEN_TTL})
+    """Return a root token that expires (even in copies of the snapshot), and revoke the current root token."""
+    response = root.request("POST", "auth/token/create-orphan", json={"policies": ["root"], "ttl": TOKEN_TTL})
     operator.revoke(root)
-    return str(answer["auth"]["client_token"])
+    return str(response["auth"]["client_token"])
 
 
 def verify_escrow(
@@ -108,11 +108,11 @@ def verify_escrow(
     """Restore the escrow snapshot on a node without a seal stanza, unseal the node, and read the canaries.
 
     Args:
-        node: New node without data. Its environment has no credentials of the KMS.
+        node: New node without data. Its environment has no KMS credentials.
         snapshot: The escrow snapshot.
         shares: Recovery key shares of the origin.
         canaries: KV paths to read.
-        wait: Longest time for the restore, in seconds.
+        wait: Timeout for the restore, in seconds.
         steps: Completed steps. This function appends its own.
 
     Returns:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Write files atomically: under a temporary name, synced, then renamed; mode 0600. Read files with a size limit."""
+"""Write files atomically with mode 0600 (write a temporary file, sync, rename), and read files with a size limit."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ Name = Union[str, "os.PathLike[str]"]
 """A path. Code that a host scan imports avoids pathlib, because importing it takes 3 ms."""
 
 RESERVED = 64 * 1024
-"""Bytes to reserve for a file of keys. Five shares encrypted to PGP keys of 4096 bits need a fifth of it."""
+"""Bytes to reserve for a key file. Five shares encrypted with 4096-bit PGP keys use a fifth of this space."""
 
 LONGEST_JSON = 64 * 1024 * 1024
-"""Maximum bytes of a JSON file."""
+"""Maximum size of a JSON file in bytes."""
 
 
 class FileError(CustodesError):
-    """A file cannot be written, read or locked. The message names the file, the cause and the next step."""
+    """A file cannot be written, read or locked. The message includes the file, the cause and the next step."""
 
 
 def explain(error: OSError) -> str:
@@ -41,10 +41,10 @@ def explain(error: OSError) -> str:
 
 @contextmanager
 def new_file(dest: Name, *, sync: bool = True) -> Iterator[IO[bytes]]:
-    """Write a file that gets the name `dest` when the block succeeds, and is deleted when it fails.
+    """Write a temporary file that is renamed to `dest` when the block succeeds, and is deleted when it fails.
 
-    Partial files of killed runs are deleted by the next run for the same name. Without `sync`, the file may have its
-    old content or be empty after a power failure.
+    Partial files left by killed runs are deleted by the next run for the same name. Without `sync`, the file may have
+    its old content or be empty after a power failure.
 
     Raises:
         FileError: the folder cannot be written, or the disk is full.
@@ -52,7 +52,7 @@ def new_file(dest: Name, *, sync: bool = True) -> Iterator[IO[bytes]]:
     folder, name = os.path.split(os.fspath(dest))
     folder = folder or "."
     prefix, suffix = f".{name}.", ".partial"
-    # Avoid tempfile: its import would take a tenth of a host scan.
+    # Avoid tempfile: importing it would account for a tenth of a host scan's run time.
     partial = os.path.join(folder, f"{prefix}{os.urandom(8).hex()}{suffix}")
     try:
         for left in os.listdir(folder):
@@ -86,7 +86,7 @@ def new_file(dest: Name, *, sync: bool = True) -> Iterator[IO[bytes]]:
 
 
 def remove_unless_in_use(left: Name) -> bool:
-    """Delete a partial file if no process writes it any more. Return whether it was deleted."""
+    """Delete a partial file if no process is still writing to it. Return whether it was deleted."""
     with suppress(OSError), open(left, "rb", opener=_open_nonblocking) as file:
         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
         os.unlink(left)
@@ -95,7 +95,7 @@ def remove_unless_in_use(left: Name) -> bool:
 
 
 def _open_nonblocking(path: str, flags: int) -> int:
-    """Open without following links, and without waiting for the writer of a pipe: an attacker may have created them."""
+    """Open a file without following a symlink or blocking on a FIFO, since an attacker could have planted either."""
     return os.open(path, flags | os.O_NOFOLLOW | os.O_NONBLOCK)
 
 
@@ -109,7 +109,7 @@ def sync_folder(folder: Name) -> None:
 
 
 def write_json(dest: Name, value: Mapping[str, Any]) -> None:
-    """Replace `dest` by this JSON object. Raises FileError."""
+    """Replace `dest` with this JSON object. Raises FileError."""
     with new_file(dest) as file:
         file.write((json.dumps(value, indent=2, sort_keys=True) + "\n").encode())
 
@@ -121,10 +121,10 @@ def check_unused(dest: Path) -> None:
     except OSError as error:
         raise FileError(f"Cannot write {dest}: {explain(error)}. Choose a folder that this user may write.") from error
     if used:
-        raise _used(dest)
+        raise _exists_error(dest)
 
 
-def _used(dest: Path) -> FileError:
+def _exists_error(dest: Path) -> FileError:
     return FileError(f"{dest} exists and is not overwritten: it may hold keys. Rename it or choose another file.")
 
 
@@ -138,14 +138,14 @@ def reserved_json(dest: Path) -> Iterator[Callable[[Mapping[str, Any]], None]]:
     Raises:
         FileError: the file exists, or there is not enough space. Nothing was fetched yet.
     """
-    waiting = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+    blocked_signals = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
     try:
         handle = _open_for_keys(dest)
     except OSError as error:
         raise FileError(f"Cannot write {dest}: {explain(error)}. Choose a folder that this user may write.") from error
     with os.fdopen(handle, "r+b") as file:
         if file.read().strip():
-            raise _used(dest)
+            raise _exists_error(dest)
         try:
             os.fchmod(file.fileno(), 0o600)
             file.seek(0)
@@ -165,19 +165,20 @@ def reserved_json(dest: Path) -> Iterator[Callable[[Mapping[str, Any]], None]]:
             file.flush()
             os.fsync(file.fileno())
 
-        signal.pthread_sigmask(signal.SIG_BLOCK, waiting)
+        signal.pthread_sigmask(signal.SIG_BLOCK, blocked_signals)
         try:
             yield write
         finally:
-            signal.pthread_sigmask(signal.SIG_UNBLOCK, waiting)
+            signal.pthread_sigmask(signal.SIG_UNBLOCK, blocked_signals)
 
 
 def _open_for_keys(dest: Path) -> int:
-    """Create the file, or open the reserved empty file of a killed run. Raises FileError and OSError."""
+    """Create the file, or open the reserved empty file left by a killed run. Raises FileError and OSError."""
     flags = os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
     with suppress(FileExistsError):
         return os.open(dest, flags | os.O_CREAT | os.O_EXCL, 0o600)
-    # In a folder that others may write, an attacker could prepare a file or a link, and would then receive the keys.
+    # In a folder that other users can write to, an attacker could prepare a file or a link, and would then receive the
+    # keys.
     refused = FileError(
         f"Cannot write keys to {dest}: it exists, and is not a file that only this user can open. Nothing was changed. "
         "Find out who created it, rename it, and choose a folder that only this user may write."
@@ -229,7 +230,7 @@ def read_json(path: Name, longest: int = LONGEST_JSON) -> dict[str, Any]:
 
 
 def parse_json(data: bytes, where: Name) -> dict[str, Any]:
-    """Parse a JSON object. Raises FileError with its source, `where`."""
+    """Parse a JSON object. Raises FileError with `where` as the source in the message."""
     try:
         value = json.loads(data.decode())
     except ValueError as error:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Change files as root in folders of another user, who can replace any entry with a link at any time.
+"""Change files as root in folders owned by another user, who can replace any entry with a link at any time.
 
 Therefore, each entry is opened relative to an open folder, and links that another user controls are not followed.
 Functions raise an OSError with the reason if they refuse an entry.
@@ -44,7 +44,7 @@ class Folder:
 
     @contextmanager
     def below(self, name: str) -> Iterator[Folder]:
-        """Open a subfolder. Its owner has to be the user of this process or the owner of this folder."""
+        """Open a subfolder. Its owner must be the current user or the owner of this folder."""
         with self._enter(name) as folder:
             if folder.status.st_uid not in (os.geteuid(), self.status.st_uid):
                 raise _foreign(folder)
@@ -52,7 +52,7 @@ class Folder:
 
     @contextmanager
     def create(self, name: str) -> Iterator[Folder]:
-        """Create a subfolder that only the user of this process can open, and open it."""
+        """Create a subfolder that only the current user can open, and open it."""
         os.mkdir(name, 0o700, dir_fd=self.handle)
         with self.below(name) as made:
             if made.status.st_uid != os.geteuid():
@@ -113,7 +113,7 @@ class Folder:
             os.close(folder.handle)
 
     def open(self, name: str, flags: int) -> int:
-        """Open an entry and return its file descriptor. The flags have to include O_NOFOLLOW."""
+        """Open an entry and return its file descriptor. The flags must include O_NOFOLLOW."""
         try:
             return os.open(name, flags, dir_fd=self.handle)
         except OSError as error:
@@ -127,9 +127,9 @@ class Folder:
 def open_folder(path: Name) -> Iterator[Folder]:
     """Open a folder by its path.
 
-    A link in the path is followed only if root or the user of this process created it, in a folder where no other user
-    can replace it. A folder of another user is opened only if it is in a folder of root or of the user of this process.
-    Below it, only folders of that user, of root and of the user of this process are opened.
+    A link in the path is followed only if root or the current user created it, in a folder where no other user
+    can replace it. Another user's folder is opened only if its parent is owned by root or the current user. Its
+    subfolders must be owned by that other user, root or the current user.
     """
     here, left, links = Folder(os.open("/", _FOLDER), "/"), _parts(os.path.abspath(path)), 0
     try:
@@ -142,12 +142,12 @@ def open_folder(path: Name) -> Iterator[Folder]:
                     raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), os.fspath(path))
                 left = [*_parts(target), *left]
                 if target.startswith("/"):
-                    here = _instead(here, Folder(os.open("/", _FOLDER), "/"))
+                    here = _close_and_switch(here, Folder(os.open("/", _FOLDER), "/"))
                 continue
             found = Folder(here.open(name, _FOLDER), os.path.join(here.path, name))
             owners = {0, os.geteuid(), here.status.st_uid}
             foreign = found.status.st_uid not in owners and not _is_ours(here)
-            here = _instead(here, found)
+            here = _close_and_switch(here, found)
             if foreign:
                 raise _foreign(found)
         yield here
@@ -165,18 +165,18 @@ def _parts(path: str) -> list[str]:
     return [part for part in path.split("/") if part not in ("", ".")]
 
 
-def _instead(old: Folder, new: Folder) -> Folder:
+def _close_and_switch(old: Folder, new: Folder) -> Folder:
     os.close(old.handle)
     return new
 
 
 def _is_ours(folder: Folder) -> bool:
-    """Return whether root or the user of this process owns the folder, and it is not world-writable."""
+    """Return whether root or the current user owns the folder, and it is not world-writable."""
     return folder.status.st_uid in (0, os.geteuid()) and not folder.status.st_mode & stat.S_IWOTH
 
 
 def _trusted_link(folder: Folder, name: str) -> str | None:
-    """Return the target of a link that no other user controls, None for any other entry."""
+    """Return the target of a link that no other user controls, or None for any other entry."""
     found = os.stat(name, dir_fd=folder.handle, follow_symlinks=False)
     # In a sticky folder, such as /tmp, no other user can replace the link.
     kept = _is_ours(folder) or (folder.status.st_uid == 0 and folder.status.st_mode & stat.S_ISVTX)

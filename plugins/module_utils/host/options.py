@@ -22,7 +22,7 @@ def read(config: Any, where: str, spec: Mapping[str, tuple[Kind, Any]]) -> dict[
         spec: type (bool, int, float for any number, str, list, dict) and default of each option. An option with the
             default ``...`` is required. None counts as not set.
 
-    Raises ConfigError. Its message names the option and the expected type.
+    Raises ConfigError. Its message includes the option and the expected type.
     """
     if not isinstance(config, (Mapping, type(None))):
         raise ConfigError(f"The configuration's {where} must be an object, not {_kind(config)}.")
@@ -43,8 +43,8 @@ def read(config: Any, where: str, spec: Mapping[str, tuple[Kind, Any]]) -> dict[
 
 def _checked(value: Any, name: str, kind: Kind) -> Any:
     kinds = kind if isinstance(kind, tuple) else (kind,)
-    taken = (*kinds, int) if float in kinds else kinds
-    if not isinstance(value, taken) or (isinstance(value, bool) and bool not in kinds):
+    accepted = (*kinds, int) if float in kinds else kinds
+    if not isinstance(value, accepted) or (isinstance(value, bool) and bool not in kinds):
         wanted = " or ".join(_NAMES[one] for one in kinds)
         raise ConfigError(f"The configuration's {name} must be {wanted}, not {_kind(value)}.")
     if isinstance(value, (int, float)) and not isinstance(value, bool) and not value > 0:

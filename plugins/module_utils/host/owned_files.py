@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read, replace and restore files of a service or of the system, including their owner and mode."""
+"""Read, replace and restore service or system files, including their owner and mode."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ class Content(NamedTuple):
 
 
 class Change(NamedTuple):
-    """Change of one file. Attributes: path; before and after, None if the file does not exist."""
+    """A change to one file. Attributes: path; before and after, or None if the file does not exist."""
 
     path: str
     before: Optional[Content]
@@ -31,7 +31,10 @@ class Change(NamedTuple):
 
 
 def read(path: str, longest: int) -> Optional[Content]:
-    """Return the file's content, or None if it does not exist. Raises FileError, also above `longest` bytes."""
+    """Return the file's content, or None if it does not exist.
+
+    Raises FileError if the file is unreadable or exceeds `longest` bytes.
+    """
     try:
         found = os.stat(path)
         data = read_regular(path, longest)

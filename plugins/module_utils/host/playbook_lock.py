@@ -46,7 +46,7 @@ def runs():
 while os.fstat(lock).st_size and runs():
     pass
 """
-"""Ends, and thereby releases the lock, when ansible-playbook ends or the lock file is emptied."""
+"""Keeper script. It exits and releases the lock when ansible-playbook exits or the lock file is emptied."""
 
 _SETTLE = 2.0
 """Seconds to wait for a lock without a recorded holder: its keeper is about to end, or another run is starting."""
@@ -61,7 +61,7 @@ class Holder:
     """A run of ansible-playbook.
 
     Attributes:
-        pid: of its main process, in its own PID namespace.
+        pid: ID of the main process, in its own PID namespace.
         process: identifies the process if its ID was reused, or exists in several namespaces.
         host, user: names of the host and the user.
     """
@@ -73,13 +73,13 @@ class Holder:
 
 
 def current_holder() -> Holder:
-    """Return the ansible-playbook run of this process, which is its parent."""
+    """Return the ansible-playbook run that is the parent of this process."""
     pid = os.getppid()
     return Holder(pid, _process(pid), platform.node(), user_name())
 
 
 def _process(pid: int) -> str:
-    """Return PID namespace and start time of a process; "" on systems without /proc, such as macOS."""
+    """Return the PID namespace and start time of a process, or "" on systems without /proc, such as macOS."""
     with suppress(OSError):
         namespace = os.stat("/proc/self/ns/pid").st_ino
         return f"{namespace}:{Path(f'/proc/{pid}/stat').read_text().rpartition(')')[2].split()[19]}"
@@ -103,10 +103,10 @@ def acquire(directory: Path, holder: Holder, what: str) -> None:
     """
     path, deadline = lock_file(directory, what), time.monotonic() + _SETTLE
     with _open(path, what) as file:
-        while not _try(file, path):
+        while not _try_lock(file, path):
             held = _read(file)
             other = {name: held.get(name, "unknown") for name in ("pid", "process", "host", "user", "since")}
-            if _is_of(held, asdict(holder)):
+            if _is_held_by(held, asdict(holder)):
                 return
             if held or time.monotonic() >= deadline:
                 raise HeldError(
@@ -120,7 +120,7 @@ def acquire(directory: Path, holder: Holder, what: str) -> None:
         file.truncate()
         file.write(json.dumps({**asdict(holder), "since": since}))
         file.flush()
-        _keep(file, holder.pid, path)
+        _start_keeper(file, holder.pid, path)
 
 
 def is_held(directory: Path, holder: Holder, what: str) -> bool:
@@ -128,11 +128,11 @@ def is_held(directory: Path, holder: Holder, what: str) -> bool:
     if not lock_file(directory, what).exists():
         return False
     with _open(lock_file(directory, what), what) as file:
-        return _is_of(_read(file), asdict(holder))
+        return _is_held_by(_read(file), asdict(holder))
 
 
 def is_alive(path: Path, holder: Mapping[str, object]) -> bool:
-    """Return whether this holder has the lock at `path` and its ansible-playbook still runs.
+    """Return whether this holder has the lock at `path` and its ansible-playbook is still running.
 
     Raises:
         FileError: the file cannot be read.
@@ -140,26 +140,26 @@ def is_alive(path: Path, holder: Mapping[str, object]) -> bool:
     if not path.exists():
         return False
     with _open(path, path.stem) as file:
-        return _is_of(_read(file), holder) and not _try(file, path)
+        return _is_held_by(_read(file), holder) and not _try_lock(file, path)
 
 
 def release(directory: Path, holder: Holder, what: str) -> None:
-    """Release the lock if it is the holder's. Raises FileError."""
+    """Release the lock if this holder owns it. Raises FileError."""
     path = lock_file(directory, what)
     if not path.exists():
         return
     with _open(path, what) as file:
-        if _is_of(_read(file), asdict(holder)):
+        if _is_held_by(_read(file), asdict(holder)):
             # Do not delete the file: another run may be waiting with it open.
             file.truncate(0)
 
 
-def _is_of(held: Mapping[str, object], holder: Mapping[str, object]) -> bool:
+def _is_held_by(held: Mapping[str, object], holder: Mapping[str, object]) -> bool:
     # Values from a template may have become strings.
     return all(str(held.get(name)) == str(value) for name, value in holder.items())
 
 
-def _keep(file: IO[str], pid: int, path: Path) -> None:
+def _start_keeper(file: IO[str], pid: int, path: Path) -> None:
     watched = -1
     try:
         with suppress(AttributeError):  # not on macOS; the keeper polls instead
@@ -183,7 +183,7 @@ def _keep(file: IO[str], pid: int, path: Path) -> None:
             os.close(watched)
 
 
-def _try(file: IO[str], path: Path) -> bool:
+def _try_lock(file: IO[str], path: Path) -> bool:
     try:
         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:

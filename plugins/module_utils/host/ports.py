@@ -14,10 +14,10 @@ from typing import Any
 def accepting(
     places: Sequence[tuple[str, int]], timeout: float, connect: Callable[..., Any] = socket.create_connection
 ) -> list[bool]:
-    """Return for each host and port whether it accepts a connection. The connections are opened simultaneously.
+    """Return whether each (host, port) pair accepts a connection. The connections are opened simultaneously.
 
     Args:
-        timeout: seconds for each connection.
+        timeout: connection timeout in seconds.
     """
 
     def reached(place: tuple[str, int]) -> bool:

@@ -31,7 +31,7 @@ def gauges(prefix: str, families: Iterable[Family]) -> str:
 
 
 def write(path: Name, text: str) -> None:
-    """Replace the file, readable by the exporter's user. It contains no secrets, and the next run replaces it.
+    """Replace the file and make it readable by the exporter. It contains no secrets, and the next run replaces it.
 
     Raises FileError.
     """

@@ -29,11 +29,11 @@ from typing import Any, NamedTuple, Optional
 from .errors import LogsError
 
 MARKER = re.compile(r"[A-Za-z0-9_.-]{8,128}")
-"""Valid markers. None of these characters has a meaning in a query language."""
+"""Valid markers. None of these characters is special in a query language."""
 LONGEST_ANSWER = 16 * 1024 * 1024
 """Maximum number of bytes to search, in a response or at the end of a file."""
 SHORTEST_PAUSE, LONGEST_PAUSE = 0.25, 2.0
-"""Seconds between two requests to one backend. The pause grows over time, so that many hosts do not overload it."""
+"""Seconds between requests to one backend. The pause grows over time, so that many hosts do not overload it."""
 SKEW = 60.0
 """Maximum clock difference between the logging host and this machine, in seconds."""
 
@@ -71,7 +71,7 @@ Search = Callable[[Backend, str, float], bool]
 
 
 def check(backends: Sequence[Backend], marker: str) -> None:
-    """Refuse options that would fail on every attempt. Raises LogsError."""
+    """Reject options that would fail on every attempt. Raises LogsError."""
     if not MARKER.fullmatch(marker):
         raise LogsError(f"{marker!r:.60} is not a valid marker: use 8 to 128 letters, digits, '_', '.' and '-'.")
     if not backends:
@@ -117,7 +117,7 @@ def _host(backend: Backend) -> None:
 
 
 def _where(backend: Backend) -> str:
-    # Without path and query, which may contain a key.
+    # Omit the path and query, which may contain a key.
     parts = urllib.parse.urlsplit(backend.url)
     return f"{backend.name} ({parts.scheme}://{parts.netloc})"
 
@@ -131,11 +131,11 @@ def _context(backend: Backend) -> ssl.SSLContext:
 
 
 def holds(backend: Backend, marker: str, since: float) -> bool:
-    """Return whether the backend has a line with the marker.
+    """Return whether the backend contains a line with the marker.
 
     Args:
         marker: matches MARKER.
-        since: seconds since 1970; older lines are ignored.
+        since: seconds since the epoch; older lines are ignored.
 
     Raises LogsError.
     """
@@ -151,7 +151,7 @@ def wait(
     sleep: Callable[[float], None] = time.sleep,
     monotonic: Callable[[], float] = time.monotonic,
 ) -> dict[str, Result]:
-    """Search all backends simultaneously until each has the line or `timeout` seconds passed; return results by name.
+    """Search all backends simultaneously until each returns the line or `timeout` seconds pass. Return results by name.
 
     A slow backend does not delay the others. An unreachable backend is retried. A timeout of 0 searches each backend
     once.
@@ -188,18 +188,18 @@ def _loki(backend: Backend, marker: str, since: float) -> bool:
         "end": str(int((max(time.time(), since) + SKEW) * 1e9)),
         "limit": "1",
     }
-    answer = _json(backend, f"{backend.url.rstrip('/')}/loki/api/v1/query_range?{urllib.parse.urlencode(parameters)}")
+    response = _json(backend, f"{backend.url.rstrip('/')}/loki/api/v1/query_range?{urllib.parse.urlencode(parameters)}")
     with suppress(KeyError, TypeError):
-        return bool(answer["data"]["result"])
+        return bool(response["data"]["result"])
     raise LogsError(f"{_where(backend)} does not answer like Loki. Check url.")
 
 
 def _search(backend: Backend, marker: str, _since: float) -> bool:
     index = backend.query or "_all"
     body = {"size": 0, "terminate_after": 1, "query": {"query_string": {"query": f'"{marker}"'}}}
-    answer = _json(backend, f"{backend.url.rstrip('/')}/{urllib.parse.quote(index, safe='*,-_')}/_search", body)
+    response = _json(backend, f"{backend.url.rstrip('/')}/{urllib.parse.quote(index, safe='*,-_')}/_search", body)
     with suppress(KeyError, TypeError, ValueError):
-        total = answer["hits"]["total"]
+        total = response["hits"]["total"]
         return int(total["value"] if isinstance(total, dict) else total) > 0
     raise LogsError(f"{_where(backend)} does not answer like Elasticsearch or OpenSearch. Check url.")
 
@@ -257,9 +257,13 @@ TYPES: Mapping[str, Callable[[Backend, str, float], bool]] = {
     "http": _http,
     "file": _file,
 }
-"""By type, the meaning of url and query. loki: base URL and stream selector. elasticsearch, opensearch: base URL and
-index. http: full URL and JSON body; they contain {marker} or {pattern}, and optionally {since}, and the response
-repeats the line. file: path."""
+"""Search functions by backend type. The meaning of url and query depends on the type:
+
+- loki: base URL and stream selector.
+- elasticsearch, opensearch: base URL and index.
+- http: full URL and JSON body, with {marker} or {pattern} and optionally {since}. The response must include the line.
+- file: url is the file path.
+"""
 
 
 def _json(backend: Backend, address: str, body: Any = None) -> Any:
@@ -282,10 +286,10 @@ def _answer(backend: Backend, address: str, body: Any = None) -> bytes:
     if data is not None:
         headers["Content-Type"] = "application/json"
     request = urllib.request.Request(address, data, headers)  # noqa: S310 - its scheme was checked
-    opener = urllib.request.build_opener(_Stay, urllib.request.HTTPSHandler(context=_context(backend)))
+    opener = urllib.request.build_opener(_NoRedirect, urllib.request.HTTPSHandler(context=_context(backend)))
     try:
-        with opener.open(request, timeout=backend.timeout) as answer:
-            content: bytes = answer.read(LONGEST_ANSWER)
+        with opener.open(request, timeout=backend.timeout) as response:
+            content: bytes = response.read(LONGEST_ANSWER)
             return content
     except urllib.error.HTTPError as error:
         hint = "Check its credentials." if error.code in (401, 403) else "Check url."
@@ -297,8 +301,8 @@ def _answer(backend: Backend, address: str, body: Any = None) -> bytes:
         raise LogsError(f"{_where(backend)} does not answer: {reason}.") from error
 
 
-class _Stay(urllib.request.HTTPRedirectHandler):
-    """Follow no redirect: the token is meant for the configured address only."""
+class _NoRedirect(urllib.request.HTTPRedirectHandler):
+    """Do not follow redirects: the token is meant for the configured address only."""
 
     def redirect_request(self, *_arguments: Any) -> None:
         return None

@@ -3,12 +3,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Build the Fluent Bit configuration that ships every line to two backends and to a local file, without losing lines.
 
-Sources: Fluent Bit's manual and source, 5.1.1, and tests with it. The relevant behavior:
+Sources: the Fluent Bit 5.1.1 manual and source code, and tests with that version. The relevant behavior:
 
 - By default, Fluent Bit gives up after one retry. This configuration retries forever with a short pause, and limits
   each output's queue on disk.
 - Chunks that wait for one output stay in memory, which has room for 128 in total. While one backend is down, the
-  *other* one therefore gets nothing after seconds or minutes (tested; Fluent Bit's issue 11370). With a
+  *other* one stops receiving logs within seconds or minutes (tested; Fluent Bit's issue 11370). With a
   `mem_buf_limit`, waiting chunks go to disk immediately.
 - At most MAX_WAITING_CHUNKS can wait, for all outputs together. Beyond that, Fluent Bit sends nothing to any output.
   Each flush creates one chunk per tag. Therefore each input has one tag for all its files, and flush_seconds() depends
@@ -16,7 +16,7 @@ Sources: Fluent Bit's manual and source, 5.1.1, and tests with it. The relevant 
 - Lines are dropped permanently by `http` on every 4xx except 408 and 429, by `opentelemetry` on every error except 429,
   502, 503 and 504, and by `loki` on 400 only. `es` and `opensearch` never drop a bulk request that failed as a whole.
 - If a server accepts only some lines of a bulk request, `es` treats all of them as delivered: the rejected lines are
-  lost without an error. `opensearch` repeats the whole chunk until all lines are accepted, forever if one never is.
+  lost without an error. `opensearch` retries the whole chunk indefinitely until every line is accepted.
 """
 
 from __future__ import annotations
@@ -30,12 +30,12 @@ from typing import Any
 from .errors import LogsError
 
 PRIMARY, SECONDARY, LOCAL = "primary", "secondary", "local"
-"""The outputs' aliases, which are labels of their metrics."""
+"""The outputs' aliases, which appear as labels on their metrics."""
 STORAGE = "/var/lib/fluent-bit/storage"
 METRICS_PORT = 2020
 UNIT = "fluent-bit.service"
 PARSERS_FILE = "custodes-parsers.conf"
-"""The parsers of the classic format, next to its configuration. The package has its own parsers.conf."""
+"""Parser file for the classic format, stored next to the configuration. The package has its own parsers.conf."""
 CONTAINERS = "/var/log/containers/*.log"
 INPUTS = ("containers", "journal", "files")
 
@@ -44,7 +44,7 @@ MAX_WAITING_CHUNKS = 16384
 CHUNK_BYTES = 2_000_000
 """Size at which Fluent Bit closes a chunk and starts the next one."""
 MAX_FLUSH = 4
-"""Seconds. A line has to reach the other backend within five."""
+"""Maximum flush interval in seconds. A line must reach the other backend within five seconds."""
 MAX_LINE = "192K"
 """Fluent Bit truncates longer lines. Loki rejects lines of more than 256 KiB."""
 
@@ -62,7 +62,7 @@ PRESETS: dict[str, dict[str, Any]] = {
 _CONTAINER = {
     "name": "custodes-container",
     "format": "regex",
-    # The kubelet names the links in /var/log/containers like this. It needs no API server, which may be down.
+    # Parse the kubelet link names in /var/log/containers instead of querying the API server, which may be down.
     "regex": r"^.*/(?<pod>[^_/]+)_(?<namespace>[^_/]+)_(?<container>.+)-(?<container_id>[0-9a-f]{64})\.log$",
 }
 _IN_LABELS = re.compile(r"[^,\"]+")
@@ -79,7 +79,7 @@ def model(options: Mapping[str, Any]) -> dict[str, Any]:
             outputs: the backends by PRIMARY and SECONDARY, as output() takes them.
             local_file: `path` of the directory, `max_bytes` of one file, and `keep`, the number of rotated files.
             queue_max_bytes: size limit of each output's queue.
-            outage_seconds, bytes_per_second: the outage and the log volume that the queues have to hold.
+            outage_seconds, bytes_per_second: the outage duration and log rate that the queues must cover.
             storage_path, metrics_listen, metrics_port.
 
     Raises LogsError.
@@ -115,7 +115,7 @@ def model(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def flush_seconds(options: Mapping[str, Any]) -> int:
-    """Return the shortest interval with fewer than MAX_WAITING_CHUNKS at the end of the outage, at most MAX_FLUSH."""
+    """Return the shortest flush interval (up to MAX_FLUSH) that keeps the outage backlog below MAX_WAITING_CHUNKS."""
     for seconds in range(1, MAX_FLUSH):
         if waiting_chunks(options, seconds) < MAX_WAITING_CHUNKS:
             return seconds
@@ -163,7 +163,7 @@ def _input(number: int, given: Mapping[str, Any], options: Mapping[str, Any]) ->
     common = {"alias": f"{kind}.{number}", "storage.type": "filesystem", "mem_buf_limit": 1}
     if kind == "journal":
         return {
-            # Applies to the first start only. After that, the database has the position.
+            # Applies to the first start only. After that, the database stores the position.
             "name": "systemd", "tag": "journal", "db": f"{_storage(options)}/journal.db",
             "read_from_tail": "on" if given.get("read_from_tail") else "off",
             "strip_underscores": "on", **common,
@@ -207,7 +207,7 @@ def _local_file(given: Mapping[str, Any], limit: int) -> Section:
 
 
 def resolved(alias: str, given: Mapping[str, Any]) -> dict[str, Any]:
-    """Return an output's options, completed with the values of its preset. Raises LogsError."""
+    """Return an output's options, with defaults from its preset. Raises LogsError."""
     options = {name: value for name, value in given.items() if value is not None}
     preset = options.get("preset")
     if preset is None:
@@ -227,7 +227,7 @@ def resolved(alias: str, given: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def output(alias: str, given: Mapping[str, Any], labels: Mapping[str, str] | None = None) -> Section:
-    """Return the section of one backend, without the options of its queue.
+    """Return the section for one backend, without its queue options.
 
     Args:
         alias: the output's alias, for error messages.
@@ -269,7 +269,7 @@ def _variable(given: Mapping[str, Any]) -> str:
 
 
 def _login(given: Mapping[str, Any], without_user: str) -> Section:
-    """Return basic authentication for a user, and otherwise the type's option for a token."""
+    """Return basic authentication options if a user is set. Otherwise, return the output type's token option."""
     if not given.get("token_env"):
         return {}
     if given.get("user"):
@@ -302,9 +302,9 @@ def _es(given: Mapping[str, Any]) -> Section:
 
 
 def _opensearch(given: Mapping[str, Any]) -> Section:
-    # Avoid duplicates when Fluent Bit repeats a chunk: the document ID is a hash of the line and its time. The time
+    # Avoid duplicates when Fluent Bit retries a chunk: the document ID is a hash of the line and its time. The time
     # needs nanoseconds; otherwise equal lines in the same millisecond become one document. `es` does not support this:
-    # it treats "all lines exist already" as an error, and would repeat the chunk forever.
+    # it treats "all lines exist already" as an error, and would retry the chunk forever.
     ids = {"generate_id": "on", "time_key_nanos": "on"}
     return {**_index(given), **ids, **_login(given, "")}
 
@@ -339,7 +339,7 @@ def render(options: Mapping[str, Any], config_format: str) -> str:
 
 
 def parsers(options: Mapping[str, Any]) -> str:
-    """Return the content of PARSERS_FILE for the classic format; empty if no parser is needed."""
+    """Return the content of PARSERS_FILE for the classic format (empty if no parser is needed)."""
     return "\n".join(_block("PARSER", one) for one in model(options)["parsers"])
 
 

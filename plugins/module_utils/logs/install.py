@@ -30,7 +30,7 @@ Ready = Callable[[], bool]
 UNITS_FOLDER = "/etc/systemd/system"
 MASK = "(hidden)"
 PATIENCE = 30.0
-"""Seconds until Fluent Bit has to be up."""
+"""Seconds to wait for Fluent Bit to start."""
 PAUSE = 0.5
 
 _ESCAPED = re.compile(r'["\\$`]')
@@ -64,7 +64,7 @@ class Change(NamedTuple):
 
 
 def masked(environment: str) -> str:
-    """Return the environment file with hidden values, including values with several lines."""
+    """Return the environment file with all values masked, including multiline values."""
     value = r'"(?:\\.|[^"\\])*"|[^\n]*'
     return re.sub(rf"^([^#=\n]+)=(?:{value})$", rf"\1={MASK}", environment, flags=re.MULTILINE | re.DOTALL)
 
@@ -79,8 +79,8 @@ def metrics_ready(url: str) -> bool:
     """Return whether Fluent Bit's metrics list both outputs."""
     try:
         # Ignore proxy variables: the address is local.
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=2) as answer:
-            text = answer.read().decode(errors="replace")
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=2) as response:
+            text = response.read().decode(errors="replace")
     except (OSError, http.client.HTTPException):
         # Fluent Bit is not up yet, or another service uses the port.
         return False
@@ -88,11 +88,11 @@ def metrics_ready(url: str) -> bool:
 
 
 class Installation:
-    """The files of one Fluent Bit, and its service.
+    """The files and service of one Fluent Bit installation.
 
     Args:
-        files: the wanted files.
-        checked: the files to validate with Fluent Bit and systemd; the configuration first.
+        files: the desired files.
+        checked: the files to validate with Fluent Bit and systemd, starting with the configuration.
         binary: path of Fluent Bit, which validates the configuration.
         secrets: the environment variables of the service.
         service: name of the unit; None if the service is managed elsewhere.
@@ -127,7 +127,7 @@ class Installation:
     def validate(self, check: bool = False) -> bool:
         """Validate configuration and unit in a temporary directory; return False if Fluent Bit is not installed.
 
-        A warning counts as an error: Fluent Bit then uses a default, such as to give up after one retry.
+        A warning counts as an error: Fluent Bit then uses a default, such as giving up after one retry.
 
         Args:
             check: whether this is check mode, in which the package may not be installed yet.
@@ -178,7 +178,8 @@ class Installation:
     def present(self, changes: Sequence[Change]) -> None:
         """Write the files, restart the service, and wait until it is up. On failure, roll back.
 
-        The rollback restores the files, and restarts a service that ran before. It stops and disables any other.
+        The rollback restores the files. It restarts the service if it was running before, and stops it otherwise.
+        It also disables the service if it was not enabled before.
 
         Raises LogsError.
         """
@@ -198,7 +199,7 @@ class Installation:
         if self._service and not ran:
             self._try("stop")
         if self._service and not enabled:
-            # Before the unit is removed, because systemd needs it.
+            # Disable the service first, because systemd needs the unit file to do so.
             self._try("disable")
         for one in changes:
             self._put(one.wanted, one.before)
@@ -225,7 +226,7 @@ class Installation:
         return ""
 
     def stale(self) -> bool:
-        """Return whether the service does not run, is disabled, or is older than its files."""
+        """Return whether the service is not running, is disabled, or is older than its files."""
         if not self._service:
             return False
         state = self._state("ActiveState", "UnitFileState", "ActiveEnterTimestampMonotonic")
@@ -236,7 +237,7 @@ class Installation:
         return written > time.time() - age
 
     def absent(self, changes: Sequence[Change]) -> None:
-        """Stop the service and remove the files. Queues and the local file stay. Raises LogsError."""
+        """Stop the service and remove the files. Keep the queues and the local log file. Raises LogsError."""
         if self._service:
             with suppress(LogsError):
                 self._systemctl("disable", "--now", self._service)
@@ -271,7 +272,7 @@ class Installation:
         return any(one.wanted.path.endswith(".service") for one in changes)
 
     def _state(self, *properties: str) -> dict[str, str]:
-        """Return properties of the service by systemd's names; none without a service."""
+        """Return the service's systemd properties by name, or {} if no service is managed."""
         if not self._service:
             return {}
         output = self._systemctl("show", f"--property={','.join(properties)}", self._service)

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Log a line with a unique ID, like any other line: to the journal or to the end of a file.
+"""Log a line with a unique ID through the normal logging path, either to the journal or to a file.
 
 Sources: systemd's "Native Journal Protocol"; Kubernetes' format of container logs, "CRI logging".
 """
@@ -28,7 +28,7 @@ def new_marker() -> str:
 
 
 def into_journal(marker: str, path: str = JOURNAL) -> float:
-    """Log the line as the program ``custodes``; return the time in seconds since 1970. Raises LogsError."""
+    """Log the line as the program ``custodes``; return the time in seconds since the epoch. Raises LogsError."""
     now = time.time()
     fields = f"MESSAGE={_text(marker)}\nPRIORITY=6\nSYSLOG_IDENTIFIER=custodes\n"
     try:
@@ -59,7 +59,7 @@ def into_file(marker: str, path: str, line_format: str = "plain") -> float:
         try:
             if not stat.S_ISREG(os.fstat(handle).st_mode):
                 raise OSError(errno.EINVAL, "it is not a regular file")
-            # A single call: the line does not mix with those of other programs.
+            # Use a single write so that the line is not interleaved with output from other programs.
             os.write(handle, line.encode())
         finally:
             os.close(handle)

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Turn the options of the module fluent_bit_config into files, on a host or as a Kubernetes manifest."""
+"""Turn the fluent_bit_config module's options into files, on a host or as a Kubernetes manifest."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _COPIED = ("queue_max_bytes", "outage_seconds", "bytes_per_second", "storage_pat
 
 
 def configure(given: Mapping[str, Any], run: Run, *, check: bool, root: str = "/") -> dict[str, Any]:
-    """Do the work of the module fluent_bit_config, and return its result.
+    """Run the fluent_bit_config module's logic and return its result.
 
     Args:
         given: the module's options.
@@ -77,11 +77,11 @@ def _options(given: Mapping[str, Any]) -> dict[str, Any]:
     return kubernetes.pod_options(options) if given["manifest"] else options
 
 
-def _refuse_unknown(whose: str, given: Mapping[str, Any], kind: str) -> None:
+def _refuse_unknown(owner: str, given: Mapping[str, Any], kind: str) -> None:
     unknown = sorted(set(given) - _OPTIONS[kind])
     if unknown:
         valid = ", ".join(sorted(_OPTIONS[kind]))
-        raise LogsError(f"{whose} has no option {', '.join(unknown)}. Valid options: {valid}.")
+        raise LogsError(f"{owner} has no option {', '.join(unknown)}. Valid options: {valid}.")
 
 
 def _boolean(what: str, value: Any) -> bool:
@@ -101,7 +101,7 @@ def _typed_input(number: int, given: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _typed(alias: str, given: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the options with their types. Ansible's templates turn numbers and booleans into strings."""
+    """Return the options cast to their proper types. Ansible's templates turn numbers and booleans into strings."""
     typed = dict(given)
     for name in ("port", "queue_max_bytes"):
         if typed.get(name) is not None:
@@ -148,7 +148,7 @@ def _config(given: Mapping[str, Any], options: Mapping[str, Any]) -> list[File]:
 def _files(
     given: Mapping[str, Any], options: Mapping[str, Any], config: list[File], secrets: Mapping[str, str]
 ) -> list[File]:
-    """Return the wanted files, and those to remove: all files for state=absent, otherwise those of the other format."""
+    """Return the files to write and to remove. Remove the unused format's files, or all files for state=absent."""
     if given["manifest"]:
         absent = given["state"] == "absent"
         return [File(given["manifest"], None if absent else kubernetes.config_map(options, given["format"]))]
@@ -157,14 +157,14 @@ def _files(
     wanted = [File(f"{folder}/custodes.env", environment_file(secrets), 0o600, secret=True), *config] if config else []
     if config and given["unit"] is not None:
         wanted.append(File(f"{UNITS_FOLDER}/{fluent_bit.UNIT}", given["unit"]))
-    there = {file.path for file in wanted}
+    kept_paths = {file.path for file in wanted}
     known = [f"{folder}/{name}" for name in ("custodes.yaml", "custodes.conf", fluent_bit.PARSERS_FILE)]
     if not config:
         known += [
             f"{folder}/custodes.env",
             *([f"{UNITS_FOLDER}/{fluent_bit.UNIT}"] if given["unit"] is not None else []),
         ]
-    return [*wanted, *(File(path, None, secret=path.endswith(".env")) for path in known if path not in there)]
+    return [*wanted, *(File(path, None, secret=path.endswith(".env")) for path in known if path not in kept_paths)]
 
 
 def _own_address(options: Mapping[str, Any]) -> str:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Refuse options with which the log pipeline would lose lines without an error."""
+"""Reject options that would cause the log pipeline to lose lines silently."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ _PRIVATE_NAME = re.compile(r"[^.]+|.*\.(svc|local|localhost|internal|lan|home\.a
 
 
 def addresses(host: str) -> list[str]:
-    """Return the addresses of a host; none if its name is not resolved here."""
+    """Return the addresses of a host, or [] if its name does not resolve on this machine."""
     try:
         return sorted({str(one[4][0]) for one in socket.getaddrinfo(host, None)})
     except (OSError, UnicodeError):
@@ -46,15 +46,15 @@ def problems(
     resolve: Resolve = addresses,
     root: Optional[str] = None,
 ) -> list[str]:
-    """Return the problems as sentences; empty if there is none.
+    """Return one message per problem, or an empty list if there are no problems.
 
     Args:
         options: as for fluent_bit.model(), with outage_seconds and bytes_per_second.
         environment: the environment variables of Fluent Bit; None if they are not known here.
         resolve: returns the addresses of a host.
-        root: the directory that is "/" of Fluent Bit's host, to check CA files and disk size; None for another host.
+        root: the Fluent Bit host's root directory, used to check CA files and disk size. None if the host is remote.
 
-    Raises LogsError if the options do not give a configuration at all.
+    Raises LogsError if no configuration can be built from the options.
     """
     sections = fluent_bit.model(options)
     outputs = {alias: fluent_bit.resolved(alias, options["outputs"][alias]) for alias in (PRIMARY, SECONDARY)}

@@ -22,18 +22,18 @@ from .receivers import Destination
 from .spool import Entry, Spool
 
 BACKOFF, LONGEST_BACKOFF, LONGEST_RETRY_AFTER = 60.0, 1800.0, 3600.0
-"""Seconds: initial and maximum upper limit of the back-off, and maximum Retry-After that is respected."""
+"""Initial backoff ceiling, maximum backoff ceiling, and the longest Retry-After to honor, all in seconds."""
 PATIENCE, PAUSES = 5.0, 3
 """Maximum Retry-After in seconds to wait for within a delivery, and maximum number of such pauses per request."""
 MOST_REFUSALS = 60
 """Maximum refused requests per destination and delivery. This is sufficient to send a refused batch one by one."""
 
 _SINGLY = (400, 413, 422)
-"""With these status codes a single event may be the cause. With any other 4xx it is the URL or the token."""
+"""With these status codes a single event may be the cause. With any other 4xx, the cause is the URL or the token."""
 
 
 class Options(NamedTuple):
-    """Options of the delivery.
+    """Delivery options.
 
     Attributes:
         when: degraded (only while the log store is not ready) or always.
@@ -42,8 +42,8 @@ class Options(NamedTuple):
         hold_seconds: how long the log store must be ready before an event counts as stored there.
         spool_max: maximum number of queued events.
         budget: maximum duration of one delivery in seconds.
-        destinations: in the order of preference.
-        version: of this program, for the receivers.
+        destinations: the destinations, in order of preference.
+        version: the agent version, which is sent to the receivers.
     """
 
     when: str
@@ -57,7 +57,7 @@ class Options(NamedTuple):
 
     @classmethod
     def from_config(cls, config: Any, version: str = "") -> Options:
-        """Validate the section `delivery` of the configuration. Raises ConfigError."""
+        """Validate the `delivery` section of the configuration. Raises ConfigError."""
         options = read(config, "delivery", _OPTIONS)
         for name, values in (("when", ("degraded", "always")), ("to", ("first", "all")), ("min_severity", SEVERITIES)):
             if options[name] not in values:
@@ -102,16 +102,16 @@ def deliver(
     jitter: Callable[[float], float] = _uniform,
     monotonic: Callable[[], float] = time.monotonic,
 ) -> dict[str, Any]:
-    """Add the events of this run to the spool, and send the due ones.
+    """Add the events of this run to the spool, and send those that are due.
 
-    While the log store is ready, only "resolved" events of alerts that were already sent are sent.
+    While the log store is ready, send only the "resolved" events for previously delivered alerts.
 
     Args:
-        events: of this run. Events of the previous delivery may be included; they are recognized by their IDs.
+        events: this run's events. Events from the previous delivery may be included; they are recognized by their IDs.
         store_state: one of infrastructure.STATES.
         memory: the spool, initially empty. This function changes it.
-        options: of the delivery.
-        save: saves the spool. If it raises FileError, the events are sent nevertheless.
+        options: the delivery options.
+        save: saves the spool. If it raises FileError, the events are still sent.
         clock, sleep, post, jitter, monotonic: replacements in tests for time.time, time.sleep, transport.post, the
             random part of the back-off, and time.monotonic.
 
@@ -174,7 +174,7 @@ class _Sender:
                 self._send_all(destination, self._spool.closing(destination.name), share)
 
     def _pause(self, destination: Destination) -> float:
-        """Return the seconds until the next attempt. Ignore an impossibly long time: the clock was set back."""
+        """Return the seconds until the next attempt. Ignore an impossible delay, which means the clock was set back."""
         left: float = self._spool.state(destination.name)["not_before"] - self._clock()
         return left if 0 < left <= LONGEST_RETRY_AFTER else 0.0
 
@@ -212,13 +212,13 @@ class _Sender:
                 return None
             timeout = min(destination.timeout, left / share)
             try:
-                answer = self._post(
+                response = self._post(
                     request.url, request.body, request.headers, destination.ca_cert, timeout, destination.proxy
                 )
             except transport.HttpError as error:
                 self._back_off(state, str(error), 0.0)
                 return None
-            status, wait = answer.status, answer.retry_after or 0.0
+            status, wait = response.status, response.retry_after or 0.0
             if 200 <= status < 300:
                 state.update(failures=0, not_before=0.0, problem=None)
                 return status
@@ -226,7 +226,7 @@ class _Sender:
             if 400 <= status < 500 and status not in (408, 429):
                 return status
             left = self._end - self._monotonic()
-            if answer.retry_after is None or wait > min(PATIENCE, left - 1) or pauses == PAUSES:
+            if response.retry_after is None or wait > min(PATIENCE, left - 1) or pauses == PAUSES:
                 break
             self._sleep(wait)
         self._back_off(state, f"It answered {status}.", wait)

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import Any
 
 SEVERITIES = ("info", "low", "medium", "high", "critical")
-"""In ascending order."""
+"""Severity levels in ascending order."""
 
 Event = Mapping[str, Any]
 """One line of alerts.log: id, time, state, host, fingerprint, rule, severity, subject, summary, evidence and more."""

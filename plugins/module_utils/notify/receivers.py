@@ -22,9 +22,9 @@ from .transport import parse_url
 
 MOST_EVENTS = 50
 LONGEST_BODY = 256 * 1024
-"""Maximum bytes of one request."""
+"""Maximum request size in bytes."""
 LONGEST_TEXT = 4000
-"""Maximum characters of one Slack message. Slack splits or truncates longer messages."""
+"""Maximum Slack message length in characters. Slack splits or truncates longer messages."""
 _LONGEST_LINE = 700
 
 _URLS = {
@@ -58,8 +58,8 @@ class Destination:
         name: chosen by the operator.
         type: webhook, slack, pagerduty, opsgenie or jsm.
         url, token, proxy: None if not used.
-        ca_cert: file with CA certificates; None uses the system's.
-        timeout: of one request in seconds.
+        ca_cert: file with CA certificates; None uses the system trust store.
+        timeout: request timeout in seconds.
     """
 
     __slots__ = ("ca_cert", "name", "proxy", "timeout", "token", "type", "url")
@@ -89,7 +89,7 @@ class Request(NamedTuple):
 
 
 def read_destination(config: Any, where: str) -> Destination:
-    """Validate a destination of the configuration. Raises ConfigError, without the URL or token."""
+    """Validate a configured destination. Raises ConfigError, which never includes the URL or token."""
     options = read(config, where, _OPTIONS)
     kind = options["type"]
     if kind not in _URLS:
@@ -111,7 +111,7 @@ def read_destination(config: Any, where: str) -> Destination:
 
 
 def batches(kind: str, events: Sequence[Event]) -> list[list[Event]]:
-    """Split the events, in their order, into batches for one request each."""
+    """Split the events into batches, one per request, preserving their order."""
     if kind not in ("webhook", "slack"):
         return [[event] for event in events]
     limit = LONGEST_TEXT - 300 if kind == "slack" else LONGEST_BODY - 1024
@@ -146,7 +146,7 @@ def _webhook(destination: Destination, events: Sequence[Event], version: str) ->
 
 
 def _slack(destination: Destination, events: Sequence[Event], _version: str) -> _Shape:
-    """Mattermost, Rocket.Chat and Discord (its URL with /slack) accept this format too."""
+    """Mattermost, Rocket.Chat and Discord (with /slack appended to the URL) accept this format too."""
     title = f"{_escaped(_cut(events[0]['host'], 200))}: {len(events)} alert{'s' if len(events) > 1 else ''}"
     return destination.url, {}, {"text": "\n".join([title, *map(_line, events)])}
 

@@ -22,15 +22,17 @@ Entry = dict[str, Any]
 class Spool:
     """The queue and the state of each destination, in a value of this shape:
 
-    queue: of {event, since (seconds since 1970), seq, acked: [names], rejected: [names]}; seq: last used number;
-        ready_since: when the log store became ready, or None; dropped: number of dropped findings that were not
-        reported yet; seen: IDs of the last call's events; destinations: by name {failures, not_before, problem,
-        refused, refused_status, open: {fingerprint: seq of the last event about the open finding that the destination
-        accepted}}.
+    queue: a list of {event, since (seconds since the epoch), seq, acked: [names], rejected: [names]}.
+    seq: the last sequence number used.
+    ready_since: when the log store became ready, or None.
+    dropped: the number of dropped findings that have not been reported yet.
+    seen: the event IDs from the last call.
+    destinations: maps each name to {failures, not_before, problem, refused, refused_status, open}.
+        `open` maps each open finding's fingerprint to the seq of the last event that the destination accepted.
 
     Args:
         value: initially empty; this object changes it.
-        names: of the destinations, in the order of preference.
+        names: the destination names, in order of preference.
         first: whether one destination is sufficient for an event; otherwise all must accept it.
     """
 
@@ -81,18 +83,20 @@ class Spool:
     def bound(self, most: int) -> None:
         """Drop the least severe events above the limit, oldest first. Never drop the report about dropped events."""
         queue = self.value["queue"]
-        loose = [entry for entry in queue if entry["event"]["rule"] != "delivery.dropped"]
-        going = sorted(loose, key=lambda entry: (_rank(entry["event"]), entry["seq"]))[: max(0, len(loose) - most)]
-        numbers = {entry["seq"] for entry in going}
+        droppable = [entry for entry in queue if entry["event"]["rule"] != "delivery.dropped"]
+        evicted = sorted(droppable, key=lambda entry: (_rank(entry["event"]), entry["seq"]))[
+            : max(0, len(droppable) - most)
+        ]
+        numbers = {entry["seq"] for entry in evicted}
         self.value["queue"] = [entry for entry in queue if entry["seq"] not in numbers]
         # An event that at least one destination has accepted is not lost.
-        self.dropped = sum(not entry["acked"] for entry in going)
+        self.dropped = sum(not entry["acked"] for entry in evicted)
         self.value["dropped"] += self.dropped
 
     def hold(self, now: float, seconds: float, *, ready: bool) -> None:
-        """Record whether the log store is ready. Remove events that it had `seconds` to store without interruption.
+        """Record whether the log store is ready. Remove events after `seconds` of continuous readiness while queued.
 
-        Keep "resolved" events for alerts that were sent, because their receivers wait for them.
+        Keep "resolved" events for alerts that were sent, because their receivers expect them.
         """
         since = self.value["ready_since"]
         # If the clock was set back, do not wait until the old time.
@@ -138,7 +142,7 @@ class Spool:
         return [name for name in self._names if name not in (*entry["acked"], *entry["rejected"], about)]
 
     def _closes(self, name: str, entry: Entry) -> bool:
-        """Return whether this event resolves an alert that the destination has, and the finding is not open again."""
+        """Return whether this event resolves an alert that is open at the destination and has not recurred."""
         number = self.state(name)["open"].get(entry["event"]["fingerprint"])
         ended = entry["event"]["state"] == "resolved" and name not in entry["rejected"]
         return ended and number is not None and bool(number < entry["seq"])
@@ -203,7 +207,7 @@ _UNTRIED = {"failures": 0, "not_before": 0.0, "problem": None, "refused": 0, "re
 
 
 class Problem(NamedTuple):
-    """A problem of the delivery itself. Attributes: rule, of host detection; subject; summary; evidence."""
+    """A problem with the delivery itself. Attributes: rule (a host detection rule), subject, summary, evidence."""
 
     rule: str
     subject: str
@@ -212,7 +216,7 @@ class Problem(NamedTuple):
 
 
 def problems(value: Mapping[str, Any]) -> list[Problem]:
-    """Return the problems of the last delivery, from the value of its Spool: the next scan reports them as findings."""
+    """Return the last delivery's problems from the saved spool state. The next scan reports them as findings."""
     result = []
     for name, state in value.get("destinations", {}).items():
         count, status = state["refused"], state["refused_status"]

@@ -25,13 +25,13 @@ if TYPE_CHECKING:
     import ssl
 
 LONGEST_BODY = 4096
-"""Maximum bytes to read of the answer to a POST. Callers need only its beginning."""
+"""Maximum bytes to read from a POST response. Callers need only its beginning."""
 LONGEST_FETCHED = 1024 * 1024
-"""Maximum bytes to read of the answer to a fetch."""
+"""Maximum bytes to read from a fetch() response."""
 LONGEST_PEM = 4 * 1024 * 1024
-"""Maximum bytes of a PEM file. A system's bundle of CA certificates has a tenth of it."""
+"""Maximum PEM file size in bytes. A system CA bundle is about a tenth of this size."""
 LONGEST_LINE = 65536
-"""Maximum bytes of an answer's first line."""
+"""Maximum length of a response's status line in bytes."""
 
 _URL = re.compile(r"(https?)://(\[[0-9A-Fa-f:.]{2,45}\]|[A-Za-z0-9._-]{1,253})(?::([0-9]{1,5}))?((?:[/?][!\"$-~]*)?)")
 _STATUS = re.compile(rb"HTTP/1\.[01] ([2-5][0-9]{2})[ \r\n]")
@@ -40,11 +40,11 @@ _EXPIRED = 10
 
 
 class HttpError(CustodesError):
-    """The server gave no valid answer.
+    """The server did not return a valid response.
 
     Attributes:
         kind: dns, refused (no connection), timeout, tls, protocol (connection lost, or not HTTP), or ca: this host's
-            own file of CA certificates is unusable, so the state of the server is unknown.
+            own CA bundle is unusable, so the state of the server is unknown.
         certificate: whether the server's certificate is the cause.
         expired: whether the certificate has expired and is otherwise valid.
     """
@@ -103,7 +103,7 @@ def get(url: str, ca_cert: Optional[str], timeout: float) -> Answer:
     Args:
         url: in the form that parse_url() accepts.
         ca_cert: a PEM file; None uses the system's CA certificates.
-        timeout: for the whole exchange in seconds.
+        timeout: time limit for the whole exchange in seconds.
     """
     return _exchange(url, _asked, ca_cert, timeout, None)
 
@@ -192,7 +192,7 @@ def _answered(sock: _Timed, where: Url, method: str, body: Optional[bytes], head
     connection = http.client.HTTPConnection(where.host, where.port)
     connection.sock = sock
     try:
-        # A server that refuses a request early may close the connection while sending; its answer may already be there.
+        # A server that refuses a request early may close the connection mid-request, but still send a response.
         with suppress(BrokenPipeError, ConnectionResetError):
             connection.request(method, where.target, body, {**_headers(where), **headers})
         response = connection.getresponse()

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Vault's Raft data folder on a node: read the peers, detect a running Vault, move data aside, write peers.json.
 
-Layout (Vault's physical/raft): ``vault.db`` is a bbolt file, ``raft/`` holds the log and takes ``peers.json``. bbolt
+Layout (Vault's physical/raft): ``vault.db`` is a bbolt file, ``raft/`` holds the log and ``peers.json``. bbolt
 holds an exclusive lock on a file that it has open.
 """
 
@@ -58,7 +58,7 @@ def read_peers(database: Path) -> tuple[int, list[dict[str, Any]]]:
                 return best
             with mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as content:
                 for match in _CONFIG_KEY.finditer(content):
-                    # 64 KiB are enough for hundreds of peers.
+                    # 64 KiB is enough for hundreds of peers.
                     found = _configuration(content[match.end() : match.end() + 65536])
                     if found is not None and found[0] > best[0]:
                         best = found
@@ -162,13 +162,17 @@ def survey(path: Path) -> dict[str, Any]:
 
 def answering(peers: Sequence[Mapping[str, Any]], urls: Sequence[str]) -> list[str]:
     """Return the API addresses and the peers' cluster addresses that accept a connection from this host."""
-    places = {}
+    endpoints = {}
     for address in [*urls, *(str(peer["address"]) for peer in peers)]:
         with suppress(ValueError):
             parts = urlsplit(address if "//" in address else f"//{address}")
             if parts.hostname:
-                places[address] = (parts.hostname, parts.port or (80 if parts.scheme == "http" else 443))
-    return [address for address, yes in zip(places, accepting(list(places.values()), CONNECT_TIMEOUT)) if yes]
+                endpoints[address] = (parts.hostname, parts.port or (80 if parts.scheme == "http" else 443))
+    return [
+        address
+        for address, reachable in zip(endpoints, accepting(list(endpoints.values()), CONNECT_TIMEOUT))
+        if reachable
+    ]
 
 
 def _entries(names: Sequence[str]) -> list[str]:
@@ -208,7 +212,7 @@ def keep_aside(path: Path, stamp: str, move: bool, writes: bool = True) -> tuple
         True if there was data to copy or move, and the path of the subfolder.
 
     Raises:
-        QuorumError: `path` contains files, but no data of Vault.
+        QuorumError: `path` contains files, but no Vault data.
         FileError: The copy or move failed. An incomplete copy was removed.
     """
     aside = f"{ASIDE}{stamp}"
@@ -284,17 +288,17 @@ def _copy_into(source: Folder, names: Sequence[str], parent: Folder, folder: str
                     _copy_into(below, below.names(), dest, name)
             else:
                 _copy(source, name, dest)
-        # Last, so that only root can write to the folder during the copy.
+        # Set the owner and mode last, so that only root can write to the folder during the copy.
         like(source.status, dest.handle)
 
 
 def _copy(source: Folder, name: str, dest: Folder) -> None:
-    with source.read(name) as file, dest.write(name) as made:
-        shutil.copyfileobj(file, made, 1024 * 1024)
-        made.flush()
+    with source.read(name) as file, dest.write(name) as target:
+        shutil.copyfileobj(file, target, 1024 * 1024)
+        target.flush()
         status = os.fstat(file.fileno())
-        like(status, made.fileno())
-        os.utime(made.fileno(), ns=(status.st_atime_ns, status.st_mtime_ns))
+        like(status, target.fileno())
+        os.utime(target.fileno(), ns=(status.st_atime_ns, status.st_mtime_ns))
 
 
 def write_peers(path: Path, peers: Sequence[dict[str, Any]], writes: bool = True) -> tuple[bool, Path]:
@@ -304,7 +308,7 @@ def write_peers(path: Path, peers: Sequence[dict[str, Any]], writes: bool = True
         True if the content has changed, and the path of the file.
 
     Raises:
-        QuorumError: Vault is running with this data, or the folder has no data of Vault.
+        QuorumError: Vault is running with this data, or the folder has no Vault data.
         FileError: The file cannot be written.
     """
     content = (json.dumps(list(peers), indent=2, sort_keys=True) + "\n").encode()

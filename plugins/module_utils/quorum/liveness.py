@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Signs that a cluster is alive although it seems to have lost its quorum. Then no node may be stopped or changed."""
+"""Detect a live cluster that only appears to have lost quorum. Its nodes must not be stopped or changed."""
 
 from __future__ import annotations
 
@@ -31,29 +31,29 @@ def several_clusters(nodes: Sequence[Node]) -> Optional[str]:
 
 
 def may_have_peers_json(nodes: Sequence[Node], earlier: Mapping[str, Any]) -> bool:
-    """Return True if the earlier run may have written a peers.json: it first copies the data of each survivor."""
+    """Return True if the earlier run may have written a peers.json, which it does after copying survivor data."""
     copy = f"{ASIDE}{earlier['stamp']}"
     return any(copy in node.data.get("aside", [copy]) for node in nodes if node.name in earlier["survivors"])
 
 
 def may_recover_unchanged(nodes: Sequence[Node], earlier: Mapping[str, Any]) -> str:
-    """Return the problem that an earlier run only stopped nodes, so the unchanged cluster may still recover."""
-    back = ", ".join(node.name for node in nodes if node.answers)
+    """Return a message that an earlier run only stopped nodes, so the unchanged cluster may still recover."""
+    responding = ", ".join(node.name for node in nodes if node.answers)
     stopped = ", ".join(node.name for node in nodes if node.name in earlier["survivors"] and not node.answers)
     return (
-        f"An earlier run was killed before it changed the data of {stopped}. These nodes answer: {back}. The cluster "
-        f"may recover without any loss. Nothing was changed. Start Vault on {stopped}, unseal every node, wait for a "
-        "leader, and run this again."
+        f"An earlier run was killed before it changed the data of {stopped}. These nodes answer: {responding}. "
+        f"The cluster may recover without any loss. Nothing was changed. Start Vault on {stopped}, "
+        "unseal every node, wait for a leader, and run this again."
     )
 
 
 def signs_of_life(lost: Sequence[str], nodes: Sequence[Node], *, joined: bool) -> list[str]:
-    """Return a problem for each lost node that does not answer this controller, but may be alive.
+    """Return a problem for each lost node that does not respond to this controller, but may be alive.
 
     Args:
         lost: Names of hosts, and the node_id of each node that has no host in the inventory.
-        joined: True if the survivors serve, so that lost nodes may have joined them. The recovery then changes only
-            reachable hosts, so only these are checked.
+        joined: True if the survivors are serving requests, so lost nodes may have joined them. The recovery then
+            changes only reachable hosts, so only these are checked.
     """
     by_name, problems = {node.name: node for node in nodes}, []
     by_index = sorted(nodes, key=lambda node: int(node.data.get("index") or 0))

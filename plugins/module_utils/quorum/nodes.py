@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A Vault node on a host of the inventory: the state of its API, its data folder, and its node_id."""
+"""A Vault node on an inventory host: the state of its API, its data folder, and its node_id."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from urllib.parse import urlsplit
 
 @dataclass(frozen=True)
 class Node:
-    """A Vault node on a host of the inventory.
+    """A Vault node on an inventory host.
 
     Attributes:
         name: Name of the host in the inventory.
@@ -35,7 +35,7 @@ class Node:
 
     @property
     def answers(self) -> bool:
-        """True if Vault's API answers."""
+        """True if Vault's API responds."""
         return bool(self.health.get("reachable"))
 
     @property
@@ -45,7 +45,10 @@ class Node:
 
 
 def own_id(node: Node, peers: Sequence[Mapping[str, Any]]) -> Optional[str]:
-    """Return the node_id of a host: the configured one, the host name, or the only peer at its address. Else None."""
+    """Return the node_id of a host: the configured one, the host name, or the only peer at its address.
+
+    Return None if there is no match.
+    """
     ids = [str(peer["id"]) for peer in peers]
     for name in (node.node_id, node.name):
         if name:
@@ -54,8 +57,8 @@ def own_id(node: Node, peers: Sequence[Mapping[str, Any]]) -> Optional[str]:
             if name == node.node_id:
                 return None
     host = _host(node.url)
-    there = [str(peer["id"]) for peer in peers if _host(f"//{peer['address']}") == host]
-    return there[0] if len(there) == 1 else None
+    matches = [str(peer["id"]) for peer in peers if _host(f"//{peer['address']}") == host]
+    return matches[0] if len(matches) == 1 else None
 
 
 def _host(url: str) -> str:

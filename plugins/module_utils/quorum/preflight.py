@@ -14,7 +14,8 @@ from .nodes import Node, own_id
 
 RECOVER, REJOIN, NOTHING = "recover", "rejoin", "nothing"
 """The actions. ``recover``: create a cluster of the survivors, then let the other nodes join. ``rejoin``: only let the
-other nodes join, because an earlier run has created the cluster. ``nothing``: every node serves."""
+other nodes join, because an earlier run has created the cluster. ``nothing``: every node is already serving
+requests."""
 
 ROOM = 1.1
 """Free space that the copy of the data needs, as a multiple of its size."""
@@ -29,7 +30,8 @@ class Plan:
         problems: The reasons for the refusal, in sentences.
         survivors: Host names of the surviving nodes.
         lost: Host names of the lost nodes, and the node_id of each one that has no host in the inventory.
-        aside: Host names of the lost nodes whose data is moved aside: the host is reachable, and Vault does not answer.
+        aside: Host names of the lost nodes whose data is moved aside: the host is reachable, and Vault does not
+            respond.
         rejoin: Host names of the lost nodes whose host is reachable.
         peers: The content of peers.json.
         remarks: Tasks that are left to the operator, in sentences.
@@ -47,7 +49,7 @@ class Plan:
     seal_type: Optional[str] = None
 
     def to_dict(self) -> dict[str, Any]:
-        """Return the plan as a dictionary for the result of a module."""
+        """Return the plan as a dictionary for a module result."""
         return asdict(self)
 
 
@@ -57,23 +59,23 @@ def plan(
     earlier: Optional[Mapping[str, Any]],
     served: bool = False,
 ) -> Plan:
-    """Return the plan of the recovery, without any change.
+    """Return the plan of the recovery without changing anything.
 
     Args:
         nodes: All hosts of the inventory group ``vault``.
         lost: Names of the nodes that the operator has declared permanently lost. A node without a host in the inventory
-            is named by its node_id.
+            is identified by its node_id.
         earlier: The plan of an earlier run that was interrupted. None if there is none.
-        served: True if the survivors served during that run.
+        served: True if the survivors served requests during that run.
     """
     active = any(node.is_active for node in nodes)
     if problem := several_clusters(nodes):
         return Plan(problems=[problem])
     if earlier is not None and not served and not may_have_peers_json(nodes, earlier):
-        answer = {node.name for node in nodes if node.answers}
-        if answer.issuperset(earlier["survivors"]):
+        responding = {node.name for node in nodes if node.answers}
+        if responding.issuperset(earlier["survivors"]):
             earlier = None
-        elif active or answer.intersection(earlier["lost"]):
+        elif active or responding.intersection(earlier["lost"]):
             return Plan(problems=[may_recover_unchanged(nodes, earlier)])
     if earlier is None and active and all(node.health.get("serving") for node in nodes):
         return Plan(NOTHING)
@@ -96,7 +98,7 @@ def plan(
 
 
 def _missing_folders(lost_nodes: Sequence[Node]) -> list[str]:
-    """Return a problem for each reachable lost host whose data folder was not found, so cannot be moved aside."""
+    """Return a problem for each reachable lost host whose data folder was not found and so cannot be moved aside."""
     return [
         f"{node.name} is reachable, but its data was not found: {node.data['problem'].rstrip('.')}. Its old data "
         "could create a second cluster. Nothing was changed. Set vault_quorum_data_path to 'path' of the storage "
@@ -140,23 +142,24 @@ def _continued_plan(nodes: Sequence[Node], lost: Sequence[str], earlier: Mapping
         )
         return decided
     decided.action = REJOIN if active else RECOVER
-    back = [node.name for node in nodes if node.name in decided.lost and node.answers]
+    responding_again = [node.name for node in nodes if node.name in decided.lost and node.answers]
     if decided.action == RECOVER and served:
         decided.problems.append(
             "There is no leader. The survivors served after the earlier run had started, so nodes that joined them may "
             "be voters. Another peers.json could create a second cluster. Nothing was changed. Start and unseal every "
             "node, wait for a leader, and run this again."
         )
-    elif decided.action == RECOVER and back:
+    elif decided.action == RECOVER and responding_again:
         decided.problems.append(
-            f"{', '.join(back)}, which an earlier run declared lost, answers again. That run may have written a "
-            f"peers.json on {', '.join(decided.survivors)}, so there could be two clusters. Nothing was changed. Keep "
-            "clients away from both, and compare the latest writes of both before you stop a node or move data."
+            f"{', '.join(responding_again)}, which an earlier run declared lost, answers again. "
+            f"That run may have written a peers.json on {', '.join(decided.survivors)}, so there could be two "
+            "clusters. Nothing was changed. Keep clients away from both, and compare the latest writes of both "
+            "before you stop a node or move data."
         )
-    gone = [node.name for node in nodes if node.name in decided.survivors and not node.connected]
-    if decided.action == RECOVER and gone:
+    unreachable = [node.name for node in nodes if node.name in decided.survivors and not node.connected]
+    if decided.action == RECOVER and unreachable:
         decided.problems.append(
-            f"Cannot reach the hosts of these survivors: {', '.join(gone)}. Nothing was changed. Repair the "
+            f"Cannot reach the hosts of these survivors: {', '.join(unreachable)}. Nothing was changed. Repair the "
             "connection, and run this again."
         )
     return decided
@@ -191,7 +194,7 @@ def _new_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
     voters = [peer["id"] for peer in peers if not peer["non_voter"]]
     voting = [node for node in survivors if ids[node.name] in voters]
     # The data of a follower can be older than the promotion of a node to voter. If such nodes form a majority with the
-    # survivors, they either elect a leader, which is a problem above, or they are sealed and have all committed writes.
+    # survivors, they either elect a leader, which is reported above, or they are sealed and have all committed writes.
     if len(voting) * 2 > len(voters):
         living = ", ".join(f"{node.name} is {node.health.get('state')}" for node in voting)
         problems.append(
@@ -209,7 +212,10 @@ def _new_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
 
 
 def _ids_without_host(ids: Mapping[str, Optional[str]], peers: Sequence[Mapping[str, Any]]) -> list[str]:
-    """Return the node_ids without a host, or none if the node_id of a host is unknown: it could be any of them."""
+    """Return the node_ids that have no host.
+
+    If any host's node_id is unknown, return an empty list, because that host could match any of these IDs.
+    """
     left = [str(peer["id"]) for peer in peers if peer["id"] not in ids.values()]
     return [] if None in ids.values() else left
 
@@ -220,7 +226,7 @@ def _unmatched_hosts(
     """Return a problem for each host that cannot be matched to exactly one of Vault's nodes."""
     known = ", ".join(f"{peer['id']} at {peer['address']}" for peer in peers)
     unknown = [name for name, node_id in ids.items() if node_id is None]
-    # A host that does not answer needs no node_id if there are as many hosts as nodes.
+    # A host that does not respond needs no node_id if there are as many hosts as nodes.
     needed = unknown if len(ids) != len(peers) else [node.name for node in survivors if node.name in unknown]
     problems = [
         f"Cannot match the host {name} to one of Vault's nodes: {known}. Set vault_quorum_node_id of that host to the "
@@ -243,10 +249,10 @@ def _unmatched_hosts(
 
 
 def _lost_mismatch(lost: Sequence[str], found: Sequence[str], without_host: Sequence[Mapping[str, Any]]) -> str:
-    """Return the problem that vault_quorum_lost differs from the nodes that do not answer."""
-    typed = ", ".join(lost) or "nothing"
+    """Return a message that vault_quorum_lost differs from the nodes that do not respond."""
+    declared = ", ".join(lost) or "nothing"
     known = ", ".join(f"{peer['id']} at {peer['address']}" for peer in without_host)
-    nowhere = (
+    missing_host_hint = (
         f" Vault's data also has {known}, and the inventory group 'vault' has no such host. If that node may be alive, "
         "add it to the group with its vault_api_addr. If it is lost, use its node_id in vault_quorum_lost."
         if known
@@ -254,8 +260,9 @@ def _lost_mismatch(lost: Sequence[str], found: Sequence[str], without_host: Sequ
     )
     return (
         f"vault_quorum_lost must name exactly the lost nodes. Nodes that do not answer: {', '.join(found) or 'none'}. "
-        f"In vault_quorum_lost: {typed}.{nowhere} Nothing was changed. The recovery discards all writes that the "
-        "survivors have not received. If the nodes are permanently lost, list them in vault_quorum_lost."
+        f"In vault_quorum_lost: {declared}.{missing_host_hint} Nothing was changed. "
+        "The recovery discards all writes that the survivors have not received. "
+        "If the nodes are permanently lost, list them in vault_quorum_lost."
     )
 
 

@@ -37,7 +37,7 @@ def describe_plan(situation: Situation, plan: Plan, now: datetime) -> list[str]:
 
 
 def describe_recovered(record: Mapping[str, Any], now: datetime) -> list[str]:
-    """Return the message for an operator who repeats the command of the finished recovery with this record."""
+    """Return the message for an operator who reruns the completed recovery described by this record."""
     message = (
         f"Nothing to do: this cluster was recovered from this snapshot {_age(record['finished_at'], now)} ago, by "
         f"{record['operator']}. Every node serves requests. To restore the snapshot again and lose all newer data, "

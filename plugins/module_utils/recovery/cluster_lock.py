@@ -1,11 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Refuse a recovery while another one, from any controller, holds a lock of the same cluster.
+"""Refuse a recovery while another one, from any controller, holds a lock on the same cluster.
 
 The locks are on the nodes and in the snapshot store, because a controller may have access to only one of them. The lock
 in the store is a manifest without a snapshot. A recovery writes its lock, then reads all locks. If two recoveries start
-simultaneously, at least one finds the lock of the other and fails. This needs no atomic operation of the store.
+simultaneously, at least one finds the lock of the other and fails. The store does not need to support atomic
+operations.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from ..snapshot.stores.base import LOCK, MANIFEST_SUFFIX, Store
 from .errors import RecoveryError
 
 EXPIRES_AFTER = timedelta(hours=24)
-"""A reboot does not remove a lock from a store. An older lock belongs to another incident, as an older journal does."""
+"""A reboot does not remove a lock from a store. Older locks, like older journals, belong to a previous incident."""
 
 
 def lock_cluster(
@@ -38,8 +39,8 @@ def lock_cluster(
     Args:
         holder: identity of this recovery.
         nodes: addresses of its nodes.
-        results: results of the module vault_recovery_lock, with the name of the host as ``item``.
-        store: options of the snapshot store, empty if there is none.
+        results: results of the vault_recovery_lock module, with the name of the host as ``item``.
+        store: options of the snapshot store, or empty if there is none.
         force_unlock: ID of another recovery that is known to be dead.
         writes: False for check mode, which reads the locks but does not create one.
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Errors of a recovery."""
+"""Recovery errors."""
 
 from __future__ import annotations
 
@@ -9,4 +9,4 @@ from ..errors import CustodesError
 
 
 class RecoveryError(CustodesError):
-    """The recovery is refused or cannot continue. The message has the reason and the next step."""
+    """The recovery is refused or cannot continue. The message includes the reason and the next step."""

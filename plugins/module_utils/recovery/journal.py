@@ -16,11 +16,11 @@ JOURNAL = "journal.json"
 INIT = "init.json"
 """Keys and root token of the temporary cluster.
 
-The restore makes them worthless, and the end of the recovery removes them.
+The restore invalidates these credentials, and the file is removed when the recovery ends.
 """
 
 ABANDONED_AFTER = timedelta(hours=24)
-"""An older journal belongs to another incident. A new recovery does not resume it."""
+"""A journal older than this belongs to a previous incident and is not resumed."""
 
 
 class Journal:
@@ -37,7 +37,7 @@ class Journal:
 
     @classmethod
     def load(cls, directory: Path) -> Journal | None:
-        """Return the journal of a previous run, None if there is none. Raises FileError if it is damaged."""
+        """Return the journal of a previous run, or None if there is none. Raises FileError if it is damaged."""
         try:
             return cls(directory, read_json(directory / JOURNAL))
         except FileNotFoundError:
@@ -62,7 +62,7 @@ class Journal:
         return any(self.data.get(fact) for fact in facts)
 
     def set_aside(self) -> None:
-        """Rename the journal, to keep it for the incident's files. Raises FileError."""
+        """Rename the journal, to keep it for the incident records. Raises FileError."""
         path = self.directory / JOURNAL
         began = datetime.fromisoformat(self.data["started_at"])
         try:
@@ -106,7 +106,7 @@ class Journal:
     def close(self) -> None:
         """Remove the journal and the temporary cluster's keys. Raises FileError."""
         try:
-            # Keys that were not created by this recovery stay.
+            # Keep any keys that this recovery did not create.
             for name in (JOURNAL, INIT) if self.data.get("initializing") else (JOURNAL,):
                 (self.directory / name).unlink(missing_ok=True)
         except OSError as error:

@@ -23,7 +23,7 @@ from ..host.files import FileError, explain, read_json
 from ..host.folders import Folder
 
 YIELD = 15.0
-"""Seconds after which a recovery that lost the race on one node has removed its locks from the other nodes."""
+"""Seconds allowed for a recovery that lost the race on one node to release its locks on the other nodes."""
 
 _LONGEST = 64 * 1024
 
@@ -40,7 +40,7 @@ def acquire(path: str, holder: Mapping[str, Any], force_unlock: str = "") -> dic
         force_unlock: ID of another recovery that is known to be dead. Its lock is removed first.
 
     Returns:
-        The other recovery that holds the lock, None if this recovery holds it.
+        The other recovery that holds the lock, or None if this recovery holds it.
 
     Raises:
         FileError: this host cannot be locked.
@@ -70,7 +70,7 @@ def find(path: str) -> dict[str, Any] | None:
 
 @contextmanager
 def _folder_of(path: str) -> Iterator[Folder]:
-    """Open the folder of the lock. Converts any OSError of the block to a FileError."""
+    """Open the folder of the lock. Converts any OSError raised in the block to a FileError."""
     directory = os.path.dirname(path)
     try:
         handle = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC)
@@ -87,7 +87,7 @@ def _folder_of(path: str) -> Iterator[Folder]:
 
 def _create(folder: Folder, name: str, holder: Mapping[str, Any]) -> bool:
     partial = f".{name}.{holder['id']}"
-    folder.remove(partial)  # A killed run left it.
+    folder.remove(partial)  # A killed run may have left this folder behind.
     with folder.create(partial) as lock, lock.write(str(holder["id"])) as file:
         file.write(json.dumps(dict(holder)).encode())
     try:
@@ -105,7 +105,7 @@ def _remove(folder: Folder, name: str, identity: str) -> None:
     with suppress(FileNotFoundError), folder.below(name) as lock:
         if identity in lock.names():
             os.unlink(identity, dir_fd=lock.handle)
-            with suppress(OSError):  # Another recovery may have acquired the lock since.
+            with suppress(OSError):  # Another recovery may have acquired the lock in the meantime.
                 os.rmdir(name, dir_fd=folder.handle)
 
 

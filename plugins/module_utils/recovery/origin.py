@@ -18,7 +18,7 @@ from typing import Any
 from urllib.parse import SplitResult, urlsplit
 
 LONGEST_ANSWER = 64 * 1024
-"""Maximum number of bytes to read from a response of sys/health."""
+"""Maximum number of bytes to read from a sys/health response."""
 
 PASSED, FAILED, NOT_CHECKED = "passed", "failed", "not checked"
 
@@ -33,34 +33,34 @@ def ask(url: str, ca_pem: str | None, timeout: float) -> dict[str, Any]:
 
     Args:
         url: scheme, host and port.
-        ca_pem: CA certificates to verify the node's certificate. None for those of the system.
+        ca_pem: CA certificates to verify the node's certificate. None uses the system trust store.
         timeout: timeout of each step of the request in seconds.
 
     Returns:
         url, reachable, cluster_id, cluster_name and sealed (None if not reported), and problem (None if there is none).
     """
-    answer: dict[str, Any] = {"url": url, **_UNKNOWN}
+    result: dict[str, Any] = {"url": url, **_UNKNOWN}
     try:
         parts = urlsplit(url)
         if parts.scheme not in ("http", "https") or not parts.hostname:
-            return {**answer, "problem": "the address is not a valid URL"}
+            return {**result, "problem": "the address is not a valid URL"}
         context = ssl.create_default_context(cadata=ca_pem) if parts.scheme == "https" else None
         try:
-            return {**answer, **_health(parts, context, timeout)}
+            return {**result, **_health(parts, context, timeout)}
         except ssl.SSLCertVerificationError as error:
             # An unverified server may lie. But the request has no secret, and the response can only stop a recovery.
             unverified = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
             unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE
             found = _health(parts, unverified, timeout)
-            return {**answer, **found, "problem": f"its certificate does not verify: {error.verify_message}"}
+            return {**result, **found, "problem": f"its certificate does not verify: {error.verify_message}"}
     except ssl.SSLError as error:
-        return {**answer, "reachable": True, "problem": f"TLS fails: {error.reason or error}"}
+        return {**result, "reachable": True, "problem": f"TLS fails: {error.reason or error}"}
     except (OSError, http.client.HTTPException, ValueError) as error:
-        return {**answer, "problem": str(error) or type(error).__name__}
+        return {**result, "problem": str(error) or type(error).__name__}
 
 
 def ask_all(urls: Sequence[str], ca_pem: str | None, timeout: float) -> list[dict[str, Any]]:
-    """Query all nodes simultaneously with `ask`. A node that has not answered after five timeouts is unknown.
+    """Query all nodes simultaneously with `ask`. A node that has not responded after five timeouts is unknown.
 
     A server that sends single bytes could stay within the timeout of each step for hours.
     """
@@ -105,12 +105,12 @@ def _health(parts: SplitResult, context: ssl.SSLContext | None, timeout: float) 
 def judge(
     answers: Sequence[Mapping[str, Any]], asked: Sequence[str], cluster_id: str | None, isolated: bool
 ) -> tuple[str, str]:
-    """Judge whether the origin cluster is running, as a result (PASSED, FAILED or NOT_CHECKED) and a sentence.
+    """Determine whether the origin cluster is running. Return a result (PASSED, FAILED or NOT_CHECKED) and a sentence.
 
     Args:
         answers: results of `ask`, each with `from`, the host that sent the query.
         asked: addresses of the origin cluster that are not nodes to recover.
-        cluster_id: ID of the origin cluster, None if the manifest has none.
+        cluster_id: ID of the origin cluster, or None if the manifest has none.
         isolated: the operator confirmed that the nodes to recover cannot reach the origin cluster.
     """
     alive = [one for one in answers if cluster_id and one["cluster_id"] == cluster_id]
@@ -136,10 +136,10 @@ def judge(
         return NOT_CHECKED, f"{', '.join(asked)} could not be queried"
     unknown = [one for one in answers if one["reachable"] and (one["problem"] or not one["cluster_id"])]
     if unknown or not cluster_id:
-        said = [
+        reasons = [
             f"{one['url']} {'is sealed' if one['sealed'] else one['problem'] or 'reports no ID'}" for one in unknown
         ]
-        why = "; ".join(sorted(set(said))) or "the manifest has no cluster ID"
+        why = "; ".join(sorted(set(reasons))) or "the manifest has no cluster ID"
         return NOT_CHECKED, f"Cannot check whether the origin cluster is running: {why}"
     hosts = ", ".join(sorted({str(one["from"]) for one in answers}))
     return PASSED, f"No node of the origin cluster answers at {', '.join(asked)} (queried from {hosts})"

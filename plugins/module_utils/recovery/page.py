@@ -21,7 +21,7 @@ REDUNDANT = "Tolerates the loss of a node"
 """Name of the step that waits until the cluster tolerates the loss of a node."""
 
 MOST = 200
-"""Maximum number of table rows and of node columns. The record has all of them."""
+"""Maximum number of table rows and of node columns. The JSON record is not truncated."""
 _LABELS, _LABEL = 290, 38
 """Width of the timeline's labels, and their maximum length in characters."""
 
@@ -32,7 +32,7 @@ def html(record: Record, directory: str) -> str:
     """Return the page.
 
     Args:
-        record: the record, as `report.build_record` returns it.
+        record: the record, as returned by `report.build_record`.
         directory: folder of the recovery. The next run needs it.
     """
     manifest = record["snapshot"]["manifest"] or {}
@@ -98,8 +98,8 @@ def _objectives(record: Record) -> list[dict[str, Any]]:
 def _age(record: Record) -> str:
     if record["rpo_seconds"] is not None:
         return f"The snapshot was {duration(record['rpo_seconds'])} old."
-    said = verdict(record, "rpo")
-    return f"The age of the snapshot is {said if said.startswith('not known') else 'not known'}."
+    rpo_verdict = verdict(record, "rpo")
+    return f"The age of the snapshot is {rpo_verdict if rpo_verdict.startswith('not known') else 'not known'}."
 
 
 def _warnings(record: Record, manifest: Mapping[str, Any]) -> list[str]:
@@ -238,7 +238,7 @@ def _bar(name: str, begin: float, end: float, kind: str) -> Bar:
 
 
 def _offset(record: Record, moment: str) -> float:
-    """Return the seconds from the start of the first run to a time of the record."""
+    """Return the seconds from the start of the first run to a timestamp in the record."""
     return (datetime.fromisoformat(moment) - datetime.fromisoformat(record["started_at"])).total_seconds()
 
 

@@ -34,22 +34,22 @@ STEPS = {
 
 @dataclass(frozen=True)
 class Situation:
-    """Input of the plan.
+    """Input for the recovery plan.
 
     Attributes:
-        nodes: health of the nodes, as `NodeHealth.to_dict` returns it.
+        nodes: health of the nodes, as returned by `NodeHealth.to_dict`.
         snapshot: description of the snapshot, as `describe` of the snapshot package returns it.
         own_token: whether the temporary cluster's root token is in the recovery folder and valid. None if no node could
             check it.
         has_init_file: whether the temporary cluster's keys are in the recovery folder.
         lost_init: whether the file for these keys exists but is empty, because a run was killed.
         restore: state of a previous run's restore: ``begun``, ``done`` or None.
-        temporary_cluster_id: ID of the cluster that a previous run initialized, None if not recorded.
-        restored_cluster_id: ID of the cluster after a previous run's restore, None if not recorded.
+        temporary_cluster_id: ID of the cluster that a previous run initialized, or None if not recorded.
+        restored_cluster_id: ID of the cluster after a previous run's restore, or None if not recorded.
         restored_sha256: checksum of the snapshot of that restore.
-        confirm: name of the cluster that the operator allows to replace.
+        confirm: name of the cluster that the operator has approved for replacement.
         free: free bytes for Vault's data by node name. Empty if unknown.
-        origin: whether the origin cluster is running, as `origin.judge` returns it.
+        origin: whether the origin cluster is running, as returned by `origin.judge`.
         proof_by_shares: whether the canaries are read with a root token from key shares, because no login is set.
         replace_by_shares: whether the safety snapshot of a cluster that is replaced also needs such a token.
         generate_root: whether the active node can generate such tokens. None if it could not be queried.
@@ -86,15 +86,15 @@ class Plan:
     """The plan of a recovery.
 
     Attributes:
-        action: one of the constants above, None if the recovery is refused.
+        action: one of the constants above, or None if the recovery is refused.
         problems: reasons for the refusal, one sentence each.
         checks: checks for the record: name, result (``passed``, ``failed``, ``not checked``) and detail.
         steps: the planned steps, for the operator.
         seal_type: seal type of the nodes.
         versions: versions of Vault on the nodes, without duplicates.
-        cluster_id: ID of the cluster whose data is replaced, None unless the action is REPLACE.
+        cluster_id: ID of the cluster whose data is replaced, or None unless the action is REPLACE.
         leader: address of the leader, as the operator listed it. None if there is no leader.
-        standby_reads: whether standbys answer reads and so have to restart after the restore.
+        standby_reads: whether standbys serve reads and so must restart after the restore.
     """
 
     action: str | None
@@ -108,7 +108,7 @@ class Plan:
     leader: str | None = None
 
     def to_dict(self) -> dict[str, Any]:
-        """Return the plan as the result of a module."""
+        """Return the plan as a module result."""
         return asdict(self)
 
 
@@ -126,7 +126,7 @@ def plan(situation: Situation) -> Plan:
 
     nodes = situation.nodes
     manifest = situation.snapshot.get("manifest") or {}
-    silent = [
+    connection_errors = [
         str(node["problem"] or f"{node['url']} does not answer").rstrip(".") for node in nodes if not node["reachable"]
     ]
     others = ", ".join(str(node["url"]) for node in nodes if node["reachable"])
@@ -137,7 +137,9 @@ def plan(situation: Situation) -> Plan:
         else "No node answers. If the nodes still have their data, start Vault there. Only if all data is lost, start "
         "Vault on new nodes with empty data folders, and run the playbook again."
     )
-    unreachable = [f"{problem}." for problem in silent[:-1]] + [f"{problem}. {advice}" for problem in silent[-1:]]
+    unreachable = [f"{problem}." for problem in connection_errors[:-1]] + [
+        f"{problem}. {advice}" for problem in connection_errors[-1:]
+    ]
     removed = [
         f"{node['url']} was removed from its cluster and cannot join another one: stop Vault, move its data aside, "
         "and start Vault."
@@ -156,12 +158,17 @@ def plan(situation: Situation) -> Plan:
     if not unreachable:
         action, refusal = _decide(situation, reachable)
         check("the nodes may be overwritten", [refusal] if refusal else [], None, action or "")
-    alive, said = situation.origin
-    # After the restore, the recovered cluster has this ID, perhaps at an address that is not in nodes. And a cluster
+    alive, origin_detail = situation.origin
+    # After the restore, the recovered cluster has this ID, perhaps at an address that is not in nodes. Also, a cluster
     # that is replaced with its own older snapshot is the origin cluster.
     ours = action == VERIFY or (action == REPLACE and _cluster_ids(reachable) == {manifest.get("cluster_id")})
-    unknown = said if alive == NOT_CHECKED or (alive == FAILED and ours) else None
-    check("the origin cluster is not running", [said] if alive == FAILED and not ours else [], unknown, said)
+    unknown = origin_detail if alive == NOT_CHECKED or (alive == FAILED and ours) else None
+    check(
+        "the origin cluster is not running",
+        [origin_detail] if alive == FAILED and not ours else [],
+        unknown,
+        origin_detail,
+    )
 
     by_shares = situation.proof_by_shares or (action == REPLACE and situation.replace_by_shares)
     remedy = generate_root.REMEDY if situation.proof_by_shares else generate_root.TARGET_REMEDY
@@ -201,7 +208,7 @@ def plan(situation: Situation) -> Plan:
 
 
 def _is_recovered(situation: Situation) -> bool:
-    """Return whether the operator repeats the command of a finished recovery, and all of its nodes still serve."""
+    """Return whether the operator is rerunning a completed recovery, and all of its nodes still serve requests."""
     wanted = situation.recovered_cluster_id
     if not wanted or situation.confirm:
         return False
@@ -209,7 +216,7 @@ def _is_recovered(situation: Situation) -> bool:
 
 
 def _reads_on_standby(node: Mapping[str, Any]) -> bool:
-    """Return whether the node, as a standby, would answer reads with the mounts from before the restore.
+    """Return whether the node, as a standby, would serve reads with the mounts from before the restore.
 
     With a Shamir seal, a node joins after the restore and only has the restored mounts.
     """

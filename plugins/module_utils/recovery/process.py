@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run of a recovery, from the lock and the journal to the record."""
+"""Manage a recovery run: acquire the lock, keep the journal and write the record."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ PROOF = "Read the canaries at every node"
 
 
 class Recovery:
-    """A recovery, in its folder.
+    """A recovery and its working folder.
 
     Args:
         writes: False for check mode, which changes no file.
@@ -37,8 +37,8 @@ class Recovery:
     def start(self, nodes: Sequence[str], now: datetime, lock_id: str = "") -> dict[str, Any]:
         """Acquire the lock, then start a recovery or resume the previous one.
 
-        A run may have fewer nodes than the previous one: a node that failed since joins later. If the previous run
-        changed nothing, its journal is renamed and the recovery starts from the beginning.
+        A run may have fewer nodes than the previous one: a node that has failed in the meantime can join later. If the
+        previous run changed nothing, its journal is renamed and the recovery starts from the beginning.
 
         Args:
             nodes: addresses of the nodes.
@@ -56,24 +56,24 @@ class Recovery:
             except OSError as error:
                 raise FileError(f"Cannot create {self.directory}: {explain(error)}. Choose another folder.") from error
             lock.acquire(self.directory, lock.current_holder(), "recovery")
-        left = Journal.load(self.directory)
+        previous = Journal.load(self.directory)
         # The locks of a killed run still exist, even if its journal is renamed.
-        lock_id = lock_id or (left.data.get("lock_id", "") if left is not None else "")
-        if left is not None and left.is_abandoned(now):
+        lock_id = lock_id or (previous.data.get("lock_id", "") if previous is not None else "")
+        if previous is not None and previous.is_abandoned(now):
             if self.writes:
-                left.set_aside()
-            left = None
-        known = left.data.get("nodes", []) if left is not None else list(nodes)
-        if left is not None and known != list(nodes) and not left.has_changed_something():
+                previous.set_aside()
+            previous = None
+        known = previous.data.get("nodes", []) if previous is not None else list(nodes)
+        if previous is not None and known != list(nodes) and not previous.has_changed_something():
             if self.writes:
-                left.set_aside()
-            left = None
-        elif left is not None and known != list(nodes):
-            if not nodes or not set(nodes) < set(known) or left.data.get("quorum"):
+                previous.set_aside()
+            previous = None
+        elif previous is not None and known != list(nodes):
+            if not nodes or not set(nodes) < set(known) or previous.data.get("quorum"):
                 advice = (
                     "use the same hosts and vault_api_addr in the inventory group 'vault'. To recover another cluster, "
                     "use another vault_quorum_directory."
-                    if left.data.get("quorum")
+                    if previous.data.get("quorum")
                     else "list its nodes in vault_recovery_nodes. You may leave out nodes that failed since: they join "
                     "later. To recover another cluster, use another vault_recovery_directory."
                 )
@@ -82,13 +82,13 @@ class Recovery:
                     f"{', '.join(nodes)}. Nothing was changed. To finish the previous recovery, {advice}"
                 )
             if self.writes:
-                left.note(nodes=list(nodes))
-        journal = left or Journal.new(self.directory, nodes, now)
+                previous.note(nodes=list(nodes))
+        journal = previous or Journal.new(self.directory, nodes, now)
         journal.data["lock_id"] = lock_id or secrets.token_hex(4)
         if self.writes:
             journal.begin_run(now)
         held = asdict(lock.current_holder())
-        result = {"changed": self.writes, "resumed": left is not None, "journal": journal.data}
+        result = {"changed": self.writes, "resumed": previous is not None, "journal": journal.data}
         result["holder"] = {
             "id": journal.data["lock_id"],
             "user": held["user"],
@@ -115,7 +115,7 @@ class Recovery:
         return {"changed": self.writes, "journal": journal.data}
 
     def end(self, ending: Ending, now: datetime) -> dict[str, Any]:
-        """Write the record and its page, and release the lock. The journal stays if the recovery failed.
+        """Write the record and its page, and release the lock. The journal is kept if the recovery failed.
 
         If the page cannot be written, the result has a warning, and the recovery does not fail.
 
@@ -171,7 +171,7 @@ class Recovery:
             text = html(record, str(self.directory))
             with new_file(page) as file:
                 file.write(text.encode())
-        except Exception as error:  # noqa: BLE001  Not even a full disk may fail a recovery that succeeded.
+        except Exception as error:  # noqa: BLE001  Even a full disk must not fail a successful recovery.
             return (
                 f"Cannot write the HTML page of the recovery, {page}: {type(error).__name__}: {error} "
                 "The recovery and its record, the JSON file with the same name, are not affected."

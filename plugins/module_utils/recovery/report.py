@@ -26,7 +26,7 @@ class Ending:
     Attributes:
         status: RECOVERED or FAILED.
         objective: recovery time objective in seconds.
-        rpo_objective: maximum age of the snapshot in seconds, None if there is no objective.
+        rpo_objective: maximum age of the snapshot in seconds, or None if there is no objective.
         problem: the reason for the failure.
         failed_task: the name of the task that failed.
         versions: versions of Ansible and other programs, by name.
@@ -44,7 +44,7 @@ def build_record(journal: Journal, ending: Ending, now: datetime) -> dict[str, A
     """Return the record of a recovery whose run ends now."""
     data = journal.data
     started = datetime.fromisoformat(data["started_at"])
-    # The restored snapshot. Before the restore, the chosen one.
+    # Use the restored snapshot, or the selected snapshot if the restore has not run yet.
     snapshot = data.get("snapshot") or data.get("chosen") or {}
     recovered = ending.status == RECOVERED
     # A failed recovery may have read the static canaries before a later run or a dynamic canary failed.
@@ -137,11 +137,11 @@ def verdict(record: Mapping[str, Any], name: str) -> str:
 def _measured(record: Mapping[str, Any], name: str) -> str:
     """Return the measured time with its objective and the verdict."""
     measured, objective = record[f"{name}_seconds"], record[f"{name}_objective_seconds"]
-    said = verdict(record, name).replace("missed", "MISSED")
+    outcome = verdict(record, name).replace("missed", "MISSED")
     limit = "" if objective is None else f"objective {duration(objective)}"
     if measured is None:
-        return f"{said} ({limit})" if limit else said
-    return f"{duration(measured)} ({limit}, {said})" if limit else duration(measured)
+        return f"{outcome} ({limit})" if limit else outcome
+    return f"{duration(measured)} ({limit}, {outcome})" if limit else duration(measured)
 
 
 def _verdicts(record: Mapping[str, Any]) -> list[tuple[str, str]]:
@@ -184,7 +184,7 @@ def _cell(value: object) -> str:
 
 
 def markdown(record: Mapping[str, Any]) -> str:
-    """Return the record as a Markdown page for the incident's files."""
+    """Return the record as a Markdown page for the incident records."""
     lines = [f"# Vault recovery of {record['started_at']}", "", "| | |", "| --- | --- |"]
     rows = [*_verdicts(record), ("Operator", record["operator"]), ("Runs", record["runs"])]
     lines += [f"| {_cell(name)} | {_cell(value)} |" for name, value in rows]

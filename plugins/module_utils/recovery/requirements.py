@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check the requirements of a recovery: product, version, seal, disk space, and the options of the login."""
+"""Check the requirements of a recovery: product, version, seal, disk space, and login options."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ NO_ANSWER = "no node answers"
 UNKNOWN_SEAL = "an auto-unseal"
 
 Nodes = Sequence[Mapping[str, Any]]
-"""Health of the nodes that answer, as `NodeHealth.to_dict` returns it."""
+"""Health of the nodes that respond, as returned by `NodeHealth.to_dict`."""
 
 
 class Check(NamedTuple):
@@ -91,7 +91,7 @@ def check_seal(nodes: Nodes, manifest: Mapping[str, Any]) -> Check:
 
 
 def check_space(free: Mapping[str, int], state_size: Optional[int]) -> Check:
-    """Compare the free bytes of each host with the bytes of the database in the snapshot."""
+    """Compare the free space on each host with the size of the database in the snapshot."""
     name = "free space on every node"
     if not free:
         return Check(name, unknown="the nodes are not hosts in the inventory, or could not be queried")
@@ -108,11 +108,11 @@ def check_space(free: Mapping[str, int], state_size: Optional[int]) -> Check:
 
 
 def login_problems(method: str, options: Mapping[str, bool]) -> list[str]:
-    """Return the mistakes in vault_recovery_auth. The login itself is possible only after the restore.
+    """Return the errors in vault_recovery_auth. The login itself is possible only after the restore.
 
     Args:
         method: value of ``auth_method``.
-        options: whether each option has a value, by its name. Empty if there is no login.
+        options: whether each option has a value, by name. Empty if there is no login.
     """
     if not options:
         return []

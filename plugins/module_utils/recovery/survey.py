@@ -43,17 +43,17 @@ def survey(
     Args:
         clients: a client for each node, without a login.
         free: free bytes for Vault's data by host, if known.
-        settle_timeout: timeout in seconds of the wait for a leader, if nodes are initialized and unsealed.
+        settle_timeout: seconds to wait for a leader, if nodes are initialized and unsealed.
         options: other fields of `Situation`.
         writes: False for check mode, which renames no file.
 
     Raises:
-        RecoveryError: the recovery is refused. The message has all reasons.
+        RecoveryError: the recovery is refused. The message includes all reasons.
         VaultConfigError: an address or the CA file is invalid.
         FileError: a file of a previous run is damaged.
     """
     journal = Journal.load(directory)
-    # A run that writes has already renamed an abandoned journal.
+    # Outside check mode, an abandoned journal has already been renamed.
     if journal and not writes and journal.is_abandoned(now()):
         journal = None
     restore = journal.restore if journal else None
@@ -125,7 +125,7 @@ def _recent_record(directory: Path, snapshot: Mapping[str, Any], now: datetime) 
 
 
 def _root_token(init_file: Path) -> str | None:
-    """Return the temporary cluster's root token, None if the file does not exist or a killed run left it empty."""
+    """Return the temporary cluster's root token, or None if the file does not exist or a killed run left it empty."""
     try:
         if not init_file.read_text(encoding="utf-8").strip():
             return None
@@ -142,7 +142,7 @@ def _settled(
     sleep: Callable[[float], None],
     monotonic: Callable[[], float],
 ) -> list[NodeHealth]:
-    """Return the health of the nodes, after the unsealed nodes have a leader or the timeout is over."""
+    """Return the health of the nodes, after the unsealed nodes have a leader or the timeout has expired."""
     deadline = monotonic() + timeout
     while True:
         nodes = read_cluster(clients).nodes
@@ -155,7 +155,7 @@ def _settled(
 def _set_aside(init_file: Path) -> None:
     """Rename the keys of a previous temporary cluster.
 
-    They should be worthless, but deleted keys cannot be restored.
+    The keys should no longer be needed, but they are kept because deletion is irreversible.
     """
     number = 1
     while (aside := init_file.with_suffix(f".{number}.json")).exists():

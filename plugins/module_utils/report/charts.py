@@ -30,7 +30,7 @@ class Bar:
     """One row of a timeline. Times are in seconds from the start of the timeline.
 
     Attributes:
-        kind: the style's name for its color: ``passed``, ``failed``, ``aborted`` or ``skipped``.
+        kind: CSS class that sets the color: ``passed``, ``failed``, ``aborted`` or ``skipped``.
         tip: tooltip of the bar.
         within: start, end and tooltip of a narrow bar on top of this one, or None.
     """
@@ -44,12 +44,12 @@ class Bar:
 
 
 def escape(text: str) -> str:
-    """Return a text with special HTML characters escaped and control characters replaced."""
+    """Return the text with special HTML characters escaped and control characters replaced."""
     return escape_html(printable(text))
 
 
 def duration(value: Optional[float]) -> str:
-    """Return a number of seconds as a text such as ``5 min 1 s``."""
+    """Return a number of seconds as text, such as ``5 min 1 s``."""
     if value is None:
         return "-"
     if value < 120:
@@ -115,7 +115,7 @@ def trend(points: Sequence[tuple[str, Optional[float], bool]], objective: Option
     """Draw how a value changes over all drills.
 
     Args:
-        points: for each drill, the oldest first: its date, the value in seconds or None, and whether the part passed.
+        points: for each drill, oldest first: its date, the value in seconds or None, and whether the part passed.
         objective: value in seconds that is drawn as a horizontal line, or None.
         name: name of the value, for screen readers.
     """
@@ -139,11 +139,11 @@ def trend(points: Sequence[tuple[str, Optional[float], bool]], objective: Option
             f'<text class="axis objective-text" x="{WIDTH - _RIGHT}" y="{y - 5:.1f}" text-anchor="end">'
             f"objective {duration(objective)}</text>"
         )
-    there = [(90 + number * across, point) for number, point in enumerate(points)]
-    path = " ".join(f"{x:.1f},{y_of(value):.1f}" for x, (_day, value, _passed) in there if value is not None)
+    positions = [(90 + number * across, point) for number, point in enumerate(points)]
+    path = " ".join(f"{x:.1f},{y_of(value):.1f}" for x, (_day, value, _passed) in positions if value is not None)
     drawn.append(f'<polyline class="trend" points="{path}"/>')
     every = math.ceil(len(points) / 8)
-    for number, (x, (day, value, passed)) in enumerate(there):
+    for number, (x, (day, value, passed)) in enumerate(positions):
         if number % every == 0 or number == len(points) - 1:
             anchor = "end" if number == len(points) - 1 and number else "start" if number == 0 else "middle"
             drawn.append(
@@ -164,7 +164,7 @@ def _ticks(whole: float) -> list[float]:
 
 
 def _round_up(value: float) -> float:
-    """Return the next larger duration that is readable on an axis. Half of it is readable, too."""
+    """Round a duration up so that both the axis maximum and its midpoint are round values."""
     steps = [2 * step for step in _STEPS if 2 * step >= value]
     return float(steps[0]) if steps else 172800.0 * math.ceil(value / 172800)
 

@@ -13,7 +13,7 @@ from typing import Any
 
 SHARED = [Path(__file__).with_name(name) for name in ("page.html.j2", "macros.html.j2")]
 SIGNS = {"passed": "\N{CHECK MARK}", "failed": "\N{BALLOT X}", "skipped": "-", "aborted": "!"}
-"""Signs in front of the verdicts, for readers who cannot distinguish the colors."""
+"""Symbols shown before the verdicts, for readers who cannot distinguish the colors."""
 
 LONGEST = 4000
 """Maximum length of a value on a page, in characters. The record has the full value."""
@@ -25,19 +25,19 @@ _UNPRINTABLE = re.compile(
 
 
 def printable(value: object) -> str:
-    """Return a value as text without control characters and with a limited length. UTF-8 can encode it."""
+    """Return a value as length-limited text that has no control characters and can be encoded as UTF-8."""
     text = _UNPRINTABLE.sub("\N{REPLACEMENT CHARACTER}", str(value).replace("\r\n", "\n"))
     return text if len(text) <= LONGEST else f"{text[:LONGEST]} \N{HORIZONTAL ELLIPSIS}"
 
 
 class Page:
-    """The pages of one template, which extends the layout. It is compiled once.
+    """A page template that extends the shared layout and is compiled once.
 
     Every value is made printable and escaped. Only drawings, which escape their own values, are `Markup`.
 
     Args:
         file: the template.
-        filters: for the template, by name.
+        filters: Jinja2 filters, by name.
     """
 
     def __init__(self, file: Path, **filters: Callable[..., Any]) -> None:

@@ -29,7 +29,7 @@ from .errors import SnapshotCorruptError
 META, STATE, SUMS, SEALED = "meta.json", "state.bin", "SHA256SUMS", "SHA256SUMS.sealed"
 ORDER = (META, STATE, SUMS, SEALED)
 
-# archive.go rejects meta.json and the checksum files if they have this size or more.
+# archive.go rejects meta.json and the checksum files if they are this size or larger.
 SMALL_LIMIT = 8192
 READ_SIZE = 256 * 1024
 INFLATE_SIZE = 512 * 1024
@@ -44,11 +44,12 @@ _PAX_SIZE = re.compile(rb"([0-9]{1,4}) size=([0-9]{1,19})\n")
 
 @dataclass(frozen=True)
 class SnapshotInfo:
-    """Facts of a verified snapshot.
+    """Metadata of a verified snapshot.
 
-    ``index`` and ``term`` are Raft's, ``version`` is Raft's SnapshotVersion, ``snapshot_id`` Raft's ID of it;
-    ``state_size`` and ``state_sha256`` are of state.bin, ``size`` (bytes) and ``sha256`` of the archive as stored;
-    ``key_counts`` is the number of keys by prefix; ``sealed`` that the sums sealed by Vault's seal are there.
+    ``index`` and ``term`` are the Raft index and term. ``version`` and ``snapshot_id`` are the Raft SnapshotVersion and
+    ID. ``state_size`` and ``state_sha256`` describe state.bin. ``size`` (bytes) and ``sha256`` describe the stored
+    archive. ``key_counts`` is the number of keys by prefix. ``sealed`` is True if the archive contains the sealed
+    checksums.
     """
 
     index: int
@@ -63,7 +64,7 @@ class SnapshotInfo:
     sealed: bool
 
     def to_dict(self) -> dict[str, Any]:
-        """Return the fields as plain values that JSON can hold."""
+        """Return the fields as JSON-serializable values."""
         return asdict(self)
 
 
@@ -99,7 +100,7 @@ class SnapshotReader:
         self._guard(self._feed, data)
 
     def finish(self) -> SnapshotInfo:
-        """Return the facts of the snapshot, after all of its bytes were fed.
+        """Return the metadata of the snapshot, after all of its bytes were fed.
 
         Raises:
             SnapshotCorruptError: the snapshot is not complete.
@@ -136,7 +137,7 @@ class SnapshotReader:
                 raise SnapshotCorruptError(
                     f"it is not a gzip file: it starts with {self._magic!r}, not {_GZIP_MAGIC!r}"
                 )
-        # zlib copies its unused input each time, so the chunks have to be small.
+        # zlib copies its unused input each time, so the chunks must be small.
         for start in range(0, len(data), READ_SIZE):
             self._inflate(data[start : start + READ_SIZE])
 
@@ -187,17 +188,17 @@ class SnapshotReader:
             if self._part_done == self._part_size:
                 self._complete()
 
-    def _expect(self, part: str, size: int, then: Callable[[bytes], None], streamed: bool = False) -> None:
-        """Read size bytes next, and pass them to `then` unless they are streamed. Messages use the name `part`."""
+    def _expect(self, part: str, size: int, on_complete: Callable[[bytes], None], streamed: bool = False) -> None:
+        """Read `size` bytes and pass them to `on_complete` unless they are streamed. `part` is used in messages."""
         self._part, self._part_size, self._part_done = part, size, 0
-        self._then, self._streamed = then, streamed
+        self._on_complete, self._streamed = on_complete, streamed
         if not size:
-            then(b"")
+            on_complete(b"")
 
     def _complete(self) -> None:
         block = bytes(self._block)
         self._block.clear()
-        self._then(block)
+        self._on_complete(block)
 
     def _expect_padding(self, name: str, size: int) -> None:
         self._expect(f"the padding of {name}", -size % _BLOCK, lambda _: self._expect_header())
@@ -247,7 +248,7 @@ class SnapshotReader:
         self._seen.append(name)
 
     def _extended(self, data: bytes) -> None:
-        """Read the header that Go's archive/tar writes for files of 8 GiB and more. It has only a size."""
+        """Read the header that Go's archive/tar writes for files of 8 GiB or more. It contains only a size."""
         record = _PAX_SIZE.fullmatch(data)
         if not record or int(record[1]) != len(data):
             raise SnapshotCorruptError("the extended header of state.bin is not a size")
@@ -343,10 +344,10 @@ def parse_sums(data: bytes) -> dict[str, str]:
 
 
 def verify_file(path: str | os.PathLike[str]) -> SnapshotInfo:
-    """Verify a snapshot file and return its facts.
+    """Verify a snapshot file and return its metadata.
 
     Raises:
-        SnapshotCorruptError: it is not a valid snapshot. The message has the path.
+        SnapshotCorruptError: it is not a valid snapshot. The message includes the path.
         OSError: it cannot be read, or is not a regular file.
     """
     file_path = Path(path)

@@ -3,9 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Stream a snapshot from the leader to every destination, and verify it during the download and in each destination.
 
-Each destination has a thread and a short queue. So the memory usage is bounded, and a failed destination does not
-affect the others. A destination gives the snapshot its name only after the complete download was verified, and writes
-the manifest only after the stored copy was verified. Only a successful run deletes old snapshots.
+Each destination has a thread and a short queue, so memory usage is bounded, and a failed destination does not
+affect the others. A destination commits the snapshot only after the complete download is verified, and writes
+the manifest only after the stored copy is verified. Only a successful run deletes old snapshots.
 """
 
 from __future__ import annotations
@@ -33,10 +33,10 @@ QUEUED = 8
 """Chunks (vault/client.py, CHUNK) in the queue of a destination: 2 MiB, enough to keep it busy."""
 
 CANCEL_SECONDS = 20.0
-"""Timeout in seconds of the wait for a cancelled destination."""
+"""Seconds to wait for a cancelled destination."""
 
 ABANDONED = timedelta(days=1)
-"""Incomplete files that are older belong to a killed run."""
+"""Incomplete files older than this were left by a killed run."""
 
 
 @dataclass(frozen=True)
@@ -64,11 +64,11 @@ class Leg:
     """The part of a run for one destination.
 
     Attributes:
-        problem: reason why there is no verified copy, None if there is no problem.
+        problem: reason why there is no verified copy, or None if there is no problem.
         warnings: other problems, for the operator.
         verified: whether the destination has a verified copy with its manifest.
         proof: ``checksum`` or ``read back``.
-        kept: number of snapshots in the destination, None if unknown.
+        kept: number of snapshots in the destination, or None if unknown.
         pruned: names of the snapshots that this run deleted.
         prune_problem: reason why old snapshots could not be deleted.
     """
@@ -102,9 +102,9 @@ class Leg:
         }
 
     def look(self, now: datetime, clean: bool) -> None:
-        """List the snapshots, and remove incomplete files of killed runs.
+        """List the snapshots, and remove incomplete files left by killed runs.
 
-        A destination that does not answer has failed.
+        A destination that does not respond has failed.
         """
         try:
             self.entries = self.store.listing()
@@ -147,7 +147,7 @@ class Leg:
                 return
 
     def commit(self, manifest: dict[str, Any]) -> None:
-        """Finish a valid snapshot: the thread gives it its name, verifies the copy, and writes this manifest."""
+        """Finish a valid snapshot: the thread commits it, verifies the copy, and writes this manifest."""
         self._manifest = manifest
         self.put(None)
 
@@ -161,12 +161,12 @@ class Leg:
         self._queue.put_nowait(None)
 
     def join(self, timeout: float | None = None) -> None:
-        """Wait for the end of the thread, at most `timeout` seconds."""
+        """Wait for the thread to finish, for at most `timeout` seconds."""
         if self._thread is not None:
             self._thread.join(timeout)
 
     def prune(self, now: datetime) -> None:
-        """Delete old snapshots according to the retention.
+        """Delete old snapshots according to the retention rules.
 
         A failure is only a warning, because the new copy is verified.
         """
@@ -247,14 +247,14 @@ def look(legs: Sequence[Leg], now: datetime, clean: bool = True) -> None:
 
 @dataclass(frozen=True)
 class Taken:
-    """A snapshot that was verified during the download. The legs have the result for each destination."""
+    """A snapshot that was verified during the download. Each Leg holds the result for one destination."""
 
     info: SnapshotInfo
     manifest: dict[str, Any]
 
     @property
     def flagged(self) -> str | None:
-        """Reason why the snapshot is flagged, None if it is not."""
+        """Reason why the snapshot is flagged, or None if it is not."""
         reason: str | None = self.manifest["flagged"]
         return reason
 
@@ -268,11 +268,11 @@ def deliver(
     judge: Callable[[SnapshotInfo], str | None],
     read_back: bool,
 ) -> Taken:
-    """Store a snapshot in every destination that has no problem yet.
+    """Store a snapshot in every destination that has not failed yet.
 
     Args:
         taken_at: time of the snapshot, UTC. If the name already exists, a second or more is added.
-        first_byte_timeout: timeout of the first byte in seconds. The server reads its whole database first.
+        first_byte_timeout: seconds to wait for the first byte. The server reads its whole database first.
         judge: function that returns the reason to flag a valid snapshot, or None.
         read_back: as for `prove`.
 
@@ -303,7 +303,7 @@ def deliver(
         for leg in running:
             leg.cancel()
         for leg in running:
-            # A destination that hangs must not prevent the record of the run.
+            # A destination that hangs must not prevent the run from being recorded.
             leg.join(CANCEL_SECONDS)
         raise
     for leg in running:
@@ -342,7 +342,7 @@ def why_flagged(
 
     Args:
         last: manifest of the last valid snapshot.
-        max_key_loss_percent: maximum loss of keys in percent between two snapshots.
+        max_key_loss_percent: maximum percentage of keys that may be lost between two snapshots.
     """
     if last is None:
         return None

@@ -15,7 +15,7 @@ from .errors import StoreError
 from .stores.base import Store, Stored
 
 CLOCK_SLACK = timedelta(days=1)
-"""A snapshot with a time further in the future was taken with a wrong clock."""
+"""A snapshot dated further in the future than this indicates an incorrect clock."""
 
 DAMAGED = 3
 """After this number of consecutive unreadable manifests, the store itself has a problem."""
@@ -52,19 +52,19 @@ def survey(stores: Sequence[Store]) -> tuple[list[Copy], list[dict[str, str]]]:
 
 
 def dated_in_future(entries: Iterable[Stored], now: datetime) -> list[Stored]:
-    """Return the snapshots whose name has a time in the future."""
+    """Return the snapshots whose name contains a future timestamp."""
     return [one for one in entries if one.taken_at > now + CLOCK_SLACK]
 
 
 def newest_first(copies: Iterable[Copy], now: datetime, *, proven: bool = True) -> list[Copy]:
-    """Sort copies, the newest first. Copies of the same snapshot keep their order.
+    """Sort copies, newest first. Copies of the same snapshot keep their order.
 
     Args:
         proven: leave out copies without a manifest, which were never verified in their store.
 
-    If some snapshots have a time in the future, either they were taken with a wrong clock, or the clock of this host is
-    wrong. The Raft index of a cluster only increases. So such a snapshot is the newest only if its index is higher than
-    that of the newest other one. Otherwise it is last.
+    If some snapshots are dated in the future, either they were taken with a wrong clock, or the clock of this host is
+    wrong. The Raft index of a cluster only increases, so such a snapshot is the newest only if its index is higher than
+    that of the newest snapshot that is not future-dated. Otherwise, it sorts last.
     """
     verified = [copy for copy in copies if copy.entry.has_manifest or not proven]
     verified.sort(key=lambda copy: (copy.entry.taken_at, copy.entry.name), reverse=True)
@@ -104,7 +104,7 @@ def overview(stores: Sequence[Store], limit: int, now: datetime) -> dict[str, An
         limit: maximum number of copies to describe. Each one needs a request.
 
     Raises:
-        FileError: none of them can be read.
+        FileError: no store can be read.
     """
     copies, unreachable = survey(stores)
     unproven = [copy for copy in copies if not copy.entry.has_manifest]

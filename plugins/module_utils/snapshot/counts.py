@@ -5,7 +5,7 @@
 
 Source of the format: Vault's ``physical/raft/fsm.go`` (``writeTo``) and ``physical/raft/varint.go``. Every entry is a
 uvarint length and a protobuf ``StorageEntry`` with ``string key = 1`` and ``bytes value = 2``; an empty value is left
-out. Other fields are never written; one that follows the value is passed over. Keys are readable, values are encrypted
+out. Other fields are never written; any field after the value is skipped. Keys are readable, values are encrypted
 by Vault's barrier.
 """
 
@@ -27,12 +27,12 @@ _VALUE_TAG = 0x12
 class EntryCounter:
     """Read state.bin in chunks and count its entries by the first part of their keys.
 
-    A prefix is a key's first path segment, under ``sys`` the first two (``core``, ``logical``, ``sys/token``). At most
-    ``MAX_PREFIXES`` are counted separately, the rest counts as ``other``. The memory usage is bounded by the maximum
-    length of a key.
+    A prefix is a key's first path segment, or the first two under ``sys`` (``core``, ``logical``, ``sys/token``). At
+    most ``MAX_PREFIXES`` are counted separately. The rest count as ``other``. The memory usage is bounded by the
+    maximum length of a key.
 
     Args:
-        size: length of state.bin in bytes, to detect an entry that is too long at its start.
+        size: length of state.bin in bytes, used to detect an oversized entry from its header.
     """
 
     def __init__(self, size: int) -> None:
@@ -49,7 +49,7 @@ class EntryCounter:
         return sum(self._counts.values()) + self._other
 
     def feed(self, data: bytes) -> None:
-        """Take the next bytes of state.bin.
+        """Read the next bytes of state.bin.
 
         Raises:
             SnapshotCorruptError: an entry is malformed or reaches beyond the end of state.bin.
@@ -65,8 +65,8 @@ class EntryCounter:
         length = len(data)
         room = self._size - self._base
         start = pos = self._skip
-        # This loop runs once per entry, half a million times in 512 MiB of small secrets: hence one function, with
-        # lengths of one and two bytes decoded in place and the end of the data found by IndexError.
+        # This loop runs once per entry, half a million times in 512 MiB of small secrets. For speed, it decodes
+        # one-byte and two-byte lengths inline and relies on IndexError to detect the end of the data.
         try:
             while pos < length:
                 start = pos
@@ -146,7 +146,7 @@ class EntryCounter:
             self._other += 1
 
     def _uvarint(self, data: bytes, pos: int, start: int) -> tuple[int, int]:
-        """Decode the number at pos; return it and the position behind it."""
+        """Decode the number at pos; return it and the position after it."""
         value = shift = 0
         while shift < 35:
             byte = data[pos]

@@ -30,7 +30,7 @@ class Taken:
 
     Attributes:
         path: path of the file.
-        info: facts of the snapshot.
+        info: metadata of the snapshot.
         manifest: manifest of the snapshot.
         taken_at: time of the request to the leader, UTC.
         duration: seconds from the request to the synced file, 0 for an existing snapshot.
@@ -46,7 +46,7 @@ class Taken:
 
 
 def origin_of(leader: VaultClient) -> Origin:
-    """Return the facts of the cluster, from its leader."""
+    """Return the metadata of the cluster, from its leader."""
     health = read_health(leader)
     autopilot = health.autopilot or {}
     # The listener may redact the version, but autopilot reports it.
@@ -84,12 +84,12 @@ def take(
     now: Callable[[], datetime] = lambda: datetime.now(timezone.utc),
     monotonic: Callable[[], float] = time.monotonic,
 ) -> Taken:
-    """Download a snapshot from the leader to `dest`. The file gets its name only after the verification.
+    """Download a snapshot from the leader to `dest`. The file is moved into place only after verification.
 
     Args:
         client: a client for any node of the cluster, with a token.
         dest: file to replace, or a folder for a new file.
-        first_byte_timeout: timeout of the first byte in seconds. The server reads its whole database first.
+        first_byte_timeout: seconds to wait for the first byte. The server reads its whole database first.
 
     Raises:
         VaultError: there is no leader, or the download failed.

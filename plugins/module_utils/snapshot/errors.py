@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Errors of snapshots."""
+"""Snapshot errors."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from ..host.files import FileError
 
 
 class SnapshotError(CustodesError):
-    """A snapshot cannot be used. The message has its name, the reason and the next step."""
+    """A snapshot cannot be used. The message includes its name, the reason and the next step."""
 
 
 class SnapshotCorruptError(SnapshotError):

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Choose the newest valid snapshot in one or more stores, or in a folder of this host."""
+"""Choose the newest valid snapshot in one or more stores, or in a folder on this host."""
 
 from __future__ import annotations
 
@@ -39,12 +39,12 @@ class Fetched:
     Attributes:
         copy: the copy that was downloaded, or would be downloaded in check mode.
         path: path of the file.
-        manifest: manifest in the store, None if there is none.
+        manifest: manifest in the store, or None if there is none.
         info: None in check mode, unless the file was verified.
         changed: whether the file was, or would be, written.
         rejected: newer copies that are invalid, with ``name``, ``store`` and ``problem``.
         unreachable: stores that could not be read, with ``store`` and ``problem``.
-        warnings: reasons against a snapshot that the operator requested by its name.
+        warnings: concerns about a snapshot that the operator requested by name.
     """
 
     copy: Copy
@@ -90,8 +90,8 @@ def fetch(
             snapshot that was taken at or before it.
         dest: file to replace, or a folder in which the snapshot keeps its name.
         candidates: maximum number of snapshots to try. Each may have copies in several stores. A snapshot that is
-            requested by its name is the only candidate.
-        now: the time of this host.
+            requested by name is the only candidate.
+        now: current time on this host.
         check: choose without downloading.
         seal_type: consider only snapshots whose manifest has this seal type.
 
@@ -102,10 +102,10 @@ def fetch(
     copies, unreachable = survey(stores)
 
     def obtain(copy: Copy, manifest: dict[str, Any] | None) -> Fetched:
-        # A check runs before the folder exists.
+        # In check mode, the folder may not exist yet.
         is_folder = dest.is_dir() or (check and not dest.exists() and dest.suffix != SUFFIX)
         fetched = Fetched(copy, dest / copy.entry.name if is_folder else dest, manifest, unreachable=unreachable)
-        fetched.warnings = _doubts(copy, manifest)
+        fetched.warnings = _copy_warnings(copy, manifest)
         _obtain(fetched, check)
         return fetched
 
@@ -114,7 +114,7 @@ def fetch(
         chosen, obtain, candidates, named=name.endswith(SUFFIX), before=name == PREVIOUS, seal_type=seal_type
     )
     if fetched is None:
-        raise SnapshotError(_nothing(name, copies, rejected, unreachable))
+        raise SnapshotError(_not_found_message(name, copies, rejected, unreachable))
     return fetched
 
 
@@ -124,7 +124,7 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
     Args:
         path: a folder, or a file with any name.
         candidates: maximum number of snapshots to try in a folder.
-        now: the time of this host.
+        now: current time on this host.
         seal_type: consider only snapshots whose manifest has this seal type.
 
     Raises:
@@ -154,7 +154,7 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
     chosen = newest_first(copies, now, proven=False)
     fetched, rejected = _first_usable(chosen, obtain, candidates, named=not is_folder, seal_type=seal_type)
     if fetched is None:
-        raise SnapshotError(_nothing(str(path), copies, rejected, []))
+        raise SnapshotError(_not_found_message(str(path), copies, rejected, []))
     return fetched
 
 
@@ -173,9 +173,9 @@ def _first_usable(
         chosen: copies, in the order in which they are tried.
         obtain: function that verifies a copy.
         candidates: maximum number of snapshots to try.
-        named: the operator requested this snapshot by its name, so it is also accepted if it is flagged.
+        named: the operator requested this snapshot by name, so it is accepted even if it is flagged.
         before: skip the newest snapshot that is not flagged.
-        seal_type: skip snapshots with another seal type, unless they are named.
+        seal_type: skip snapshots with a different seal type, unless they were requested by name.
     """
     rejected: list[dict[str, str]] = []
     tried: set[str] = set()
@@ -186,7 +186,7 @@ def _first_usable(
         if name not in tried and len(tried) >= max(candidates, 1):
             break
         try:
-            # A file that is set by its path may have a name that is not valid in a store.
+            # A file that is specified by path may have a name that is not valid in a store.
             manifest = copy.manifest() if is_name(name) else None
             if not named and seal_type not in (None, (manifest or {}).get("seal_type")):
                 other_seals.append(copy)
@@ -239,7 +239,7 @@ def _choose(copies: list[Copy], name: str, now: datetime) -> list[Copy]:
     return newest_first((copy for copy in copies if copy.entry.taken_at <= until), now)
 
 
-def _doubts(copy: Copy, manifest: dict[str, Any] | None) -> list[str]:
+def _copy_warnings(copy: Copy, manifest: dict[str, Any] | None) -> list[str]:
     where = f"{copy.entry.name} in {copy.store.label}"
     if manifest is None:
         return [f"{where} has no manifest: it was never verified there, and its cluster is unknown."]
@@ -302,14 +302,16 @@ def _receive(copy: Copy, path: Path, file: IO[bytes]) -> SnapshotInfo:
         raise _RejectedError(str(error)) from error
 
 
-def _nothing(name: str, copies: list[Copy], rejected: list[dict[str, str]], unreachable: list[dict[str, str]]) -> str:
-    said = [f"{one['name']} in {one['store']}: {one['problem']}" for one in rejected]
-    said += [f"{one['store']} could not be read: {one['problem']}" for one in unreachable]
-    if not said:
-        said.append("there is no snapshot that matches" if copies else "there is no snapshot")
+def _not_found_message(
+    name: str, copies: list[Copy], rejected: list[dict[str, str]], unreachable: list[dict[str, str]]
+) -> str:
+    reasons = [f"{one['name']} in {one['store']}: {one['problem']}" for one in rejected]
+    reasons += [f"{one['store']} could not be read: {one['problem']}" for one in unreachable]
+    if not reasons:
+        reasons.append("there is no snapshot that matches" if copies else "there is no snapshot")
     others = sorted({copy.entry.name for copy in copies} - {one["name"] for one in rejected}, reverse=True)
     advice = (
         f" Not tried: {', '.join(others[:5])}{' and more' if others[5:] else ''}; you can request each of them by its "
         "name."
     )
-    return f"Cannot find a valid snapshot for '{name}': {'; '.join(said)}.{advice if others else ''}"
+    return f"Cannot find a valid snapshot for '{name}': {'; '.join(reasons)}.{advice if others else ''}"

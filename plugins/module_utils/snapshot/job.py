@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Run an unattended backup.
 
-Only one runs at a time. Each run records its result for the next run and for Prometheus.
+Only one backup runs at a time. Each run records its result for the next run and for Prometheus.
 """
 
 from __future__ import annotations
@@ -39,14 +39,14 @@ class Report:
 
     Attributes:
         result: one of metrics.RESULTS.
-        problem: reason for the failure and the next step, None if the run succeeded or was skipped.
+        problem: reason for the failure and the next step, or None if the run succeeded or was skipped.
         warnings: problems that do not fail the run.
         started_at: start time, UTC, ISO 8601.
         duration: duration in seconds.
-        snapshot: manifest of the snapshot, None if the download failed. `destinations` has the stores that keep it.
+        snapshot: manifest of the snapshot, None if the download failed. `destinations` lists the stores that hold it.
         destinations: results of Leg.to_dict.
         skipped: reason why the run was skipped, otherwise None.
-        error_type: name of the exception that failed the run, SnapshotError without one.
+        error_type: name of the exception that failed the run, or SnapshotError if none was raised.
     """
 
     result: str
@@ -65,7 +65,7 @@ class Report:
 
     @property
     def ok(self) -> bool:
-        """Whether the run needs no attention of an operator."""
+        """Whether the run needs no operator attention."""
         return self.result in ("success", "skipped")
 
     def to_dict(self) -> dict[str, Any]:
@@ -165,9 +165,9 @@ class _Run:
                 self._skip(f"{self.settings.connection.url} is not the leader: {leader} is")
                 return
         backup.look(self.legs, self.started, clean=not check)
-        young = self._recent_enough()
-        if young:
-            self._skip(young)
+        skip_reason = self._recent_enough()
+        if skip_reason:
+            self._skip(skip_reason)
             return
         auth.authenticate(client, self.settings.vault, self.environ)
         try:
@@ -233,9 +233,9 @@ class _Run:
         """Set the result and the problem. Without a snapshot, they depend on the state of the destinations."""
         done = [leg for leg in self.legs if (leg.verified if taken else leg.problem is None)]
         lost = [leg for leg in self.legs if leg not in done and leg.destination.required]
-        said: list[str] = []
+        problems: list[str] = []
         if taken is not None and taken.flagged and done:
-            said.append(
+            problems.append(
                 f"{taken.manifest['name']} was stored, but flagged: {taken.flagged}. A recovery does not use it as "
                 "the latest snapshot, and no old snapshot was deleted. Find out what happened to Vault. If the change "
                 "was intended, run the backup once with accept_flagged."
@@ -244,13 +244,13 @@ class _Run:
             self.report.error_type = StoreError.__name__
             held = ", ".join(leg.label for leg in done) or "none"
             what = "with a verified copy of the new snapshot" if taken else "that answered"
-            said.append(
+            problems.append(
                 f"The run failed, because {len(lost) or len(self.legs)} of {len(self.legs)} destinations failed: "
                 f"{backup.problems(lost or self.legs)} No old snapshot was deleted. Destinations {what}: {held}."
             )
-        self.report.problem = " ".join(said) or None
+        self.report.problem = " ".join(problems) or None
         flagged = taken is not None and taken.flagged and done
-        self.report.result = "flagged" if flagged else "failed" if said else "success"
+        self.report.result = "flagged" if flagged else "failed" if problems else "success"
         self.report.warnings += [
             f"The optional destination {leg.label} failed: {leg.problem}"
             for leg in self.legs

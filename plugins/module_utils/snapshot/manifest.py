@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The manifest of a snapshot, ``<name>.json``, with facts that are not in the snapshot or are encrypted there."""
+"""The manifest of a snapshot, ``<name>.json``, with metadata that is not in the snapshot or is encrypted there."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ from .errors import SnapshotMismatchError
 
 FORMAT = 1
 LONGEST = 1024 * 1024
-"""Maximum size of a manifest in bytes. With 256 key counts and the longest names, it has 50,000."""
+"""Maximum size of a manifest in bytes. With 256 key counts and the longest names, a manifest is 50,000 bytes."""
 _LONGEST_TEXT = 4096
-"""Maximum length of a text. Python does not convert numbers with more than 4300 digits."""
+"""Maximum length of a string. Python does not convert numbers with more than 4300 digits."""
 _DEEPEST = 8
 """Maximum depth of nested values, for later formats."""
 
@@ -97,9 +97,9 @@ def known_product(manifest: Mapping[str, Any]) -> str | None:
 
 
 def known_seal_type(manifest: Mapping[str, Any]) -> str | None:
-    """Return the seal type of a snapshot's origin, None if the manifest does not give it reliably.
+    """Return the seal type of a snapshot's origin, or None if the manifest does not give it reliably.
 
-    Old servers report ``shamir`` for every auto-unseal (`vault.products.SEAL_TYPE_SINCE`), and old manifests have that.
+    Old servers report ``shamir`` for every auto-unseal (`vault.products.SEAL_TYPE_SINCE`), as do old manifests.
     """
     kind = manifest.get("seal_type")
     return None if kind == "shamir" and not reports_seal_type(manifest.get("vault_version")) else kind
@@ -120,7 +120,7 @@ def retire_manifest(snapshot: Path, successor: IO[bytes]) -> None:
 
 
 def read_manifest(snapshot: Path) -> dict[str, Any] | None:
-    """Return the manifest of a snapshot, None if there is none. Raises FileError if it is damaged."""
+    """Return the manifest of a snapshot, or None if there is none. Raises FileError if it is damaged."""
     path = manifest_path(snapshot)
     try:
         return check_fields(read_json(path, LONGEST), path)
@@ -136,10 +136,10 @@ def parse_manifest(data: bytes, where: str) -> dict[str, Any]:
 
 
 def check_fields(manifest: dict[str, Any], where: str | Path) -> dict[str, Any]:
-    """Return the manifest if each field that `build_manifest` writes has its type, or is null or missing.
+    """Return the manifest if each field that `build_manifest` writes has the correct type, or is null or missing.
 
     Raises:
-        FileError: it is damaged; the message has the field and its value.
+        FileError: it is damaged; the message includes the field and its value.
     """
     for name, (is_valid, expected) in _FIELDS.items():
         value = manifest.get(name)
@@ -159,7 +159,7 @@ def _is_text(value: object) -> bool:
 
 
 def _is_number(value: object) -> bool:
-    # Raft's numbers have 64 bits. In Python, a bool is an int.
+    # Raft uses 64-bit integers. In Python, a bool is an int.
     return isinstance(value, int) and not isinstance(value, bool) and 0 <= value < 2**64
 
 
@@ -197,7 +197,7 @@ _FIELDS: Mapping[str, tuple[Callable[[object], bool], str]] = {
     **dict.fromkeys(("name", "cluster_name", "cluster_id", "vault_version", "seal_type", "seal_key_id"), _TEXT),
     **dict.fromkeys(("node", "sha256", "product"), _TEXT),
     "taken_at": (_is_time, "a time in ISO 8601 with its time zone"),
-    "taken_by": (_is_taken_by, "an object of texts"),
+    "taken_by": (_is_taken_by, "an object of strings"),
     "key_counts": (_is_counts, "an object of whole numbers"),
     "flagged": (lambda value: isinstance(value, str), "a text"),
     "escrow_of": (lambda value: isinstance(value, dict), "an object"),
@@ -216,7 +216,10 @@ def check_manifest(snapshot: Path, info: SnapshotInfo, manifest: Mapping[str, An
 
 
 def verify(snapshot: str | Path) -> SnapshotInfo:
-    """Verify a snapshot with its manifest, and return its facts. Raises SnapshotError if it is invalid, OSError."""
+    """Verify a snapshot with its manifest, and return its metadata.
+
+    Raises SnapshotError if it is invalid, or OSError.
+    """
     path = Path(snapshot)
     info = verify_file(path)
     check_manifest(path, info, read_manifest(path))

@@ -34,8 +34,8 @@ def render(result: str, values: Mapping[str, Any], destinations: Sequence[tuple[
 
     Args:
         result: one of RESULTS.
-        values: values by the names of _SINGLE. Values that are None or missing are omitted.
-        destinations: label and values of each destination, by the names of _BY_DESTINATION.
+        values: values, keyed as in _SINGLE. Values that are None or missing are omitted.
+        destinations: label and values of each destination, keyed as in _BY_DESTINATION.
     """
     families: list[Family] = [(name, text, [({}, values.get(name))]) for name, text in _SINGLE.items()]
     last = [({"result": one}, int(one == result)) for one in RESULTS]

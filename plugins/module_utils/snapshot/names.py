@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Names of snapshots, and the time in a name."""
+"""Snapshot names and their timestamps."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ _TIMESTAMP = re.compile(r"([0-9]{4})-?([0-9]{2})-?([0-9]{2})T([0-9]{2}):?([0-9]{
 
 
 def taken_at(name: str, mtime: float) -> datetime:
-    """Return the time of a snapshot in UTC, from its name, otherwise from mtime (seconds since 1970).
+    """Return the time of a snapshot in UTC, from its name, otherwise from mtime (seconds since the Unix epoch).
 
-    A name has the time as ``2026-11-24T05:30:00Z`` or ``20261124T053000Z``. It is preferred, because copies have
-    another mtime.
+    A name contains a timestamp such as ``2026-11-24T05:30:00Z`` or ``20261124T053000Z``. The name takes precedence
+    because copying a file changes its mtime.
     """
     match = _TIMESTAMP.search(name)
     if match:

@@ -14,7 +14,7 @@ from ..host.files import FileError, explain, read_regular
 
 VAULT_CA, STORE_CA = "vault-ca.pem", "store-ca.pem"
 LONGEST_BUNDLE = 4 * 2**20
-"""Maximum size in bytes of a file of CA certificates."""
+"""Maximum size in bytes of a CA bundle."""
 
 _ONLY_FOR_BACKUPS = {"required", "retention", "vault_region", "object_lock_mode", "object_lock_days", "storage_class"}
 
@@ -53,8 +53,8 @@ vault_recovery_canaries: []
 def write_kit(folder: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> list[str]:
     """Create a folder (0700) with recovery.yml, the CA certificates and an ansible.cfg (0600).
 
-    The kit has the first bucket of the backup, or else its first folder. It includes the credentials of that bucket,
-    but not the backup's login to Vault, which cannot read canaries.
+    The kit uses the backup's first bucket, or its first folder if there is no bucket. It includes the credentials of
+    that bucket, but not the backup's login to Vault, which cannot read canaries.
 
     Args:
         folder: must not exist.

@@ -24,10 +24,10 @@ class Restored:
 
     Attributes:
         leader: address of the node that received the snapshot.
-        info: facts of the snapshot.
-        cluster_id: ID of the restored cluster, None if the leader sealed itself.
-        sealed: whether the leader sealed itself, because the snapshot has other Shamir keys. Then unseal every node
-            with the key shares of the origin cluster.
+        info: metadata of the snapshot.
+        cluster_id: ID of the restored cluster, or None if the leader sealed itself.
+        sealed: whether the leader sealed itself, because the snapshot uses different Shamir keys. If so, unseal every
+            node with the key shares of the origin cluster.
         seconds: duration of each step: verify, upload, reload.
     """
 
@@ -103,8 +103,8 @@ def restore(
         cluster_id: ID of the only cluster whose data may be replaced. It is checked immediately before the upload.
         nodes: see `inspect_target`.
         check: function that is called immediately before the upload. If it raises an error, the snapshot is not sent.
-        force: accept a snapshot with another seal, such as one from another cluster.
-        upload_timeout: timeout in seconds of the response after the upload.
+        force: accept a snapshot with a different seal, such as one from another cluster.
+        upload_timeout: seconds to wait for the response after the upload.
         reload_timeout: timeout in seconds until the leader has loaded the snapshot.
 
     Raises:

@@ -4,7 +4,7 @@
 """Choose the snapshots to delete from a store: by age, number, day, week and month, but never the newest valid one.
 
 A snapshot is valid if its copy was verified in this store and it is not flagged. Only valid snapshots count, so invalid
-ones never cause the deletion of the last valid one. Snapshots with a time in the future are never deleted and do not
+ones never cause the deletion of the last valid one. Snapshots dated in the future are never deleted and do not
 count, because a clock may be wrong.
 """
 
@@ -30,7 +30,7 @@ class Retention:
     """Retention rules. A snapshot is deleted only if no rule keeps it.
 
     Attributes:
-        max_age_days: number of days for which every snapshot is kept, also invalid ones.
+        max_age_days: number of days for which every snapshot is kept, including invalid ones.
         min_count: minimum number of valid snapshots to keep, regardless of their age. At least 1.
         daily: number of days (UTC) for which the newest valid snapshot is kept. Days without one do not count.
         weekly: as daily, for ISO weeks.
@@ -74,7 +74,7 @@ def plan(entries: Iterable[Stored], now: datetime, rule: Retention, is_good: Cal
             each snapshot, because it sends a request to the store.
 
     Raises:
-        The errors of is_good.
+        Any exception that is_good raises.
     """
     try:
         limit = now - timedelta(days=rule.max_age_days)

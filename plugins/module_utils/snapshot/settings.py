@@ -42,12 +42,12 @@ class Settings:
     """Configuration of a run.
 
     Attributes:
-        vault: options of the connection and the login, with the same names as in the modules.
+        vault: connection and login options, with the same names as in the modules.
         state_directory: folder for the lock and for the state that the next run needs.
         metrics_file: path of the metrics file for node_exporter. None writes no metrics.
         only_on_leader: skip the run if the node at vault.url is not the leader.
         first_byte_timeout: timeout in seconds until the leader sends the first byte.
-        max_key_loss_percent: maximum loss of keys in percent between two snapshots.
+        max_key_loss_percent: maximum percentage of keys that may be lost between two snapshots.
         read_back_every: number of runs between complete downloads of all copies for verification. 0 means never, if the
             store reports checksums.
         min_interval: minimum age in seconds of the last valid snapshot. If every required destination has a newer one,

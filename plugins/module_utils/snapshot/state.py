@@ -19,8 +19,8 @@ class State:
     """State of the previous runs.
 
     Attributes:
-        last_success: time of the last successful run, seconds since 1970.
-        last_run: end time of the last run, seconds since 1970.
+        last_success: time of the last successful run, seconds since the Unix epoch.
+        last_run: end time of the last run, seconds since the Unix epoch.
         runs_since_read_back: number of successful runs since the last complete download of all copies.
         last_good: manifest of the last valid snapshot.
         last_snapshot: manifest of the last complete snapshot.
@@ -33,7 +33,7 @@ class State:
     last_snapshot: dict[str, Any] | None = None
 
     def read_back_is_due(self, every: int) -> bool:
-        """Return whether this run downloads all copies for verification. Never with 0."""
+        """Return whether this run downloads all copies for verification. Always False if `every` is 0."""
         return every > 0 and self.runs_since_read_back + 1 >= every
 
 

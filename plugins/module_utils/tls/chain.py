@@ -50,17 +50,17 @@ class Verdict:
     """Result of the verification of a chain.
 
     Attributes:
-        verifies: whether the chain leads to a root in the bundle and every certificate in it is valid and strong
-            enough. If a host was given, the first certificate also has to be valid for servers.
+        verifies: whether the chain ends at a root in the bundle and every certificate in it is valid and strong
+            enough. If a host was given, the first certificate must also be valid for servers.
         host_matches: whether the first certificate is valid for the host; None if no host was given.
         reason: the problem and its solution; empty if there is no problem.
-        subject, issuer: distinguished names in the format of RFC 4514.
+        subject, issuer: distinguished names in RFC 4514 format.
         serial: serial number, hexadecimal.
         fingerprint_sha256: SHA-256 fingerprint of the first certificate, hexadecimal.
-        not_before, not_after: start and end of the validity, ISO 8601.
-        days_left: days until the first certificate in the chain expires; negative if one has expired.
+        not_before, not_after: start and end of the validity period, ISO 8601.
+        days_left: days until the earliest expiry in the chain; negative if a certificate has expired.
         names: the subject alternative names.
-        anchor: subject and fingerprint of the root that the chain leads to; None if the chain does not verify.
+        anchor: subject and fingerprint of the root that the chain ends at; None if the chain does not verify.
         chain: subject, issuer and expiry of each given certificate, in the given order.
     """
 
@@ -79,7 +79,7 @@ class Verdict:
     chain: list[dict[str, str]] = field(default_factory=list)
 
     def to_dict(self) -> dict[str, Any]:
-        """Return the fields as plain values for the result of a module."""
+        """Return the fields as plain values for a module result."""
         return asdict(self)
 
 
@@ -130,14 +130,14 @@ def verify_chain(
     Args:
         chain: the certificates that a server sends: intermediates are required, the root is optional.
         bundle: the trusted roots.
-        host: DNS name or address that the first certificate has to be valid for.
+        host: DNS name or address that the first certificate must be valid for.
         at: time to verify the chain at; defaults to the current time.
     """
     when = at or datetime.now(timezone.utc)
     leaf = chain[0]
     problem, path = _verify(chain, bundle, when)
     if problem is None:
-        # The strength of a root alone is not checked, so that a weak root can be replaced.
+        # The strength of a standalone root is not checked, so that a weak root can be replaced.
         problem = _find_weakness(path if host is not None or len(path) > 1 else []) or (
             None if host is None or _allows_servers(leaf) else _NOT_FOR_SERVERS
         )

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Verify the certificates of TLS endpoints, in parallel, and of files."""
+"""Verify TLS endpoints (in parallel) and certificate files."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from typing import Any, Optional
 from .chain import Bundle, Verdict, parse, verify_chain
 from .errors import TlsError
 
-# Whoever calls looks at IMPORT_ERROR of .chain.
+# Callers check chain.IMPORT_ERROR for missing libraries.
 with suppress(ImportError):
     from cryptography import x509
     from OpenSSL import SSL
@@ -120,8 +120,8 @@ def verify_endpoints(
         parallel: maximum number of simultaneous connections.
     """
     with ThreadPoolExecutor(max_workers=max(1, min(parallel, len(endpoints) or 1))) as pool:
-        asked = list(pool.map(lambda one: _endpoint(one, bundle, timeout, fetch_chain), endpoints))
-    return asked + [_file(path, bundle) for path in files]
+        results = list(pool.map(lambda one: _endpoint(one, bundle, timeout, fetch_chain), endpoints))
+    return results + [_file(path, bundle) for path in files]
 
 
 def _endpoint(endpoint: Endpoint, bundle: Bundle, timeout: float, fetch_chain: Fetch) -> EndpointResult:
@@ -186,7 +186,7 @@ def _by_server(error: Exception) -> bool:
 
 
 def _error_text(error: Exception) -> str:
-    """Return the last error message of OpenSSL."""
+    """Return the last error message from OpenSSL."""
     fields = error.args[0] if error.args else ""
     if isinstance(fields, list) and fields:
         return str(fields[-1][-1])

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Errors of the TLS and trust store modules."""
+"""Errors raised by the TLS and trust store modules."""
 
 from __future__ import annotations
 
@@ -9,4 +9,4 @@ from ..errors import CustodesError
 
 
 class TlsError(CustodesError):
-    """Invalid options, or a failed change of a trust store. An invalid certificate is a result, not an error."""
+    """An option is invalid, or a trust store update failed. An invalid certificate is a result, not an error."""

@@ -19,7 +19,7 @@ from .roots import Root, certificates
 Run = Callable[[Sequence[str]], "tuple[int, str]"]
 """Function that runs a command and returns its exit code (127 if the program does not exist) and its output."""
 
-# The words of the listing are looked for.
+# Force English output, because the parser matches keytool's English labels.
 _ENGLISH = ("-J-Duser.language=en", "-J-Duser.country=US")
 
 
@@ -48,16 +48,16 @@ class Keystore:
         path = path or self.path
         if not os.path.exists(path):
             return {}
-        return parse_listing(self._ask("-list", "-rfc", path=path))
+        return parse_listing(self._run_keytool("-list", "-rfc", path=path))
 
     def changed(self, roots: Sequence[Root]) -> bytes:
         """Return the content of the keystore with the roots applied. A copy is changed and verified."""
-        # The directory of the keystore may belong to an application, which could replace the copy by a link.
+        # The directory of the keystore may belong to an application, which could replace the copy with a link.
         folder = tempfile.gettempdir()
         try:
-            with tempfile.TemporaryDirectory(prefix="custodes-", dir=folder) as made:
-                copy = os.path.join(made, "keystore")
-                self._change(copy, os.path.join(made, "root.pem"), roots)
+            with tempfile.TemporaryDirectory(prefix="custodes-", dir=folder) as work_folder:
+                copy = os.path.join(work_folder, "keystore")
+                self._change(copy, os.path.join(work_folder, "root.pem"), roots)
                 return _read(copy)
         except OSError as error:
             raise TlsError(f"Cannot change a copy of {self.path} in {folder}: {error.strerror}.") from error
@@ -65,26 +65,26 @@ class Keystore:
     def _change(self, copy: str, file: str, roots: Sequence[Root]) -> None:
         if os.path.exists(self.path):
             _write(copy, _read(self.path))
-        now = self.entries(copy)
-        for one in roots:
-            alias = one.name.lower()
-            if one.present and alias not in now:
-                _write(file, one.pem)
-                self._ask("-importcert", "-noprompt", "-alias", one.name, "-file", file, path=copy)
-            elif not one.present and alias in now:
-                self._ask("-delete", "-alias", one.name, path=copy)
-        now = self.entries(copy)
-        for one in roots:
-            others = [alias for alias, held in now.items() if not one.present and held == one.fingerprint]
-            if others and one.name.lower() not in others:
+        entries = self.entries(copy)
+        for root in roots:
+            alias = root.name.lower()
+            if root.present and alias not in entries:
+                _write(file, root.pem)
+                self._run_keytool("-importcert", "-noprompt", "-alias", root.name, "-file", file, path=copy)
+            elif not root.present and alias in entries:
+                self._run_keytool("-delete", "-alias", root.name, path=copy)
+        entries = self.entries(copy)
+        for root in roots:
+            others = [alias for alias, held in entries.items() if not root.present and held == root.fingerprint]
+            if others and root.name.lower() not in others:
                 raise TlsError(
-                    f"{self.path} still has {one.name}: alias {', '.join(others)} also contains it. Remove that "
+                    f"{self.path} still has {root.name}: alias {', '.join(others)} also contains it. Remove that "
                     f"alias with {self._keytool} -delete. Nothing was changed."
                 )
-            if now.get(one.name.lower()) != (one.fingerprint if one.present else None):
-                raise TlsError(f"{self._keytool} succeeded, but {one.name} is not {_state(one)} in {self.path}.")
+            if entries.get(root.name.lower()) != (root.fingerprint if root.present else None):
+                raise TlsError(f"{self._keytool} succeeded, but {root.name} is not {_state(root)} in {self.path}.")
 
-    def _ask(self, verb: str, *more: str, path: str) -> str:
+    def _run_keytool(self, verb: str, *more: str, path: str) -> str:
         command = [self._keytool, *_ENGLISH, verb, *more, "-keystore", path, "-storepass:file", self._password_file]
         code, output = self._run(command)
         if code == 127:

@@ -33,7 +33,7 @@ class Root(NamedTuple):
         fingerprint: SHA-256 fingerprint, hexadecimal.
         subject: subject for messages.
         not_after: time of expiry.
-        present: whether the host has to trust it.
+        present: whether the host must trust it.
         expired: whether it has expired. An expired root is not added to more trust stores.
     """
 
@@ -46,7 +46,7 @@ class Root(NamedTuple):
     expired: bool = False
 
     def to_dict(self) -> dict[str, str]:
-        """Return the fields as plain values for the result of a module."""
+        """Return the fields as plain values for a module result."""
         return {
             "name": self.name,
             "state": "present" if self.present else "absent",
@@ -76,7 +76,7 @@ def read_roots(given: Sequence[Mapping[str, Any]], now: datetime) -> list[Root]:
     roots = [_root(one["name"], one["content"], one["state"] == "present", now) for one in given]
     for number, one in enumerate(roots):
         for other in roots[:number]:
-            # The links of Debian and the aliases of Java are not case-sensitive.
+            # Debian's links and Java's aliases are not case-sensitive.
             if one.name.lower() == other.name.lower():
                 raise TlsError(f"Two roots have the name {one.name}. Give each root its own name.")
             if one.fingerprint == other.fingerprint:
@@ -99,10 +99,10 @@ def _root(name: str, content: str, present: bool, now: datetime) -> Root:
             f"The content of {name} has to be one certificate in PEM, and has {count}. Give each certificate its own "
             "name."
         )
-    fingerprint, alone = next(iter(found.items()))
+    fingerprint, root_pem = next(iter(found.items()))
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     try:
-        context.load_verify_locations(cadata=ssl.PEM_cert_to_DER_cert(alone.decode()))
+        context.load_verify_locations(cadata=ssl.PEM_cert_to_DER_cert(root_pem.decode()))
     except (ssl.SSLError, ValueError) as error:
         raise TlsError(f"The certificate of {name} is damaged: {getattr(error, 'reason', None) or error}.") from error
     authorities = context.get_ca_certs()
@@ -120,28 +120,30 @@ def _root(name: str, content: str, present: bool, now: datetime) -> Root:
             f"The root {name} is not valid before {begins:%Y-%m-%d %H:%M} UTC. Check the clocks of this host "
             "and the CA."
         )
-    return Root(name, alone, fingerprint, subject, ends, present, ends <= now)
+    return Root(name, root_pem, fingerprint, subject, ends, present, ends <= now)
 
 
 def check_census(leaving: Iterable[Root], census: Sequence[Mapping[str, Any]], max_age: float, now: datetime) -> None:
-    """Check that no certificate in a recent census leads to a root that is being removed.
+    """Check that no certificate in a recent endpoint scan chains to a root that is being removed.
 
     Args:
         leaving: roots that are trusted and will be removed.
-        census: return value `certificates` of tls_endpoint_info.
-        max_age: maximum age of the census in seconds.
+        census: scan results, which are the `certificates` returned by tls_endpoint_info.
+        max_age: maximum age of the scan in seconds.
         now: the current time.
 
-    Raises TlsError if a certificate needs one of the roots, or if the census does not prove the opposite.
+    Raises TlsError if a certificate needs one of the roots, or if the scan cannot rule that out.
     """
     names = {one.fingerprint: one.name for one in leaving}
     if not names:
         return
     which = ", ".join(names.values())
-    again = "Run tls_endpoint_info for all endpoints with a bundle of all roots, and pass its 'certificates' as census."
+    advice = (
+        "Run tls_endpoint_info for all endpoints with a bundle of all roots, and pass its 'certificates' as census."
+    )
     if not census:
         raise TlsError(
-            f"Cannot remove {which} without a census which proves that no server certificate leads to it. {again}"
+            f"Cannot remove {which} without a census which proves that no server certificate leads to it. {advice}"
         )
     for one in census:
         try:
@@ -150,12 +152,12 @@ def check_census(leaving: Iterable[Root], census: Sequence[Mapping[str, Any]], m
             leads_to = anchor["fingerprint_sha256"] if anchor else None
         except (KeyError, TypeError, ValueError) as error:
             raise TlsError(
-                f"The census is not a result of tls_endpoint_info: {type(error).__name__}, {error}. {again}"
+                f"The census is not a result of tls_endpoint_info: {type(error).__name__}, {error}. {advice}"
             ) from error
         if age > max_age:
             raise TlsError(
                 f"The census checked {name} on {checked:%Y-%m-%d %H:%M} UTC, {age:.0f} s from the time of this host. "
-                f"This is more than census_max_age, {max_age:.0f} s. {again}"
+                f"This is more than census_max_age, {max_age:.0f} s. {advice}"
             )
         if leads_to is None:
             raise TlsError(

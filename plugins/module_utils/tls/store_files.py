@@ -23,7 +23,7 @@ class BundleFile(NamedTuple):
 
     Attributes:
         path: path of the file.
-        system: whether the file also contains the roots of the system.
+        system: whether the file also contains the system roots.
         mode: permissions.
         uid, gid: owner and group; None keeps the existing ones.
     """
@@ -36,7 +36,7 @@ class BundleFile(NamedTuple):
 
     @classmethod
     def from_options(cls, given: Mapping[str, Any]) -> BundleFile:
-        """Create it from the options `path`, `system`, `mode`, `owner` and `group`. Raises TlsError."""
+        """Create a BundleFile from the options `path`, `system`, `mode`, `owner` and `group`. Raises TlsError."""
         path, owner, group, mode = (given[name] for name in ("path", "owner", "group", "mode"))
         try:
             # YAML parses 0644 as a number.

@@ -32,7 +32,7 @@ class System(NamedTuple):
     """The trust store of a distribution.
 
     Attributes:
-        anchors: directory for the roots of the operator, one file each.
+        anchors: directory for custom roots, with one file per root.
         bundle: file with all trusted roots, which the update generates.
         update: command that generates the bundle.
         links: directory of the links by which OpenSSL finds a root. The update does not always remove stale links.
@@ -65,9 +65,9 @@ class Plan(NamedTuple):
     """The pending changes.
 
     Attributes:
-        anchors: changes of files in the system trust store.
-        update: whether the update of the system trust store has to run.
-        bundles: changes of bundle files.
+        anchors: changes to files in the system trust store.
+        update: whether the update of the system trust store must run.
+        bundles: changes to bundle files.
         keystores: keystores with their current and their new roots by alias.
         leaving: roots that are trusted now and will be removed.
     """
@@ -85,12 +85,14 @@ class Plan(NamedTuple):
     @property
     def paths(self) -> list[str]:
         """Return the paths that are written or removed."""
-        return [one.path for one in (*self.anchors, *self.bundles)] + [one.path for one, _now, _then in self.keystores]
+        return [one.path for one in (*self.anchors, *self.bundles)] + [
+            one.path for one, _current, _desired in self.keystores
+        ]
 
     def diff(self) -> list[dict[str, str]]:
         """Return the diff for the operator: the content of PEM files, the aliases of keystores."""
         files = [(one.path, _shown(one.before), _shown(one.after)) for one in (*self.anchors, *self.bundles)]
-        stores = [(one.path, _aliases(now), _aliases(then)) for one, now, then in self.keystores]
+        stores = [(one.path, _aliases(current), _aliases(desired)) for one, current, desired in self.keystores]
         return [
             {"before_header": path, "after_header": path, "before": before, "after": after}
             for path, before, after in (*files, *stores)
@@ -112,7 +114,7 @@ class TrustStore:
     """The trust stores of one host.
 
     Args:
-        roots: the roots that have to be present or absent.
+        roots: the roots that must be present or absent.
         system: the system trust store; None if there is none.
         run: function that runs a command.
         anchors: whether to manage the roots in the system trust store.
@@ -164,7 +166,7 @@ class TrustStore:
                 interrupted before the services are reloaded, the next run finds the marker and reloads them.
         """
         # Keystores first: keytool works on copies, so it fails before the first change.
-        changes = [*plan.bundles, *(self._keystore_change(one) for one, _now, _then in plan.keystores)]
+        changes = [*plan.bundles, *(self._keystore_change(one) for one, _current, _desired in plan.keystores)]
         if marker:
             put(marker, Content(b"", 0o600, os.geteuid(), os.getegid()))
         old_bundle = self._anchors and read(self._anchors.bundle, LONGEST)
@@ -191,9 +193,9 @@ class TrustStore:
         for one in self._roots:
             path = os.path.join(self._anchors.anchors, f"{one.name}.crt")
             before = read(path, LONGEST)
-            there = certificates(before.data, path) if before else {}
-            _reject_unlisted(path, there, {one.fingerprint})
-            _reject_expired([one], {*there, *held}, self._anchors.anchors)
+            existing = certificates(before.data, path) if before else {}
+            _reject_unlisted(path, existing, {one.fingerprint})
+            _reject_expired([one], {*existing, *held}, self._anchors.anchors)
             after = owned(one.pem, before) if one.present else None
             changes.append(Change(path, before, after))
         trusted.update(held)
@@ -208,7 +210,7 @@ class TrustStore:
     def _plan_bundle(self, file: BundleFile, trusted: set[str]) -> Change:
         path = os.path.realpath(file.path)
         before = read(path, LONGEST)
-        there = certificates(before.data, path) if before else {}
+        existing = certificates(before.data, path) if before else {}
         system: Mapping[str, bytes] = {}
         if file.system:
             if self._system is None:
@@ -218,10 +220,10 @@ class TrustStore:
                 )
             system = {key: pem for key, pem in self._system_roots().items() if key not in self._listed}
         if not (before and file.system and before.data.startswith(HEADER)):
-            # A bundle of this module may contain roots that the distribution has removed since then.
-            _reject_unlisted(path, there, self._listed | set(system))
-        _reject_expired(self._roots, there, path)
-        trusted.update(there)
+            # A bundle written by this module may contain roots that the distribution has removed since then.
+            _reject_unlisted(path, existing, self._listed | set(system))
+        _reject_expired(self._roots, existing, path)
+        trusted.update(existing)
         data = self.bundle() + b"".join(system.values())
         if not data:
             return Change(path, before, None)
@@ -233,18 +235,20 @@ class TrustStore:
 
     def _plan_keystore(self, keystore: Keystore, trusted: set[str]) -> tuple[dict[str, str], dict[str, str]]:
         entries = keystore.entries()
-        now = {one.name: entries[one.name.lower()] for one in self._roots if one.name.lower() in entries}
+        current = {one.name: entries[one.name.lower()] for one in self._roots if one.name.lower() in entries}
         for one in self._roots:
             _reject_unlisted(
-                f"Alias {one.name} of {keystore.path}", [now[one.name]] if one.name in now else [], {one.fingerprint}
+                f"Alias {one.name} of {keystore.path}",
+                [current[one.name]] if one.name in current else [],
+                {one.fingerprint},
             )
-        _reject_expired(self._roots, now.values(), keystore.path)
+        _reject_expired(self._roots, current.values(), keystore.path)
         trusted.update(entries.values())
         # An absent root under another alias would stay trusted. Keystore.changed reports such an alias.
         absent = {one.fingerprint for one in self._roots if not one.present}
         known = {one.name.lower() for one in self._roots}
-        now.update({alias: held for alias, held in entries.items() if held in absent and alias not in known})
-        return now, {one.name: one.fingerprint for one in self._roots if one.present}
+        current.update({alias: held for alias, held in entries.items() if held in absent and alias not in known})
+        return current, {one.name: one.fingerprint for one in self._roots if one.present}
 
     def _keystore_change(self, keystore: Keystore) -> Change:
         before = read(keystore.path, LONGEST)
@@ -252,13 +256,13 @@ class TrustStore:
 
     def _system_roots(self) -> dict[str, bytes]:
         """Return the roots that the system trusts, by fingerprint."""
-        now = self._system and read(self._system.bundle, LONGEST)
-        return certificates(now.data, self._system.bundle) if now and self._system else {}
+        current = self._system and read(self._system.bundle, LONGEST)
+        return certificates(current.data, self._system.bundle) if current and self._system else {}
 
     def _remove_links(self, names: Iterable[str]) -> None:
         # Debian's update keeps the links of removed roots if it adds no root. OpenSSL numbers the links of roots with
         # the same subject, and most releases stop at the first dangling link (crypto/x509/by_dir.c). They would not
-        # find the new root of a rebuilt CA behind the link of the old one. `openssl rehash` keeps a dangling link if
+        # find the new root of a rebuilt CA after the old root's link. `openssl rehash` keeps a dangling link if
         # its number is lower than the number of remaining roots, so it is removed here (apps/rehash.c; tested with
         # 3.0.19).
         stale = [self._link(name) for name in names if os.path.islink(self._link(name))]
@@ -320,8 +324,8 @@ class TrustStore:
         return f"All changes were rolled back.{broken}"
 
 
-def _reject_unlisted(title: str, there: Iterable[str], named: set[str]) -> None:
-    unknown = [one for one in there if one not in named]
+def _reject_unlisted(title: str, existing: Iterable[str], named: set[str]) -> None:
+    unknown = [one for one in existing if one not in named]
     if unknown:
         raise TlsError(
             f"{title} has a certificate that would be removed but is not listed in roots, with the fingerprint "
@@ -329,10 +333,10 @@ def _reject_unlisted(title: str, there: Iterable[str], named: set[str]) -> None:
         )
 
 
-def _reject_expired(roots: Iterable[Root], there: Iterable[str], where: str) -> None:
-    """Raise TlsError if an expired root would be added. One that is already trusted stays until it is absent."""
+def _reject_expired(roots: Iterable[Root], existing: Iterable[str], where: str) -> None:
+    """Raise TlsError if an expired root would be added. One that is already trusted stays until it is set to absent."""
     for one in roots:
-        if one.present and one.expired and one.fingerprint not in there:
+        if one.present and one.expired and one.fingerprint not in existing:
             raise TlsError(
                 f"The root {one.name} expired on {one.not_after:%Y-%m-%d %H:%M} UTC, so it is not added to {where}. "
                 "Nothing was changed. Give the new root."

@@ -22,11 +22,11 @@ path "auth/token/revoke-self" {
 """
 
 TOKEN_TTL, TOKEN_MAX_TTL = 3600, 4 * 3600
-"""Seconds. Vault checks the token only at the start of a request, and a run revokes its token at the end."""
+"""Token TTLs in seconds. Vault checks the token only when a request starts, and each run revokes its token."""
 
 
 def _read(client: VaultClient, path: str) -> Optional[dict[str, Any]]:
-    """Return the ``data`` of a path, None if it does not exist. Raises VaultError."""
+    """Return the ``data`` of a path, or None if it does not exist. Raises VaultError."""
     try:
         return dict(client.request("GET", path).get("data") or {})
     except VaultApiError as error:
@@ -36,9 +36,9 @@ def _read(client: VaultClient, path: str) -> Optional[dict[str, Any]]:
 
 
 def set_policy(client: VaultClient, name: str, text: str, write: bool) -> bool:
-    """Set the text of an ACL policy. Return whether it changes, also if `write` is False. Raises VaultError."""
-    now = _read(client, f"sys/policies/acl/{name}")
-    if now is not None and now.get("policy") == text:
+    """Set the text of an ACL policy. Return whether it changes, even if `write` is False. Raises VaultError."""
+    current = _read(client, f"sys/policies/acl/{name}")
+    if current is not None and current.get("policy") == text:
         return False
     if write:
         client.request("PUT", f"sys/policies/acl/{name}", json={"policy": text})
@@ -46,7 +46,7 @@ def set_policy(client: VaultClient, name: str, text: str, write: bool) -> bool:
 
 
 def enable(client: VaultClient, mount: str, write: bool) -> bool:
-    """Enable AppRole at this mount if necessary. Return whether that is a change. Raises VaultError."""
+    """Enable AppRole at this mount if necessary. Return whether anything changed. Raises VaultError."""
     mounts = _read(client, "sys/auth") or {}
     if f"{mount.strip('/')}/" in mounts:
         return False
@@ -54,24 +54,24 @@ def enable(client: VaultClient, mount: str, write: bool) -> bool:
         try:
             client.request("POST", f"sys/auth/{mount}", json={"type": "approle"})
         except VaultApiError:
-            # Another host of the same play may have enabled it since.
+            # Another host of the same play may have enabled it in the meantime.
             if f"{mount.strip('/')}/" not in (_read(client, "sys/auth") or {}):
                 raise
     return True
 
 
 def set_role(client: VaultClient, mount: str, name: str, wanted: Mapping[str, Any], write: bool) -> bool:
-    """Set these options of the AppRole and keep the others. Return whether that is a change. Raises VaultError."""
-    now = _read(client, f"auth/{mount}/role/{name}")
-    if now is not None and all(_same(now.get(option), value) for option, value in wanted.items()):
+    """Set these options of the AppRole and keep the others. Return whether anything changed. Raises VaultError."""
+    current = _read(client, f"auth/{mount}/role/{name}")
+    if current is not None and all(_same(current.get(option), value) for option, value in wanted.items()):
         return False
     if write:
         client.request("POST", f"auth/{mount}/role/{name}", json=dict(wanted))
     return True
 
 
-def _same(now: Any, wanted: Any) -> bool:
-    return sorted(now or []) == sorted(wanted) if isinstance(wanted, list) else now == wanted
+def _same(current: Any, wanted: Any) -> bool:
+    return sorted(current or []) == sorted(wanted) if isinstance(wanted, list) else current == wanted
 
 
 def snapshot_role(policy: str, bound_cidrs: Sequence[str], secret_id_ttl: int) -> dict[str, Any]:
@@ -95,12 +95,12 @@ def snapshot_role(policy: str, bound_cidrs: Sequence[str], secret_id_ttl: int) -
 
 
 def role_id(client: VaultClient, mount: str, name: str) -> Optional[str]:
-    """Return the role ID, None if the role does not exist. Raises VaultError."""
+    """Return the role ID, or None if the role does not exist. Raises VaultError."""
     found = _read(client, f"auth/{mount}/role/{name}/role-id")
     return str(found["role_id"]) if found else None
 
 
 def new_secret_id(client: VaultClient, mount: str, name: str) -> str:
     """Return a new secret ID of the role. Raises VaultError."""
-    answer = client.request("POST", f"auth/{mount}/role/{name}/secret-id")
-    return str(answer["data"]["secret_id"])
+    response = client.request("POST", f"auth/{mount}/role/{name}/secret-id")
+    return str(response["data"]["secret_id"])

@@ -12,14 +12,14 @@ from .errors import VaultConfigError
 
 
 def file_device(client: VaultClient, path: str) -> Optional[str]:
-    """Return the file to which the device at this path writes, None if there is no such device.
+    """Return the file to which the device at this path writes, or None if there is no such device.
 
     Raises:
         VaultConfigError: a device of another type uses the path.
         VaultError: the request failed, for example because the token has no permission.
     """
-    answer = client.request("GET", "sys/audit")
-    device = (answer.get("data") or answer).get(f"{path.strip('/')}/")
+    response = client.request("GET", "sys/audit")
+    device = (response.get("data") or response).get(f"{path.strip('/')}/")
     if not isinstance(device, dict):
         return None
     if device.get("type") != "file":

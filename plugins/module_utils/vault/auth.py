@@ -97,14 +97,14 @@ METHODS: dict[str, tuple[tuple[str, ...], Callable[[VaultClient, Options], None]
 
 
 def find_token(options: Options, environment: Mapping[str, str]) -> Optional[str]:
-    """Return the first token of: option, file of an option, VAULT_TOKEN, ~/.vault-token. None if there is no token.
+    """Return the first token found in the token option, the token file, VAULT_TOKEN or ~/.vault-token, else None.
 
     Raises:
-        VaultConfigError: an option is set but empty, or the file of an option cannot be read.
+        VaultConfigError: an option is set but empty, or the specified token file cannot be read.
     """
-    for given in ("token", "token_path", "token_file"):
-        if options.get(given) is not None and not str(options[given]).strip():
-            raise VaultConfigError(f"The option {given} is set but empty. Set a value, or omit it.")
+    for option in ("token", "token_path", "token_file"):
+        if options.get(option) is not None and not str(options[option]).strip():
+            raise VaultConfigError(f"The option {option} is set but empty. Set a value, or omit it.")
     if options.get("token") is not None:
         return str(options["token"])
     name = options.get("token_file") or ".vault-token"

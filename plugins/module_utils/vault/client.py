@@ -3,12 +3,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """HTTP client for Vault: hvac's API with a transport that never sends a token to the wrong server.
 
-hvac provides Vault's API. This transport adds the rules for an emergency:
+hvac provides Vault's API. This transport adds safeguards for use during an incident:
 
 - The operator's CA certificate overrides the environment.
 - It does not follow redirects, because hvac would send the token along.
 - Connecting and reading have separate timeouts.
-- It repeats only requests that are safe to repeat.
+- It retries only requests that are safe to repeat.
 - Each type of error has its own advice for the operator.
 """
 
@@ -41,7 +41,7 @@ _CREDENTIALS = re.compile(r"(?:(?<=://)|^(?!\w+://)).*@")
 
 SAFE_METHODS = frozenset({"GET", "HEAD", "LIST"})
 UPLOAD_STALL = 60.0
-"""Timeout in seconds of a stalled upload. urllib3 applies the connection timeout while it sends a body."""
+"""Timeout in seconds for a stalled upload. urllib3 applies the connection timeout while it sends a body."""
 
 
 @dataclass(frozen=True)
@@ -50,13 +50,13 @@ class Connection:
 
     Attributes:
         url: scheme, host and port, such as ``https://vault-1:8200``.
-        ca_cert: PEM file or folder with CA certificates to verify the server. None for those of the system.
+        ca_cert: PEM file or folder with CA certificates to verify the server. None uses the system trust store.
         validate_certs: False only if the operator has explicitly disabled it.
         namespace: Vault Enterprise or OpenBao namespace.
         timeout: read timeout in seconds.
         connect_timeout: connection timeout in seconds.
         retries: number of retries of a request that is safe to repeat.
-        proxies: proxies in the format of `requests`. None for those of the environment.
+        proxies: proxies in the format of `requests`. None uses the proxy environment variables.
         client_cert: certificate and key file for the cert auth method.
     """
 
@@ -131,7 +131,7 @@ def _shown_proxy(connection: Connection, proxies: Mapping[str, str]) -> str:
 
 
 class _Transport(JSONAdapter):  # type: ignore[misc]
-    """hvac's adapter with other rules for retries, redirects and errors.
+    """hvac's adapter with custom rules for retries, redirects and errors.
 
     Attributes:
         proxy: the proxy, for messages. Empty without a proxy.
@@ -141,7 +141,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
     def __init__(self, connection: Connection, sleep: Callable[[float], None], session: Any = None) -> None:
         if session is None:
             session = requests.Session()
-        # With trust_env, REQUESTS_CA_BUNDLE and .netrc would override the options of the operator.
+        # With trust_env, REQUESTS_CA_BUNDLE and .netrc would override the operator's settings.
         session.trust_env = False
         session.verify = connection.verify
         session.cert = connection.client_cert
@@ -165,7 +165,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
     def send(self, method: str, url: str, *, raise_exception: bool = True, **kwargs: Any) -> requests.Response:
         """Send a request, with retries if they are safe. Return the response.
 
-        Raises VaultError. With raise_exception False, only if there was no response.
+        Raises VaultError. If raise_exception is False, it is raised only when there is no response.
         """
         method = method.upper()
         attempt = 0
@@ -244,7 +244,7 @@ class VaultClient:
         self.hvac = HvacClient(url=connection.url, token="", adapter=lambda **_ignored: self._transport)
         self.token = token
         self.owns_token = False
-        """True if this client has created the token with a login, and so has to revoke it."""
+        """True if this client has created the token with a login, and so must revoke it."""
 
     @property
     def token(self) -> Optional[str]:
@@ -253,7 +253,7 @@ class VaultClient:
 
     @token.setter
     def token(self, value: Optional[str]) -> None:
-        # The error of requests for an invalid header would contain the token.
+        # The exception that `requests` raises for an invalid header would contain the token.
         if value and not (value.isascii() and value.isprintable() and " " not in value):
             raise VaultConfigError(
                 "The token contains a space, a line break or another character that is not valid in a Vault token."
@@ -267,7 +267,7 @@ class VaultClient:
     def request(self, method: str, path: str, **kwargs: Any) -> dict[str, Any]:
         """Send a request to ``/v1/<path>``.
 
-        Return the JSON object of the response, empty if it has no body. Raises VaultError.
+        Return the JSON object of the response, or empty if it has no body. Raises VaultError.
         """
         response = self._transport.send(method, f"/v1/{path}", **kwargs)
         try:
@@ -294,7 +294,7 @@ class VaultClient:
         return response.status_code, body if isinstance(body, dict) else {}
 
     def optional(self, path: str) -> Optional[dict[str, Any]]:
-        """Return the response of a path that not every version, token or state allows. None if it fails."""
+        """Return the response, or None if the server version, token or state does not allow the request."""
         try:
             return self.request("GET", path)
         except VaultUnreachableError:
@@ -307,10 +307,10 @@ class VaultClient:
 
         Raises VaultUnreachableError if there is no leader, VaultConfigError if its address uses plain HTTP.
         """
-        answer = self.request("GET", "sys/leader")
-        if answer.get("is_self") or answer.get("ha_enabled") is False:
+        leader = self.request("GET", "sys/leader")
+        if leader.get("is_self") or leader.get("ha_enabled") is False:
             return self.connection.url
-        address = str(answer.get("leader_address") or "") or self.redirected_leader()
+        address = str(leader.get("leader_address") or "") or self.redirected_leader()
         if not address:
             raise VaultUnreachableError(
                 f"{self.connection.url} reports no leader: an election is in progress, or the cluster has lost its "
@@ -332,7 +332,7 @@ class VaultClient:
         does not follow it.
 
         Raises:
-            VaultUnreachableError: the node does not answer.
+            VaultUnreachableError: the node does not respond.
         """
         path = "/v1/sys/internal/ui/mounts"
         headers = {"X-Vault-No-Request-Forwarding": "true"}
@@ -351,7 +351,7 @@ class VaultClient:
 
         Args:
             path: path below ``/v1/``.
-            first_byte_timeout: timeout in seconds of the first byte, and of each later read.
+            first_byte_timeout: seconds to wait for the first byte and for each later read.
 
         Raises:
             VaultError: the request failed. VaultUnreachableError: the stream was interrupted.
@@ -380,12 +380,12 @@ class VaultClient:
             raise
 
     def upload(self, path: str, body: Any, timeout: float) -> None:
-        """Upload a file with a POST request. The request is never repeated.
+        """Upload a file with a POST request. The request is never retried.
 
         Args:
             path: path below ``/v1/``.
             body: open binary file. Its size is the Content-Length.
-            timeout: timeout in seconds of the response after the upload.
+            timeout: seconds to wait for the response after the upload.
         """
         self._transport.send("POST", f"/v1/{path}", data=body, timeout=(UPLOAD_STALL, timeout))
 

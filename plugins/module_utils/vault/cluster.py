@@ -23,19 +23,19 @@ from .errors import (
 from .health import CANNOT_DECRYPT, PERMANENT_NON_VOTERS, NodeHealth, read_autopilot, read_health, read_peers
 
 GOALS = ("reachable", "unsealed", "serving", "redundant")
-"""States to wait for, from the weakest to the strongest. The module vault_cluster_info documents them."""
+"""States to wait for, from the weakest to the strongest. The vault_cluster_info module documents them."""
 
 KEYS_SETTLE = 15.0
-"""Seconds after which a node with the old keys has missed the restored keys. Waiting longer does not help."""
+"""Seconds after which a node with the old keys is considered to have missed the restored keys permanently."""
 
 
 @dataclass(frozen=True)
 class ClusterState:
-    """State of a cluster at one time.
+    """State of a cluster at a point in time.
 
     Attributes:
         nodes: state of the nodes, in the order of the clients.
-        peers: Raft configuration, None without a leader or without a token that can read it.
+        peers: Raft configuration, or None without a leader or without a token that can read it.
         autopilot: result of `read_autopilot`.
         waiting_for: reasons why the goal is not reached, one for each node. Empty if it is reached.
     """
@@ -47,16 +47,16 @@ class ClusterState:
 
     @property
     def leader_address(self) -> Optional[str]:
-        """Address of the leader, None if the nodes report different leaders.
+        """Address of the leader, or None if the nodes report different leaders.
 
-        If the listener redacts the address, this is the address at which the active node answered.
+        If the listener redacts the address, this is the address at which the active node responded.
         """
         leaders = {node.leader_address for node in self.nodes if node.leader_address}
         leaders = leaders or {node.url for node in self.nodes if node.http_status == 200}
         return leaders.pop() if len(leaders) == 1 else None
 
     def to_dict(self) -> dict[str, Any]:
-        """Return the state as the result of a module."""
+        """Return the state as a module result."""
         return {
             "nodes": [node.to_dict() for node in self.nodes],
             "leader_address": self.leader_address,
@@ -91,7 +91,7 @@ def read_cluster(clients: Sequence[VaultClient], goal: Optional[str] = None) -> 
 
 
 def missing_for(state: ClusterState, goal: str) -> list[str]:
-    """Return the reasons why the cluster has not reached a goal of GOALS. Empty if it has."""
+    """Return the reasons why the cluster has not reached the goal (one of GOALS). Empty if it has."""
     missing = [node.problem or f"{node.url} does not answer" for node in state.nodes if not node.reachable]
     if goal == "reachable" or missing:
         return missing
@@ -141,7 +141,7 @@ def _stale_keys(state: ClusterState) -> list[str]:
 
 
 def _left_behind(state: ClusterState) -> bool:
-    """Return whether a node missed the restored keys. Waiting does not help then."""
+    """Return whether a node missed the restored keys. Waiting does not resolve this."""
     return bool(_stale_keys(state)) or {200, CANNOT_DECRYPT} <= {node.http_status for node in state.nodes}
 
 
@@ -169,7 +169,7 @@ def wait_for(
     Raises:
         VaultMissedRestoreError: a node missed the restored keys, after KEYS_SETTLE or the timeout; or a node cannot
             reach the leader, after the timeout.
-        VaultUnreachableError: the timeout is over. The message has the reasons of the last query.
+        VaultUnreachableError: the timeout has expired. The message includes the reasons from the last query.
         VaultConfigError: an address or the CA certificate is invalid.
     """
     began = monotonic()
@@ -204,14 +204,14 @@ def wait_for_peers(
 ) -> None:
     """Wait until the Raft configuration has this number of peers, including non-voters.
 
-    This queries only one node, because a node that is joining does not answer for seconds.
+    This queries only one node, because a node that is joining does not respond for seconds.
 
     Args:
         timeout: timeout in seconds. 0 reads the state once.
         interval: seconds between two queries.
 
     Raises:
-        VaultUnreachableError: the timeout is over. The message has the existing peers.
+        VaultUnreachableError: the timeout has expired. The message includes the existing peers.
         VaultError: the token cannot read the configuration, or the CA certificate is invalid.
     """
     deadline = monotonic() + timeout

@@ -19,7 +19,7 @@ def decoded(chunks: Iterable[bytes], encoding: str, where: str) -> Iterator[byte
 
     Args:
         chunks: the body as it arrives.
-        encoding: Content-Encoding of the response. Vault itself sends none (tried with 1.21.0 and OpenBao 2.6.2).
+        encoding: Content-Encoding of the response. Vault itself sends none (tested with 1.21.0 and OpenBao 2.6.2).
         where: request and address, for messages.
 
     Raises:
@@ -30,11 +30,11 @@ def decoded(chunks: Iterable[bytes], encoding: str, where: str) -> Iterator[byte
     if encoding == "identity":
         yield from chunks
         return
-    said = f"{where}: the response has the Content-Encoding {encoding}"
+    prefix = f"{where}: the response has the Content-Encoding {encoding}"
     advice = "Vault does not encode responses. Configure the proxy or load balancer to leave them unchanged."
     if encoding not in ("gzip", "x-gzip", "deflate"):
-        raise VaultConfigError(f"{said}, which cannot be decoded here. {advice}")
-    # 32: the header tells gzip from zlib's format, which is what deflate means.
+        raise VaultConfigError(f"{prefix}, which cannot be decoded here. {advice}")
+    # Adding 32 makes zlib detect the format from the header: gzip, or zlib (which HTTP calls deflate).
     decoder = zlib.decompressobj(zlib.MAX_WBITS | 32)
     try:
         for chunk in chunks:
@@ -44,6 +44,6 @@ def decoded(chunks: Iterable[bytes], encoding: str, where: str) -> Iterator[byte
                 data = decoder.unconsumed_tail
         yield decoder.flush()
     except zlib.error as error:
-        raise VaultUnreachableError(f"{said} and is damaged ({error}). {advice}") from error
+        raise VaultUnreachableError(f"{prefix} and is damaged ({error}). {advice}") from error
     if not decoder.eof:
-        raise VaultUnreachableError(f"{said} and ended early. Run this again. {advice}")
+        raise VaultUnreachableError(f"{prefix} and ended early. Run this again. {advice}")

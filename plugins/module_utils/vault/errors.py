@@ -1,9 +1,9 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Errors of requests to Vault, grouped by the action that the operator has to take.
+"""Vault request errors, grouped by the action that the operator must take.
 
-Every message has the request, the address, the response and the next step.
+Every message includes the request, the address, the response and the next step.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from ..errors import CustodesError
 
 
 class VaultError(CustodesError):
-    """Base class of all errors about Vault."""
+    """Base class for all Vault errors."""
 
 
 class VaultConfigError(VaultError):

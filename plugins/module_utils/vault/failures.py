@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Convert exceptions of `requests` and error responses of Vault to errors with a next step for the operator."""
+"""Convert `requests` exceptions and Vault error responses to errors with a next step for the operator."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ Timeout = Union[float, tuple[float, float]]
 
 
 def _causes(error: BaseException) -> list[BaseException]:
-    """Return the exception and all exceptions in it. requests and urllib3 nest the cause several levels deep."""
+    """Return the exception and its nested exceptions. requests and urllib3 nest the cause several levels deep."""
     found: list[BaseException] = []
     queue: list[Any] = [error]
     while queue:
@@ -40,7 +40,7 @@ def _causes(error: BaseException) -> list[BaseException]:
 
 
 def is_transient(error: BaseException) -> bool:
-    """Return whether a retry may help immediately. After a timeout, it would take too long."""
+    """Return whether an immediate retry may help. Retrying after a timeout would take too long."""
     return not any(_is_timeout(cause) for cause in _causes(error))
 
 
@@ -59,7 +59,7 @@ def from_exception(
     Args:
         base: address of the server and the proxy, for the message.
         timeout: timeout in seconds, or a pair of connection and read timeout, for the message.
-        proxied: whether the request uses a proxy. Then name resolution and connection errors are about the proxy.
+        proxied: whether the request uses a proxy. If so, DNS and connection errors refer to the proxy.
     """
     connect, read = timeout if isinstance(timeout, tuple) else (timeout, timeout)
     causes = _causes(error)
@@ -125,7 +125,7 @@ def from_exception(
 
 
 def _proxy_problem(causes: list[BaseException], connect: float) -> str:
-    """Return the reason why there is no connection through the proxy. Empty if there is one."""
+    """Return the reason why the proxy connection failed, or an empty string if it did not fail."""
     if any(isinstance(cause, socket.gaierror) for cause in causes):
         return "the host name of the proxy cannot be resolved"
     if any(isinstance(cause, ConnectionRefusedError) for cause in causes):
@@ -168,7 +168,7 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
         errors = []
         if status == 400 and "HTTP request to an HTTPS server" in response.text[:200]:
             return VaultConfigError(f"{where}: the server uses TLS on this port. Use https:// in url.")
-    said = "; ".join(" ".join(item.split()) for item in errors) or "no message"
+    message = "; ".join(" ".join(item.split()) for item in errors) or "no message"
 
     if status in (301, 302, 303, 307, 308):
         return VaultApiError(
@@ -183,22 +183,24 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
             f"{where}: the proxy requires a login (HTTP 407). Add user and password to the address of the proxy, or "
             "set proxies to {} to connect without it."
         )
-    if status == 503 and "sealed" in said:
+    if status == 503 and "sealed" in message:
         return VaultSealedError(f"{where}: Vault is sealed. Unseal the node, or restore access to its KMS key.")
     if status == 403:
-        if "invalid token" in said or "bad token" in said:
+        if "invalid token" in message or "bad token" in message:
             return VaultAuthError(
-                f"{where}: the token is not valid (HTTP 403: {said}). It is mistyped, expired, revoked, or from "
+                f"{where}: the token is not valid (HTTP 403: {message}). It is mistyped, expired, revoked, or from "
                 "another cluster. Log in again."
             )
         return VaultPermissionError(
-            f"{where}: permission denied (HTTP 403: {said}). The token's policies do not allow this, or it has expired."
+            f"{where}: permission denied (HTTP 403: {message}). "
+            "The token's policies do not allow this, or it has expired."
         )
-    if status == 400 and "not initialized" in said:
-        return VaultApiError(f"{where}: Vault is not initialized yet (HTTP 400: {said}).", status, errors)
-    if "active cluster node not found" in said or "node not active" in said:
+    if status == 400 and "not initialized" in message:
+        return VaultApiError(f"{where}: Vault is not initialized yet (HTTP 400: {message}).", status, errors)
+    if "active cluster node not found" in message or "node not active" in message:
         return VaultUnreachableError(
-            f"{where}: the node has no leader (HTTP {status}: {said}). An election is in progress, or the cluster has "
+            f"{where}: the node has no leader (HTTP {status}: {message}). "
+            "An election is in progress, or the cluster has "
             "lost its quorum."
         )
-    return VaultApiError(f"{where}: HTTP {status}: {said}.", status, errors)
+    return VaultApiError(f"{where}: HTTP {status}: {message}.", status, errors)

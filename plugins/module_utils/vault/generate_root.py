@@ -50,7 +50,7 @@ def problem(
     """Return the reason why a root token cannot be generated from key shares. None if no reason is known.
 
     Args:
-        nodes: health of the nodes, as `NodeHealth.to_dict` returns it.
+        nodes: health of the nodes, as returned by `NodeHealth.to_dict`.
         allowed: result of `is_allowed`.
         enabled: the operator confirmed that the configuration of the nodes allows it.
         remedy: advice for the operator.
@@ -69,7 +69,7 @@ def problem(
 
 
 def generate_root(client: VaultClient, key_shares: Sequence[str], cancel_existing: bool = False) -> str:
-    """Return a new root token, generated from a quorum of unseal or recovery key shares. The caller has to revoke it.
+    """Return a new root token, generated from a quorum of unseal or recovery key shares. The caller must revoke it.
 
     Args:
         cancel_existing: cancel an attempt that is in progress. It may belong to another operator.
@@ -95,10 +95,10 @@ def generate_root(client: VaultClient, key_shares: Sequence[str], cancel_existin
         client.request("DELETE", ATTEMPT)
     attempt = client.request("PUT", ATTEMPT, json={})
     try:
-        answer: dict[str, Any] = {}
+        response: dict[str, Any] = {}
         for number, share in enumerate(key_shares, 1):
             try:
-                answer = client.request(
+                response = client.request(
                     "PUT", "sys/generate-root/update", json={"key": share, "nonce": attempt.get("nonce")}
                 )
             except VaultApiError as error:
@@ -107,9 +107,9 @@ def generate_root(client: VaultClient, key_shares: Sequence[str], cancel_existin
                     "Check that they are the recovery key shares (with an auto-unseal) or the unseal key shares (with "
                     "Shamir) of this cluster."
                 ) from None
-            if answer.get("complete"):
+            if response.get("complete"):
                 break
-        if not answer.get("complete"):
+        if not response.get("complete"):
             raise VaultConfigError(
                 f"Cannot generate a root token: {attempt.get('required')} key shares are required, but there are only "
                 f"{len(key_shares)}."
@@ -119,7 +119,7 @@ def generate_root(client: VaultClient, key_shares: Sequence[str], cancel_existin
         with suppress(VaultError):
             client.request("DELETE", ATTEMPT)
         raise
-    encoded = answer.get("encoded_token") or answer.get("encoded_root_token") or ""
+    encoded = response.get("encoded_token") or response.get("encoded_root_token") or ""
     return _decode(str(encoded), str(attempt.get("otp") or ""))
 
 

@@ -32,13 +32,13 @@ REMOVED = 530
 """Status code of sys/health on a node that was removed from its cluster."""
 
 CANNOT_DECRYPT = 500
-"""Status code of sys/health on an OpenBao node that cannot decrypt its data (tried with 2.6.2)."""
+"""Status code of sys/health on an OpenBao node that cannot decrypt its data (tested with 2.6.2)."""
 
 PERMANENT_NON_VOTERS = frozenset({"non-voter", "read-replica", "zone-standby"})
-"""Autopilot's types of nodes that never vote. A new node that will vote later has the type ``voter``."""
+"""Autopilot node types that never vote. A new node that will vote later has the type ``voter``."""
 
 SERVING = frozenset({200, 429, 473})
-"""Status codes of a node that serves requests for secrets, itself or through the active node."""
+"""Status codes of a node that serves requests for secrets, directly or through the active node."""
 
 
 @dataclass(frozen=True)
@@ -75,7 +75,7 @@ class NodeHealth:
         return self.http_status == 200 or (self.http_status in SERVING and bool(self.leader_address))
 
     def to_dict(self) -> dict[str, Any]:
-        """Return the state as the result of a module."""
+        """Return the state as a module result."""
         return {**asdict(self), "serving": self.serving}
 
 
@@ -145,28 +145,28 @@ def read_health(client: VaultClient) -> NodeHealth:
     )
 
 
-def _seal(answer: dict[str, Any]) -> Optional[dict[str, Any]]:
-    if not answer:
+def _seal(response: dict[str, Any]) -> Optional[dict[str, Any]]:
+    if not response:
         return None
     return {
-        "type": seal_type(answer),
-        "recovery_seal": answer.get("recovery_seal"),
-        "recovery_seal_type": answer.get("recovery_seal_type"),
-        "threshold": answer.get("t"),
-        "shares": answer.get("n"),
-        "progress": answer.get("progress"),
-        "migration": answer.get("migration"),
-        "storage_type": answer.get("storage_type"),
+        "type": seal_type(response),
+        "recovery_seal": response.get("recovery_seal"),
+        "recovery_seal_type": response.get("recovery_seal_type"),
+        "threshold": response.get("t"),
+        "shares": response.get("n"),
+        "progress": response.get("progress"),
+        "migration": response.get("migration"),
+        "storage_type": response.get("storage_type"),
     }
 
 
 def read_autopilot(client: VaultClient) -> Optional[dict[str, Any]]:
-    """Return the state of Raft autopilot, None if the token cannot read it or the version does not have it."""
+    """Return the state of Raft autopilot, or None if the token cannot read it or the version does not have it."""
     try:
-        answer = client.optional("sys/storage/raft/autopilot/state")
+        response = client.optional("sys/storage/raft/autopilot/state")
     except VaultError:
         return None
-    data = (answer or {}).get("data") or answer
+    data = (response or {}).get("data") or response
     if not data or "healthy" not in data:
         return None
     return {
@@ -191,6 +191,6 @@ def read_autopilot(client: VaultClient) -> Optional[dict[str, Any]]:
 
 def read_peers(client: VaultClient) -> list[dict[str, Any]]:
     """Return the Raft configuration: node_id, address, voter and leader of each peer. Raises VaultError."""
-    answer = client.request("GET", "sys/storage/raft/configuration")
-    servers = ((answer.get("data") or answer).get("config") or {}).get("servers") or []
+    response = client.request("GET", "sys/storage/raft/configuration")
+    servers = ((response.get("data") or response).get("config") or {}).get("servers") or []
     return [{name: server.get(name) for name in ("node_id", "address", "voter", "leader")} for server in servers]

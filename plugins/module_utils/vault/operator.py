@@ -55,17 +55,17 @@ def initialize(
         body["pgp_keys" if kind == "secret" else "recovery_pgp_keys"] = list(pgp_keys)
     if root_token_pgp_key:
         body["root_token_pgp_key"] = root_token_pgp_key
-    answer = client.request("PUT", "sys/init", json=body)
-    given = answer.get("recovery_keys_base64") or answer.get("keys_base64") or []
-    auto = bool(answer.get("recovery_keys_base64"))
+    response = client.request("PUT", "sys/init", json=body)
+    keys = response.get("recovery_keys_base64") or response.get("keys_base64") or []
+    auto = bool(response.get("recovery_keys_base64"))
     return {
-        "unseal_keys_b64": [] if auto else given,
+        "unseal_keys_b64": [] if auto else keys,
         "unseal_shares": 1 if auto else shares,
         "unseal_threshold": 1 if auto else threshold,
-        "recovery_keys_b64": given if auto else [],
+        "recovery_keys_b64": keys if auto else [],
         "recovery_keys_shares": shares if auto else 0,
         "recovery_keys_threshold": threshold if auto else 0,
-        "root_token": answer.get("root_token"),
+        "root_token": response.get("root_token"),
     }
 
 
@@ -80,7 +80,7 @@ def wait_initialized(
     sleep: Callable[[float], None] = time.sleep,
     monotonic: Callable[[], float] = time.monotonic,
 ) -> None:
-    """Wait until a fresh node has joined its cluster, at most timeout seconds. Raises VaultError."""
+    """Wait up to `timeout` seconds for a fresh node to join its cluster. Raises VaultError."""
     deadline = monotonic() + timeout
     while not is_initialized(client) and monotonic() < deadline:
         sleep(0.25)
@@ -174,8 +174,7 @@ def step_down(
     """Make the leader step down, and wait until it reports the new leader.
 
     Args:
-        timeout: timeout in seconds of the wait for the new leader. Vault excludes the old one from the election for 10
-            s.
+        timeout: seconds to wait for the new leader. Vault excludes the old leader from the election for 10 s.
 
     Returns:
         The address of the new leader.
@@ -184,15 +183,15 @@ def step_down(
         VaultUnreachableError: there was no new leader before the timeout.
         VaultError: the request failed, for example because the token has no permission.
     """
-    # If a listener redacts addresses, only a redirect has the address of the leader. For a moment, it may be the old
-    # one.
+    # If a listener redacts addresses, only a redirect reveals the leader's address. The redirect may briefly point to
+    # the old leader.
     before = client.connection.url
     client.request("PUT", "sys/step-down")
     deadline = monotonic() + timeout
     while True:
-        answer = client.request("GET", "sys/leader")
-        if not answer.get("is_self"):
-            address = str(answer.get("leader_address") or "") or client.redirected_leader()
+        response = client.request("GET", "sys/leader")
+        if not response.get("is_self"):
+            address = str(response.get("leader_address") or "") or client.redirected_leader()
             if address and address.rstrip("/") != before.rstrip("/"):
                 return address
         if monotonic() >= deadline:

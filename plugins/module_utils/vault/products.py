@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The differences between Vault and OpenBao, and between their versions, that this collection depends on.
 
-"Tried" marks versions on which a difference was observed. The others are from release notes and source code.
+"Tested" marks versions on which a difference was observed. The others are from release notes and source code.
 """
 
 from __future__ import annotations
@@ -15,35 +15,37 @@ from typing import Any, Optional
 VAULT, OPENBAO = "Vault", "OpenBao"
 
 GENERATE_ROOT_REFUSED_SINCE = {OPENBAO: (2, 5, 3), VAULT: (2, 0, 0)}
-"""Refuses ``sys/generate-root`` without a token unless its configuration allows it: OpenBao 2.6.2 answers 405 (tried),
-Vault 2 answers 403. Since CVE-2026-5807."""
+"""First versions that refuse ``sys/generate-root`` without a token by default (CVE-2026-5807).
+
+OpenBao 2.6.2 returns 405 (tested), and Vault 2 returns 403.
+"""
 
 STANDBY_READS_SINCE = {OPENBAO: (2, 5)}
-"""Standby nodes answer reads, unless disable_standby_reads is set, which needs a token to read.
+"""First versions whose standbys serve reads unless disable_standby_reads is set (reading it requires a token).
 
-After a restore, they have the old mounts until a restart, and return 404 for some tokens (tried with 2.6.2).
+After a restore, they have the old mounts until a restart, and return 404 for some tokens (tested with 2.6.2).
 """
 
 SEAL_TYPE_SINCE = {OPENBAO: (2, 4), VAULT: (1, 15)}
-"""``sys/seal-status`` has the type of the seal.
+"""First versions in which ``sys/seal-status`` reports the seal type.
 
 In older versions, an initialized node with an auto-unseal reports the type of its recovery keys, ``shamir``.
 """
 
 
 def numbers(version: Optional[str]) -> tuple[int, ...]:
-    """Return the first three numbers of a version, without what follows a ``+``: ``2.0.1+ent`` is (2, 0, 1).
+    """Return the first three numbers of a version, ignoring any ``+`` suffix: ``2.0.1+ent`` is (2, 0, 1).
 
-    For None and for a text without a number, the tuple is empty, which is older than all versions.
+    For None and for a string without numbers, the tuple is empty and sorts before all versions.
     """
     return tuple(int(number) for number in re.findall(r"\d+", (version or "").partition("+")[0])[:3])
 
 
 def product_of(version: Optional[str], health: Mapping[str, Any]) -> Optional[str]:
-    """Return VAULT or OPENBAO, None if neither the version nor the field ``enterprise`` is reported.
+    """Return VAULT or OPENBAO, or None if neither the version nor the field ``enterprise`` is reported.
 
-    OpenBao began with 2.0, as a fork of Vault 1.14. Vault has the field ``enterprise`` in sys/health since 1.16, and so
-    in every version that has a number of OpenBao's (tried with Vault 1.21.0, OpenBao 2.6.2 and 2.7.2).
+    OpenBao began with 2.0, as a fork of Vault 1.14. Vault has reported ``enterprise`` in sys/health since 1.16, which
+    covers every version number that the two products share (tested with Vault 1.21.0, OpenBao 2.6.2 and 2.7.2).
     """
     if "enterprise" in health:
         # A listener may redact the version.
@@ -59,7 +61,7 @@ def refuses_generate_root(product: Optional[str], version: Optional[str]) -> boo
 
 
 def answers_reads_on_standby(product: Optional[str], version: Optional[str]) -> bool:
-    """Return whether standby nodes answer reads by default."""
+    """Return whether standby nodes serve reads by default."""
     return _is_since(STANDBY_READS_SINCE, product, version)
 
 

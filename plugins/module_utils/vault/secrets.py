@@ -51,7 +51,7 @@ def prove(client: VaultClient, path: str, values: bool = False, revoke_lease: bo
         revoke_lease: False keeps a dynamic secret valid, for a caller that uses it.
 
     Returns:
-        The result. If the secret is missing or permission is denied, `problem` has the reason.
+        The result. If the secret is missing or permission is denied, `problem` contains the reason.
 
     Raises:
         VaultError: the server is unavailable (unreachable or sealed), or the token is not valid.
@@ -65,22 +65,22 @@ def prove(client: VaultClient, path: str, values: bool = False, revoke_lease: bo
             prefix = str(mount["path"])
             inner = path[len(prefix) :]
             read_path = path if inner.startswith("data/") else f"{prefix}data/{inner}"
-        answer = client.request("GET", read_path)
+        response = client.request("GET", read_path)
     except VaultPermissionError as error:
         return SecretProof(path, False, problem=str(error))
     except VaultApiError as error:
         if error.status == 307:
-            # The standby has no connection to the leader yet, for example after its start.
+            # The standby has no connection to the leader yet, for example just after startup.
             raise
         if error.status == 404:
             return SecretProof(path, False, problem=f"The secret {path} does not exist at {client.connection.url}.")
         return SecretProof(path, False, problem=str(error))
-    data = answer.get("data") or {}
+    data = response.get("data") or {}
     version = None
     if kv2:
         version = (data.get("metadata") or {}).get("version")
         data = data.get("data") or {}
-    lease = answer.get("lease_id") or None
+    lease = response.get("lease_id") or None
     revoked = _revoke(client, lease) if lease and revoke_lease else None
     return SecretProof(
         path,
@@ -92,7 +92,7 @@ def prove(client: VaultClient, path: str, values: bool = False, revoke_lease: bo
         values=data if values else None,
         kind="kv2" if kv2 else ("dynamic" if lease else "kv1"),
         lease_id=lease,
-        lease_duration=answer.get("lease_duration") if lease else None,
+        lease_duration=response.get("lease_duration") if lease else None,
         lease_revoked=revoked,
         version=version,
     )

@@ -25,7 +25,7 @@ from ..host.owned_files import Content, put, read
 from .errors import VaultConfigError
 
 STAGE = "@STAGE@"
-"""Placeholder for the temporary folder, which has the certificates by their names, and `data`."""
+"""Placeholder for the temporary folder, which contains the certificate files and the `data` folder."""
 LONGEST = 1024 * 1024
 """Maximum number of bytes to read from an existing file."""
 HIDDEN = "(hidden)\n"
@@ -34,7 +34,7 @@ HIDDEN = "(hidden)\n"
 # check reports any telemetry as an incomplete Stackdriver configuration.
 _SKIPPED = ("Check Disk Usage", "Check Telemetry")
 _COLOR = re.compile(r"\x1b\[[0-9;]*m")
-# For Vault, an unknown option is only a warning. But it ignores such an option, which may be misspelled.
+# Vault only warns about an unknown option and ignores it. Treat this as an error, because it may be a typo.
 _UNKNOWN = "Unknown or unsupported"
 _PROBLEM = re.compile(rf"failure \] .+: |{_UNKNOWN}")
 
@@ -78,10 +78,10 @@ class Text(NamedTuple):
 
 
 class Wanted(NamedTuple):
-    """The wanted files and folders.
+    """The desired files and folders.
 
     Attributes:
-        program: path of Vault. If it does not exist, there is no validation.
+        program: path to the Vault binary. If it does not exist, validation is skipped.
         user: the user that runs Vault.
         folders: folders to create, in this order.
         certificates: the CA certificate, the server's certificate and its private key.
@@ -115,10 +115,10 @@ class _File(NamedTuple):
 
 
 class ServerFiles:
-    """The files of the Vault server of this host.
+    """The Vault server files on this host.
 
     Args:
-        wanted: the wanted files and folders.
+        wanted: the desired files and folders.
         run: function that runs a program.
         root: uid and gid of root.
         check: True for check mode, which validates the files but changes nothing.
@@ -128,7 +128,7 @@ class ServerFiles:
         self._wanted, self._run, self._root, self._check = wanted, run, root, check
 
     def apply(self) -> Outcome:
-        """Validate everything, then write the files that differ, the unit last.
+        """Validate everything, then write the files that differ. The systemd unit is written last.
 
         Raises VaultConfigError and FileError.
         """
@@ -149,7 +149,7 @@ class ServerFiles:
         return Outcome(changed + [file.path for file in todo], [_diff(file, before[file.path]) for file in todo])
 
     def newer_than(self, started_file: str) -> bool:
-        """Return whether the program, or a file that it reads only at its start, is newer than `started_file`.
+        """Return whether the program, or a file that it reads only at startup, is newer than `started_file`.
 
         The time of `started_file` only counts if root owns the file. Otherwise Vault's user could prevent restarts.
         """
@@ -219,9 +219,9 @@ class ServerFiles:
         code, out, err = self._run([*transient, *environment, *diagnose, f"-config={stage}/vault.hcl"])
         # Exit code 2: there are only warnings.
         if code not in (0, 2) or _UNKNOWN in out:
-            said = "; ".join(problems(out)) or (out + err).strip()
+            output = "; ".join(problems(out)) or (out + err).strip()
             raise VaultConfigError(
-                f"Vault refuses the new configuration {self._wanted.config.path}: {said.replace(stage, 'STAGE')}. "
+                f"Vault refuses the new configuration {self._wanted.config.path}: {output.replace(stage, 'STAGE')}. "
                 "The current configuration was not touched."
             )
 
@@ -231,8 +231,8 @@ class ServerFiles:
         put(unit, Content(self._wanted.unit.content.encode(), 0o644, *self._root))
         code, out, err = self._run(["systemd-analyze", "verify", unit])
         if code != 0:
-            said = (out + err).strip().replace(unit, self._wanted.unit.path)
-            raise VaultConfigError(f"systemd refuses the new unit: {said[-1500:]} Nothing was changed.")
+            output = (out + err).strip().replace(unit, self._wanted.unit.path)
+            raise VaultConfigError(f"systemd refuses the new unit: {output[-1500:]} Nothing was changed.")
 
 
 def account(name: str, *, check: bool = False) -> Account:

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Check from outside whether Prometheus and Alertmanager can send alerts, and notify if not.
 
-Prometheus must be ready, and Alertmanager must have the alert that always fires. Sources: Prometheus' documentation,
+Prometheus must be ready, and Alertmanager must receive the always-firing alert. Sources: Prometheus' documentation,
 "Management API"; Alertmanager's OpenAPI description of its API v2, GET /alerts.
 """
 
@@ -29,7 +29,7 @@ from ..notify import delivery, spool, transport
 LONGEST_STEP = 60.0
 """Maximum seconds that one run adds to the duration of a failure, so that time when the host was off does not count."""
 REPORTED = 1e9
-"""Seconds; marks a failure that was reported. It lasts until the target is healthy, even if the problem changes."""
+"""Sentinel duration for a reported failure. It is kept until the target is healthy, even if the problem changes."""
 
 Fetch = Callable[..., transport.Answer]
 
@@ -64,14 +64,14 @@ class Settings(NamedTuple):
     """The configuration.
 
     Attributes:
-        state_directory: for the state between runs, and the lock.
+        state_directory: directory for the state between runs, and the lock.
         targets: servers to check.
         alert: name of the alert that always fires.
         grace_period: seconds for which a server may be unavailable, so that a restart causes no alert.
         heartbeat_age: maximum age of the alert in seconds, since Prometheus last sent it. Prometheus sends it every
-            minute. After a restart it sends it first before it has discovered Alertmanager (tested), which may leave a
+            minute. After a restart the first attempt precedes Alertmanager discovery (tested), which may leave a
             gap of more than two minutes.
-        timeout: of one request in seconds.
+        timeout: request timeout in seconds.
         reminder: seconds after which an ongoing failure is reported again.
         delivery: webhooks to notify.
     """
@@ -104,9 +104,9 @@ class Settings(NamedTuple):
         if not given["alertmanager"]:
             raise ConfigError("The configuration's alertmanager is empty. Add at least one server to check.")
         keys = [target.key for target in targets]
-        twice = next((key for key in keys if keys.count(key) > 1), None)
-        if twice:
-            raise ConfigError(f"The configuration names {twice!r:.100} twice.")
+        duplicate = next((key for key in keys if keys.count(key) > 1), None)
+        if duplicate:
+            raise ConfigError(f"The configuration names {duplicate!r:.100} twice.")
         if not re.fullmatch(r"[A-Za-z_][A-Za-z0-9_]*", given["alert"]):
             raise ConfigError("The configuration's alert must be an alert name of letters, digits and '_'.")
         webhooks = delivery.Options.from_config(given["delivery"], version)
@@ -143,14 +143,14 @@ def check(target: Target, settings: Settings, now: float, fetch: Fetch = transpo
     path = "/-/ready" if target.kind == "prometheus" else f"/api/v2/alerts?filter=alertname%3D%22{settings.alert}%22"
     title = f"{target.kind.capitalize()} {target.name}"
     try:
-        answer = fetch(target.url + path, target.ca_cert, settings.timeout)
+        response = fetch(target.url + path, target.ca_cert, settings.timeout)
     except transport.HttpError as error:
         if error.kind == "ca":
             return Health(blind=f"{title} could not be checked: {error}")
         return Health(f"{title} cannot be reached: {error}", settings.grace_period)
-    if answer.status != 200:
-        return Health(f"{title} is not ready (it answered {answer.status}).", settings.grace_period)
-    return Health() if target.kind == "prometheus" else _check_heartbeat(title, answer.body, settings, now)
+    if response.status != 200:
+        return Health(f"{title} is not ready (it answered {response.status}).", settings.grace_period)
+    return Health() if target.kind == "prometheus" else _check_heartbeat(title, response.body, settings, now)
 
 
 def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) -> Health:
@@ -163,18 +163,18 @@ def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) ->
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         trouble = f"{title} returned no list of alerts ({type(error).__name__}). Check its URL."
         return Health(trouble, settings.grace_period)
-    labels = sorted({str(whose) for _state, _updated, whose in alerts if whose})
+    labels = sorted({str(sender) for _state, _updated, sender in alerts if sender})
     # Without the label, the alerts of several servers cannot be distinguished.
     names: list[Optional[str]] = [one.name for one in settings.targets if labels and one.kind == "prometheus"]
-    for whose in names or [None]:
-        name = f"alert {settings.alert}" + (f" of the Prometheus {whose}" if whose else "")
-        mine = [one for one in alerts if whose in (None, one[2])]
-        if not mine:
-            # Alertmanager loses its alerts in a restart, until Prometheus sends them again.
-            why = f"it has only the alert of {', '.join(labels)}. " if whose else ""
+    for sender in names or [None]:
+        name = f"alert {settings.alert}" + (f" of the Prometheus {sender}" if sender else "")
+        matching = [one for one in alerts if sender in (None, one[2])]
+        if not matching:
+            # Alertmanager loses its alerts on restart, until Prometheus sends them again.
+            why = f"it has only the alert of {', '.join(labels)}. " if sender else ""
             trouble = f"{title} has no {name}: {why}Prometheus does not send it, or does not evaluate its rules."
             return Health(trouble, settings.heartbeat_age)
-        active = [updated for state, updated, _whose in mine if state != "suppressed"]
+        active = [updated for state, updated, _sender in matching if state != "suppressed"]
         if not active:
             return Health(f"{title} has the {name} silenced or inhibited. Remove the silence.")
         age = now - max(active)
@@ -198,9 +198,9 @@ def judge(
     """Return the duration of each failure in seconds by target key, and the findings.
 
     Args:
-        before: the durations from the last run. A failure of a target that is not in it is reported immediately.
-        elapsed: seconds since then.
-        results: by target.
+        before: the durations from the last run. A failing target with no previous entry is reported immediately.
+        elapsed: seconds since the last run.
+        results: check results by target.
     """
     failing: dict[str, float] = {}
     findings: list[Finding] = []
@@ -243,7 +243,7 @@ def run(
 ) -> dict[str, Any]:
     """Check the targets, save the state, notify, and return the report. Its `problem` is None if everything succeeded.
 
-    An alert that a destination refused is a problem of the run, because the destination does not get it again.
+    An alert that a destination refused fails the run, because the alert is not resent to that destination.
 
     Raises BusyError if another run is in progress, ConfigError and FileError if the run could not start.
     """
@@ -269,13 +269,13 @@ def run(
         def save() -> None:
             memory.save(settings.memory)
 
-        # Save the failure before sending. If the disk is full, send nevertheless.
+        # Save the failure before sending. If the disk is full, send anyway.
         try:
             save()
         except FileError as error:
             problems.append(str(error))
         with suppress(FileError):
-            # This includes events of a killed run. The spool recognizes each event by its ID.
+            # This includes events from a killed run. The spool recognizes each event by its ID.
             report["delivery"] = delivery.deliver(
                 memory.pending, "unconfigured", memory.delivery, settings.delivery, save, clock, post=post
             )

@@ -1,11 +1,12 @@
 ---
 argument_specs:
   main:
-    short_description: Configure the receivers and routes of Alertmanager
+    short_description: Configure Alertmanager receivers and routes
     description:
-      - Writes the whole configuration of Alertmanager, checks it with amtool, reloads Alertmanager, and verifies that it
+      - Writes the entire Alertmanager configuration, checks it with amtool, reloads Alertmanager, and verifies that it
         uses the configuration.
-      - Critical alerts go to every receiver that is named for them. C(Watchdog) goes to an external dead man's switch.
+      - Critical alerts go to every receiver in O(alertmanager_routes_critical). C(Watchdog) goes to an external dead
+        man's switch.
       - C(docs/guides/alert-routes.md) has examples.
     options:
       alertmanager_routes_state:
@@ -15,9 +16,9 @@ argument_specs:
         default: present
       alertmanager_routes_receivers:
         description: >-
-          Receivers by name, with the options of O(custodes.security_dr.alertmanager_config#module:receivers). The C(type)
-          is C(webhook), C(heartbeat), C(slack), C(pagerduty), C(opsgenie), C(jsm) or C(email). Each C(*_secret) is a name
-          in O(alertmanager_routes_secrets).
+          Receivers, keyed by name, with the options of O(custodes.security_dr.alertmanager_config#module:receivers).
+          The C(type) is C(webhook), C(heartbeat), C(slack), C(pagerduty), C(opsgenie), C(jsm) or C(email). Each
+          C(*_secret) is a name in O(alertmanager_routes_secrets).
         type: dict
         default: {}
       alertmanager_routes_default:
@@ -26,24 +27,26 @@ argument_specs:
         elements: str
         default: []
       alertmanager_routes_critical:
-        description: Names of the receivers for critical alerts. One is required. Two that share no infrastructure are better.
+        description: >-
+          Names of the receivers for critical alerts. At least one is required. Two receivers on separate infrastructure
+          are recommended.
         type: list
         elements: str
         default: []
       alertmanager_routes_watchdog:
-        description: Names of the receivers that get C(Watchdog) once a minute, of the type C(heartbeat) or C(webhook).
+        description: Names of the receivers that get C(Watchdog) once a minute. Their type must be C(heartbeat) or C(webhook).
         type: list
         elements: str
         default: []
       alertmanager_routes_secrets:
-        description: Secrets by name. The role writes them to files that only Alertmanager's group can read.
+        description: Secrets, keyed by name. The role writes them to files that only Alertmanager's group can read.
         type: dict
         no_log: true
         default: {}
       alertmanager_routes_smtp:
         description: >-
-          Mail options C(smarthost), C(from), C(hello), C(auth_username), C(auth_identity), C(require_tls), and
-          C(auth_password_secret), a name in O(alertmanager_routes_secrets).
+          SMTP settings. The keys are C(smarthost), C(from), C(hello), C(auth_username), C(auth_identity),
+          C(require_tls), and C(auth_password_secret) (the name of an entry in O(alertmanager_routes_secrets)).
         type: dict
         default: {}
       alertmanager_routes_install:
@@ -52,18 +55,18 @@ argument_specs:
         default: false
       alertmanager_routes_peers:
         description: >-
-          C(HOST:9094) of every Alertmanager, including this one. Without it, each Alertmanager sends every notification.
-          Only with O(alertmanager_routes_install) on Debian and Ubuntu. A change restarts Alertmanager. If it does not
-          start, the role restores the previous peers.
+          C(HOST:9094) of every Alertmanager, including this one. If the list is empty, each Alertmanager sends every
+          notification. Requires O(alertmanager_routes_install), and is supported only on Debian and Ubuntu. A change
+          restarts Alertmanager. If it does not start, the role restores the previous peers.
         type: list
         elements: str
         default: []
       alertmanager_routes_config_file:
-        description: Path of Alertmanager's configuration.
+        description: Path to the Alertmanager configuration file.
         type: path
         default: /etc/prometheus/alertmanager.yml
       alertmanager_routes_amtool:
-        description: Path of amtool, which checks the configuration.
+        description: Path to amtool, which checks the configuration.
         type: str
         default: amtool
       alertmanager_routes_service:
@@ -75,7 +78,9 @@ argument_specs:
         type: str
         default: prometheus
       alertmanager_routes_reload:
-        description: Whether to reload Alertmanager, and to verify that it uses the configuration. Otherwise, reload it yourself.
+        description: >-
+          Whether to reload Alertmanager, and to verify that it uses the configuration. If V(false), you must reload
+          Alertmanager manually.
         type: bool
         default: true
       alertmanager_routes_url:
@@ -83,5 +88,5 @@ argument_specs:
         type: str
         default: http://127.0.0.1:9093
       alertmanager_routes_ca_cert:
-        description: CA certificates for an C(https) URL. The default is the system's.
+        description: CA certificates for an C(https) URL. Defaults to the system trust store.
         type: path

@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: the custodes.security_dr authors
-  description: Configures the receivers and routes of Alertmanager, with two paths for critical alerts and a heartbeat
+  description: Configures Alertmanager receivers and routes, with two paths for critical alerts and a heartbeat
   license: GPL-3.0-or-later
   min_ansible_version: "2.19"
   platforms:

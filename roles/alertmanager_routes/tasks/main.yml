@@ -18,7 +18,7 @@
   when: alertmanager_routes_install | bool and alertmanager_routes_state == 'present'
   register: __alertmanager_routes_installed
 
-- name: Configure the peers of Alertmanager
+- name: Configure the Alertmanager peers
   ansible.builtin.import_tasks: peers.yml
   when: alertmanager_routes_install | bool and alertmanager_routes_service | length > 0
 

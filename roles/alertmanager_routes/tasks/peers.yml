@@ -1,5 +1,5 @@
 ---
-# The role uses a drop-in, because the package's file with arguments belongs to the operator.
+# The role uses a drop-in, because the operator manages the package's arguments file.
 - name: Check whether the drop-in exists
   ansible.builtin.stat:
     path: "{{ __alertmanager_routes_drop_in }}"
@@ -29,7 +29,7 @@
 
 - name: Set the peers and restart Alertmanager, with a rollback on failure
   block:
-    - name: Create the directory of drop-ins
+    - name: Create the drop-in directory
       ansible.builtin.file:
         path: "{{ __alertmanager_routes_drop_in | dirname }}"
         state: directory
@@ -60,13 +60,13 @@
       when: (__alertmanager_routes_peers_changed and not ansible_check_mode) or __alertmanager_routes_peers_stale # noqa: no-handler
       register: __alertmanager_routes_restarted
 
-    # systemd also reports success for a process that ends a moment later.
+    # systemd also reports success for a process that exits a moment later.
     - name: Wait until Alertmanager answers
       ansible.builtin.uri:
         url: "{{ alertmanager_routes_url }}/-/ready"
         ca_path: "{{ alertmanager_routes_ca_cert | default(omit, true) }}"
         use_proxy: false
-        # 401 is an answer as well: Alertmanager runs, and asks for a password.
+        # A 401 response also shows that Alertmanager is running.
         status_code: [200, 401]
       retries: 30
       delay: 1

@@ -17,27 +17,27 @@ ca_rotation_key_type: rsa
 ca_rotation_old_file: ""
 ca_rotation_new_file: ""
 
-# Hosts that have to trust the root, and the file to verify their trust stores with.
+# Hosts that must trust the root, and the file to verify their trust stores with.
 ca_rotation_hosts: all
 ca_rotation_bundle: /etc/ssl/certs/ca-certificates.crt
 ca_rotation_trust_role: custodes.security_dr.trust_store
 
-# All servers with a certificate of this authority.
+# All servers that use a certificate from this CA.
 ca_rotation_endpoints: []
 ca_rotation_wait: 60
 
 # Test certificates to request from Vault: role, name, and mount if it is not ca_rotation_mount.
 ca_rotation_probes: []
 
-# Task files of the operator, on the controller.
+# Custom task files on the controller.
 ca_rotation_activate_tasks: ""
 ca_rotation_reissue_tasks: ""
 ca_rotation_reissue_services: []
 ca_rotation_cert_manager: []
 
-# Name of the old root, typed by the operator when no certificate of it is in use.
+# To retire the old root, set this to its name once none of its certificates are in use.
 ca_rotation_retire: ""
 
-# Directory on the controller for the roots, the trust stores of the hosts, and the state of the reissue. It contains no
+# Directory on the controller for the roots, copies of the hosts' trust stores, and the reissuance state. It contains no
 # secrets. Keep it until the rotation is complete.
 ca_rotation_directory: "{{ lookup('ansible.builtin.env', 'PWD') }}/ca-rotation"

@@ -3,7 +3,8 @@ argument_specs:
   main:
     short_description: Rotate the root of a certificate authority, or recover from its loss
     description:
-      - Fails, because playbooks run the steps of this role. All other entry points have the same options.
+      - This entry point always fails. Use the playbooks, which run the role's steps in order. All other entry points
+        have the same options.
     options: {}
   preflight:
     short_description: Check the options of a rotation
@@ -13,7 +14,7 @@ argument_specs:
       ca_rotation_provider:
         description:
           - With V(vault_pki), Vault creates, activates and retires the root.
-          - With V(files), for every other authority such as step-ca, the operator creates and activates the root.
+          - Use V(files) for any other CA, such as step-ca. You then create and activate the root yourself.
         type: str
         choices: [vault_pki, files]
         default: vault_pki
@@ -45,7 +46,7 @@ argument_specs:
         type: str
         default: 87600h
       ca_rotation_key_type:
-        description: Key type of the root that Vault creates, RSA with 4096 bits or EC P-384.
+        description: Key type of the root that Vault creates, either 4096-bit RSA or EC P-384.
         type: str
         choices: [rsa, ec]
         default: rsa
@@ -58,7 +59,7 @@ argument_specs:
         type: str
         default: ""
       ca_rotation_hosts:
-        description: Inventory pattern of the hosts that have to trust the root.
+        description: Inventory pattern of the hosts that must trust the root.
         type: str
         default: all
       ca_rotation_bundle:
@@ -73,18 +74,17 @@ argument_specs:
         default: custodes.security_dr.trust_store
       ca_rotation_endpoints:
         description:
-          - All servers with a certificate of this authority, in the format of C(endpoints) of
+          - All servers that use a certificate from this CA, in the same format as the C(endpoints) option of
             M(custodes.security_dr.tls_endpoint_info). The controller connects to them.
         type: list
         elements: dict
         default: []
       ca_rotation_wait:
-        description: Time for servers to present their new certificates, in seconds.
+        description: Time to wait for servers to present their new certificates, in seconds.
         type: int
         default: 60
       ca_rotation_probes:
-        description: Vault PKI roles that have to issue from the new root. The playbook requests a test certificate from
-          each.
+        description: Vault PKI roles that must issue from the new root. The playbook requests a test certificate from each.
         type: list
         elements: dict
         default: []
@@ -94,31 +94,31 @@ argument_specs:
             type: str
             required: true
           mount:
-            description: Mount path of the PKI secrets engine with the role. Defaults to C(ca_rotation_mount).
+            description: Mount path of the PKI secrets engine that contains the role. Defaults to C(ca_rotation_mount).
             type: str
           name:
-            description: DNS name of the test certificate. The role has to allow it.
+            description: DNS name of the test certificate. The role must allow it.
             type: str
             required: true
       ca_rotation_activate_tasks:
-        description: Task file that makes the authority sign with the new root. It runs on the controller. With
-          V(vault_pki) it runs after Vault has activated the root, for example to re-sign an intermediate in another
-          mount. It has to be idempotent.
+        description: >-
+          Task file that makes the CA sign with the new root. It runs on the controller. With V(vault_pki) it runs after
+          Vault has activated the root, for example to re-sign an intermediate in another mount. It must be idempotent.
         type: str
         default: ""
       ca_rotation_reissue_tasks:
-        description: Task file that renews the certificates of a host. It runs on each host and has to be idempotent.
+        description: Task file that renews the certificates of a host. It runs on each host and must be idempotent.
         type: str
         default: ""
       ca_rotation_reissue_services:
-        description: Services that the role restarts after the renewal. Usually a host or group variable.
+        description: Services that the role restarts after the renewal. This is usually set as a host or group variable.
         type: list
         elements: str
         default: []
       ca_rotation_cert_manager:
         description:
-          - Certificate resources of cert-manager to reissue. The controller needs access to Kubernetes. Implemented
-            from the documentation of cert-manager, not tested on a cluster.
+          - List of cert-manager Certificate resources to reissue. The controller needs access to Kubernetes. This
+            feature follows the cert-manager documentation, but has not been tested on a cluster.
         type: list
         elements: dict
         default: []
@@ -132,12 +132,15 @@ argument_specs:
             type: str
             required: true
       ca_rotation_retire:
-        description: Name of the old root, as confirmation to retire it. If empty, the old root stays.
+        description: >-
+          Set this to the name of the old root to confirm that you want to retire it. If empty, the old root remains
+          trusted.
         type: str
         default: ""
       ca_rotation_directory:
-        description: Directory on the controller for the roots, the trust stores of the hosts, and the state of the
-          reissue. Keep it until the rotation is complete.
+        description: >-
+          Directory on the controller for the roots, copies of the hosts' trust stores, and the reissuance state. Keep
+          it until the rotation is complete.
         type: path
   recover:
     short_description: Read the root of a rebuilt authority
@@ -168,7 +171,7 @@ argument_specs:
     description: A step of C(playbooks/rotate_root_ca.yml) and C(playbooks/recover_ca.yml).
     options: *options
   cert_manager:
-    short_description: Reissue certificates of cert-manager
+    short_description: Reissue cert-manager certificates
     description: A step of C(playbooks/rotate_root_ca.yml) and C(playbooks/recover_ca.yml).
     options: *options
   census:

@@ -25,7 +25,7 @@
   loop_control:
     label: "{{ item.role }}"
   register: __ca_rotation_probed
-  # Only a test: the private key is discarded.
+  # This is only a test, and the private key is discarded.
   changed_when: false
 
 - name: Fail if a Vault role does not issue from the new root

@@ -5,7 +5,7 @@
     fail_msg: "The trust stores of these hosts were not verified: {{ __ca_rotation_unverified | join(', ') }}. Run the playbook again without --limit."
     quiet: true
 
-- name: Wait until every server leads to the new root
+- name: Wait until every server certificate chains to the new root
   custodes.security_dr.tls_endpoint_info:
     endpoints: "{{ ca_rotation_endpoints }}"
     ca_cert: "{{ __ca_rotation_files }}/new.pem"

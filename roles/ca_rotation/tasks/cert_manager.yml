@@ -1,6 +1,6 @@
 ---
-# A separate file, because only these tasks need the collection kubernetes.core. cert-manager reissues a certificate
-# when its Secret is missing (documentation of cert-manager, "Certificate resource"). Running pods keep the mounted
+# This file is separate because only these tasks need the kubernetes.core collection. cert-manager reissues a certificate
+# when its Secret is missing (see the cert-manager documentation, "Certificate resource"). Running pods keep the mounted
 # certificate meanwhile.
 - name: Reissue the certificates unless they are already from the new root
   when: __ca_rotation_due

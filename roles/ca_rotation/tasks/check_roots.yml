@@ -17,7 +17,7 @@
     label: "{{ item.key }}.pem"
   vars:
     __ca_rotation_kept: "{{ __ca_rotation_files }}/{{ item.key }}.pem"
-  # A lookup is cheaper than the module, and a continued run has the files already.
+  # A lookup is cheaper than the module, and the files already exist in a resumed run.
   when: __ca_rotation_kept is not ansible.builtin.file or lookup('ansible.builtin.file', __ca_rotation_kept) != item.value | trim
 
 - name: Verify the roots
@@ -58,7 +58,7 @@
     fail_msg: "No host in the inventory matches ca_rotation_hosts ({{ ca_rotation_hosts }}). No host was changed. Correct the pattern."
     quiet: true
 
-- name: Find the servers that do not lead to the new root yet
+- name: Find the servers that do not chain to the new root yet
   custodes.security_dr.tls_endpoint_info:
     endpoints: "{{ ca_rotation_endpoints }}"
     ca_cert: "{{ __ca_rotation_files }}/new.pem"

@@ -1,5 +1,5 @@
 ---
-# For a host or for a Certificate resource. This has to be the last step, because __ca_rotation_due reads the file.
+# This task applies to a host or a Certificate resource. This must be the last step, because __ca_rotation_due reads the file.
 - name: Write the fingerprint of the new root to the state file
   ansible.builtin.copy:
     content: "{{ hostvars['localhost'].__ca_rotation_roots.new }}\n"

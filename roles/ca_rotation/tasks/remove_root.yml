@@ -3,7 +3,7 @@
   ansible.builtin.include_role:
     name: "{{ ca_rotation_trust_role }}"
   vars:
-    # Only the fields that the module reads, so that the chains of all servers are not copied to each host.
+    # Pass only the fields that the module reads, so that the chains of all servers are not copied to each host.
     trust_store_census: >-
       {{ hostvars['localhost'].__ca_rotation_census.results | map(attribute='certificates') | flatten | map('dict2items')
       | map('selectattr', 'key', 'in', ['name', 'anchor', 'checked_at', 'reason']) | map('items2dict') | list }}

@@ -16,7 +16,7 @@
     name: "{{ ca_rotation_trust_role }}"
   vars:
     trust_store_roots: "{{ __ca_rotation_others + __ca_rotation_wanted | rejectattr('name', 'in', __ca_rotation_left_out) | list }}"
-  # When the old root is being removed, hosts that have the new root are complete. Only hosts that were added later need
+  # When the old root is being removed, hosts that have the new root need no changes. Only hosts that were added later need
   # this step. If an interrupted run removed the old root from some stores only, the last steps of the playbook remove
   # the rest.
   when: not (__ca_rotation_retiring and __ca_rotation_has_new)

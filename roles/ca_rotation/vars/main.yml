@@ -23,8 +23,8 @@ __ca_rotation_has: >-
 __ca_rotation_has_old: "{{ __ca_rotation_body.old is defined and __ca_rotation_body.old in __ca_rotation_has }}"
 __ca_rotation_has_new: "{{ __ca_rotation_body.new in __ca_rotation_has }}"
 __ca_rotation_left_out: "{{ [ca_rotation_old] if __ca_rotation_skip_old and not __ca_rotation_has_old else [] }}"
-# Records the root that a host was reissued for. The survey is not sufficient: a host may have certificates without an
-# endpoint.
+# Records the root under which a host's certificates were reissued. The endpoint scan is not sufficient: a host may have
+# certificates without an endpoint.
 __ca_rotation_state_file: "{{ __ca_rotation_files }}/{{ inventory_hostname }}.reissued"
 __ca_rotation_due: >-
   {{ hostvars['localhost'].__ca_rotation_survey.problems | length > 0 or __ca_rotation_state_file is not ansible.builtin.file
@@ -37,7 +37,7 @@ __ca_rotation_unverified: >-
   {{ groups['ca_rotation_clients'] | reject('in', groups['ca_rotation_clients'] | map('extract', hostvars)
   | selectattr('__ca_rotation_proof', 'defined') | selectattr('__ca_rotation_proof.problems', 'defined')
   | selectattr('__ca_rotation_proof.problems', 'eq', []) | map(attribute='inventory_hostname')) | list }}
-# The other roots of the operator stay in the list, because a bundle contains exactly the listed roots.
+# The operator's other roots stay in the list, because a bundle contains exactly the listed roots.
 __ca_rotation_others: >-
   {{ hostvars[inventory_hostname].trust_store_roots | default([]) | rejectattr('name', 'in', [ca_rotation_old, ca_rotation_new])
   | list }}

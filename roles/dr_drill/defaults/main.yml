@@ -10,20 +10,20 @@ dr_drill_environment: ""
 dr_drill_confirm: ""
 # {begin: "2026-11-27T20:00Z", end: "2026-11-27T22:00Z"}. A drill does not start outside this maintenance window.
 dr_drill_window: {}
-# Folder of the records on the controller. Each drill has one record.
+# Directory on the controller that stores the drill records. Each drill has one record.
 dr_drill_records: "{{ lookup('ansible.builtin.env', 'PWD') }}/dr-drills"
 # Whether the drill aborts if a part fails.
 dr_drill_stop_on_failure: false
 # Seconds until the rollback timer on the host rolls a fault back.
 dr_drill_rollback_after: 600
-# Maximum number of seconds until a fault is in force, or until the service is healthy again.
+# Maximum number of seconds to wait for a fault to take effect, or for the service to recover.
 dr_drill_fault_wait: 60
 # Owner of new findings (default: the operator), and number of days until they are due.
 dr_drill_finding_owner: ""
 dr_drill_finding_days: 30
 # Findings of previous drills to close: [{id: F-20261127T221500Z-1, by: bob, text: "…"}]
 dr_drill_closed_findings: []
-# File for the textfile collector of node_exporter, on the controller.
+# Path on the controller to the metrics file for the node_exporter textfile collector.
 dr_drill_metrics_file: ""
 # Webhook requests for the start and the end: {start: {url: …, body: …}, end: {…}}. See docs/guides/dr-drill.md.
 dr_drill_hooks: {}
@@ -36,7 +36,7 @@ dr_drill_alertmanagers: []
 dr_drill_alertmanager_options: {}
 dr_drill_abort_labels: {severity: critical}
 dr_drill_abort_ignore: [Watchdog, DR_DRILL_TEST]
-# Seconds to wait before the next part until alerts caused by the drill have resolved.
+# Seconds to wait for alerts caused by the drill to resolve before the next part starts.
 dr_drill_settle: 180
 # Options of the module alert_receiver_info, to check that an alert arrived.
 dr_drill_receiver: {}

@@ -3,7 +3,8 @@ argument_specs:
   main:
     short_description: Fail, because a playbook runs this role
     description:
-      - Always fails, because a playbook runs the steps of this role. The other entry points have the options.
+      - This entry point always fails. Use the playbook, which runs the role's steps in order. The options are
+        documented under the other entry points.
     options: {}
   preflight:
     short_description: Check that the drill may start
@@ -12,7 +13,7 @@ argument_specs:
     options: &options
       dr_drill_parts:
         description:
-          - Parts to run. C(--tags) and C(--skip-tags) with the names of the parts reduce this list further.
+          - Parts to run. To narrow this list, pass part names to C(--tags) or C(--skip-tags).
         type: list
         elements: str
         default: ["vault", "logs", "certificates", "alerting", "host_detection", "monitoring"]
@@ -24,12 +25,12 @@ argument_specs:
         default: "rehearsal"
       dr_drill_operator:
         description:
-          - Name of the operator for the record. Required.
+          - Operator name to store in the drill record. Required.
         type: str
         default: ""
       dr_drill_reason:
         description:
-          - Reason for the drill, for the record.
+          - Reason for the drill. It is stored in the drill record.
         type: str
         default: ""
       dr_drill_environment:
@@ -39,17 +40,19 @@ argument_specs:
         default: ""
       dr_drill_confirm:
         description:
-          - Name of the environment again, as a confirmation. Required for O(dr_drill_mode=drill), unless the part V(vault) runs alone.
+          - Repeat the environment name here to confirm the drill. Required for O(dr_drill_mode=drill), unless you run
+            only the V(vault) part.
         type: str
         default: ""
       dr_drill_window:
         description:
-          - Maintenance window with C(begin) and C(end), UTC times such as V(2026-11-27T20:00Z). Required like O(dr_drill_confirm).
+          - Maintenance window. The C(begin) and C(end) keys are UTC times such as V(2026-11-27T20:00Z). Required
+            whenever O(dr_drill_confirm) is required.
         type: dict
         default: {}
       dr_drill_records:
         description:
-          - Folder of the records on the controller.
+          - Directory on the controller that stores the drill records.
         type: path
       dr_drill_stop_on_failure:
         description:
@@ -63,7 +66,7 @@ argument_specs:
         default: 600
       dr_drill_fault_wait:
         description:
-          - Maximum number of seconds until a fault is in force, or until the service is healthy again.
+          - Maximum number of seconds to wait for a fault to take effect, or for the service to recover.
         type: int
         default: 60
       dr_drill_finding_owner:
@@ -84,7 +87,7 @@ argument_specs:
         default: []
       dr_drill_metrics_file:
         description:
-          - File for the textfile collector of node_exporter, on the controller.
+          - Path on the controller to the metrics file for the node_exporter textfile collector.
         type: path
         default: ""
       dr_drill_hooks:
@@ -94,12 +97,13 @@ argument_specs:
         default: {}
       dr_drill_signature:
         description:
-          - Options of M(custodes.security_dr.drill_signature) to sign the records, such as C(method) and C(key). Empty does not sign.
+          - Options of M(custodes.security_dr.drill_signature) to sign the records, such as C(method) and C(key). If
+            empty, the records are not signed.
         type: dict
         default: {}
       dr_drill_reports:
         description:
-          - Whether to write C(report.html) and C(report.md) to the folder of the records.
+          - Whether to write C(report.html) and C(report.md) to the records directory.
         type: bool
         default: true
       dr_drill_alertmanagers:
@@ -115,7 +119,7 @@ argument_specs:
         default: {}
       dr_drill_abort_labels:
         description:
-          - Labels of real alerts. If an alert with these labels is firing before a part, the drill aborts.
+          - Labels that identify real alerts. If an alert with these labels is firing before a part, the drill aborts.
         type: dict
         default: {"severity": "critical"}
       dr_drill_abort_ignore:
@@ -126,7 +130,8 @@ argument_specs:
         default: ["Watchdog", "DR_DRILL_TEST"]
       dr_drill_settle:
         description:
-          - Seconds to wait before the next part until alerts caused by this drill have resolved. An alert that keeps firing aborts the drill.
+          - Seconds to wait for alerts caused by the drill to resolve before the next part starts. An alert that keeps
+            firing aborts the drill.
         type: int
         default: 180
       dr_drill_receiver:
@@ -136,7 +141,8 @@ argument_specs:
         default: {}
       dr_drill_vault_hosts:
         description:
-          - Hosts of the isolated DR cluster, with C(vault_api_addr). Vault must be installed, empty, and use the same seal as the snapshots.
+          - Hosts in the isolated DR cluster. Each host needs C(vault_api_addr). Vault must be installed, contain no
+            data, and use the same seal as the snapshots.
         type: list
         elements: str
       dr_drill_vault_unreachable:
@@ -147,33 +153,36 @@ argument_specs:
         default: []
       dr_drill_vault_objective:
         description:
-          - Maximum number of seconds until the canaries are readable at every node.
+          - Maximum number of seconds until the canaries are readable on every node.
         type: int
         default: 300
       dr_drill_vault_data_path:
         description:
-          - Data folder of Vault on the DR cluster. The drill deletes C(vault.db) and C(raft) in it.
+          - Vault data directory on the DR cluster. The drill deletes C(vault.db) and C(raft) in it.
         type: path
         default: "/opt/vault/data"
       dr_drill_logs_fault:
         description:
-          - Fault that stops the primary log backend - C(host), and C(systemd_unit), C(kubernetes) or C(commands) of M(custodes.security_dr.drill_fault).
+          - Fault that stops the primary log backend. Specify C(host) and one of the C(systemd_unit), C(kubernetes) or
+            C(commands) options of M(custodes.security_dr.drill_fault).
         type: dict
         default: {}
       dr_drill_logs_hosts:
         description:
-          - Hosts that log a line.
+          - Hosts on which the drill writes a test log line.
         type: list
         elements: str
         default: []
       dr_drill_logs_marker_file:
         description:
-          - Log file for the lines on these hosts. Its lines must be shipped to the backends. Empty uses the systemd journal.
+          - Log file that the test line is written to on each host. The file must be shipped to the backends. If empty,
+            the systemd journal is used.
         type: path
         default: ""
       dr_drill_logs_primary:
         description:
-          - Primary log backend, an entry of C(backends) of M(custodes.security_dr.log_marker_info).
+          - Primary log backend, in the same format as an entry in the C(backends) option of
+            M(custodes.security_dr.log_marker_info).
         type: dict
         default: {}
       dr_drill_logs_secondary:
@@ -183,7 +192,7 @@ argument_specs:
         default: {}
       dr_drill_logs_objective:
         description:
-          - Maximum number of seconds until a line is in the secondary backend.
+          - Maximum number of seconds for a test line to reach the secondary backend.
         type: int
         default: 30
       dr_drill_logs_backlog_wait:
@@ -198,13 +207,14 @@ argument_specs:
         default: {}
       dr_drill_certificates_endpoints:
         description:
-          - TLS endpoints that must stay valid, as C(endpoints) of M(custodes.security_dr.tls_endpoint_info). One of them gets the renewed certificate.
+          - TLS endpoints that must stay valid, in the same format as the C(endpoints) option of
+            M(custodes.security_dr.tls_endpoint_info). One of them gets the renewed certificate.
         type: list
         elements: dict
         default: []
       dr_drill_certificates_ca_cert:
         description:
-          - File with the root certificates that verify the endpoints, on the controller.
+          - Path on the controller to the root certificates used to verify the endpoints.
         type: path
         default: ""
       dr_drill_certificates_renew:
@@ -214,12 +224,12 @@ argument_specs:
         default: {}
       dr_drill_certificates_objective:
         description:
-          - Maximum number of seconds from the return of the CA to the new certificate.
+          - Maximum number of seconds from CA recovery until an endpoint presents the new certificate.
         type: int
         default: 120
       dr_drill_alerting_labels:
         description:
-          - Additional labels of the alert DR_DRILL_TEST, for its route in Alertmanager.
+          - Additional labels for the DR_DRILL_TEST alert, used to route it in Alertmanager.
         type: dict
         default: {"severity": "critical"}
       dr_drill_alerting_acknowledged:
@@ -229,17 +239,17 @@ argument_specs:
         default: false
       dr_drill_alerting_acknowledge_wait:
         description:
-          - Maximum number of seconds until the acknowledgment.
+          - Maximum number of seconds to wait for the acknowledgment.
         type: int
         default: 900
       dr_drill_alerting_objective:
         description:
-          - Maximum number of seconds until DR_DRILL_TEST is at the receiver.
+          - Maximum number of seconds until DR_DRILL_TEST reaches the receiver.
         type: int
         default: 120
       dr_drill_host_detection_host:
         description:
-          - Host that simulates the intrusion. It needs host detection.
+          - Host that simulates the intrusion. Host detection must be installed on it.
         type: str
         default: ""
       dr_drill_host_detection_fault:
@@ -255,7 +265,7 @@ argument_specs:
         default: ["systemctl", "start", "custodes-detection.service"]
       dr_drill_host_detection_folder:
         description:
-          - Folder for the program of the simulated miner.
+          - Folder for the simulated miner's executable.
         type: path
         default: "/var/tmp"
       dr_drill_host_detection_receiver:
@@ -264,7 +274,7 @@ argument_specs:
         type: dict
       dr_drill_host_detection_objective:
         description:
-          - Maximum number of seconds until the alert is at the emergency receiver.
+          - Maximum number of seconds until the alert reaches the emergency receiver.
         type: int
         default: 120
       dr_drill_monitoring_fault:
@@ -279,12 +289,12 @@ argument_specs:
         default: {"alertname": "PrometheusDown"}
       dr_drill_monitoring_objective:
         description:
-          - Maximum number of seconds until this alert is at the receiver.
+          - Maximum number of seconds until the secondary server's alert reaches the receiver.
         type: int
         default: 120
       dr_drill_schedule_on_calendar:
         description:
-          - Schedule of the rehearsal, in the format of systemd.time(7).
+          - Rehearsal schedule, in systemd.time(7) format.
         type: str
         default: "Mon *-*-* 06:00"
       dr_drill_schedule_user:
@@ -294,7 +304,8 @@ argument_specs:
         default: root
       dr_drill_schedule_command:
         description:
-          - Command of the rehearsal, C(ansible-playbook) with its arguments as a list. The mode and the operator are added.
+          - The C(ansible-playbook) command that runs the rehearsal, as a list of arguments. The role adds the mode and
+            the operator.
         type: list
         elements: str
         default: []
@@ -303,10 +314,10 @@ argument_specs:
     description: A step of C(playbooks/dr_drill.yml).
     options: *options
   finish:
-    short_description: Write the record and the report of the drill
+    short_description: Write the drill record and report
     description: A step of C(playbooks/dr_drill.yml).
     options: *options
   schedule:
-    short_description: Schedule the rehearsal of the drill
+    short_description: Schedule the drill rehearsal
     description: A step of C(playbooks/schedule_dr_drill.yml).
     options: *options

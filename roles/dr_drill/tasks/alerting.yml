@@ -1,10 +1,10 @@
 ---
-- name: Check that the receiver answers before sending DR_DRILL_TEST
+- name: Check that the receiver responds before sending DR_DRILL_TEST
   custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine({'marker': __dr_drill_marker, 'wait': 0}) }}"
   register: __dr_drill_receiver_check
   failed_when: __dr_drill_receiver_check.msg is defined or __dr_drill_receiver_check.problem | default('') | length > 0
 
-- name: Send the alert DR_DRILL_TEST
+- name: Send the DR_DRILL_TEST alert
   custodes.security_dr.alertmanager_alert:
     url: "{{ dr_drill_alertmanagers | first }}"
     ca_cert: "{{ dr_drill_alertmanager_options.ca_cert | default(omit) }}"

@@ -7,6 +7,6 @@
     url_password: "{{ dr_drill_alertmanager_options.url_password | default(omit) }}"
     labels: "{{ {'alertname': 'DR_DRILL_TEST', 'drill': __dr_drill_marker} | combine(dr_drill_alerting_labels) }}"
     state: resolved
-  # If this fails, the alert still ends at its end time.
+  # If this fails, the alert still expires at its end time.
   failed_when: false
   when: not ansible_check_mode

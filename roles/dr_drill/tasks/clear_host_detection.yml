@@ -10,7 +10,7 @@
   ignore_unreachable: true
   when: __dr_drill_miner_folder.path is defined
 
-- name: Delete the program of the simulated miner
+- name: Delete the simulated miner's executable
   ansible.builtin.file:
     path: "{{ __dr_drill_miner_folder.path }}"
     state: absent
@@ -20,7 +20,7 @@
   ignore_unreachable: true
   when: __dr_drill_miner_folder.path is defined
 
-# Without a new scan, the alert fires until the next scheduled scan. The next part would take it for a real alert.
+# Without a new scan, the alert fires until the next scheduled scan. The next part would mistake it for a real alert.
 - name: Scan the host again
   ansible.builtin.command:
     argv: "{{ dr_drill_host_detection_command }}"

@@ -1,5 +1,5 @@
 ---
-# The restored data contains production's secrets and must be deleted. A killed drill may be long ago, and another cluster may
+# The restored data contains production secrets and must be deleted. A killed drill may have run long ago, and another cluster may
 # have been initialized on these hosts since. Therefore only the data of clusters that a drill has created is deleted.
 - name: Start Vault on the DR cluster in case a killed drill has stopped it
   ansible.builtin.raw: "{{ hostvars[item].vault_recovery_start_command | default('systemctl start vault') }}"
@@ -15,7 +15,7 @@
     url: "{{ item }}"
   loop: "{{ __dr_drill_vault_nodes }}"
   register: __dr_drill_held
-  # With an auto-unseal, Vault reports the ID only after it has unsealed.
+  # With auto-unseal, Vault reports the ID only after it has unsealed.
   until: __dr_drill_held.initialized | default(none) is false or __dr_drill_held.cluster_id | default('', true) | length > 0
   retries: 10
   delay: 1
@@ -105,7 +105,7 @@
       if __dr_drill_closed | length > 0 else '' }}
   when: __dr_drill_left | length > 0
 
-- name: Remove the mark of the DR cluster
+- name: Remove the DR cluster's marker file
   ansible.builtin.file:
     path: "{{ __dr_drill_restored }}"
     state: absent

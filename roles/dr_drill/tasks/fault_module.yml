@@ -1,5 +1,5 @@
 ---
-- name: Run the module drill_fault
+- name: Run the drill_fault module
   custodes.security_dr.drill_fault:
     name: "{{ dr_drill_part | replace('_', '-') }}"
     state: "{{ __dr_drill_fault_state }}"

@@ -1,5 +1,5 @@
 ---
-- name: Check that the emergency receiver answers
+- name: Check that the emergency receiver responds
   custodes.security_dr.alert_receiver_info: "{{ dr_drill_host_detection_receiver | combine({'marker': __dr_drill_marker, 'wait': 0}) }}"
   register: __dr_drill_receiver_check
   failed_when: __dr_drill_receiver_check.msg is defined or __dr_drill_receiver_check.problem | default('') | length > 0
@@ -21,7 +21,7 @@
         prefix: "{{ __dr_drill_marker }}-"
       register: __dr_drill_miner_folder
 
-    - name: Copy the program sleep to the name of a crypto miner
+    - name: Create a copy of sleep that is named like a crypto miner
       ansible.builtin.copy:
         src: /bin/sleep
         dest: "{{ __dr_drill_miner_folder.path }}/xmrig"
@@ -53,7 +53,7 @@
       become: false
       register: __dr_drill_arrived
 
-    - name: Fail if the alert is not at the emergency receiver
+    - name: Fail if the alert did not reach the emergency receiver
       ansible.builtin.fail:
         msg: >-
           {{ dr_drill_host_detection_host }} ran a program named xmrig, but after {{ dr_drill_host_detection_objective }} s the

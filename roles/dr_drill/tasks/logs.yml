@@ -35,7 +35,7 @@
   register: __dr_drill_backlog
   when: not __dr_drill_rehearsal
 
-- name: Add the time until the primary backend was complete to the result
+- name: Record how long the primary backend took to catch up
   custodes.security_dr.drill_part:
     result:
       measurements: {backlog_seconds: "{{ __dr_drill_complete.measured }}"}

@@ -1,5 +1,5 @@
 ---
-- name: Check that the receiver answers before stopping Prometheus
+- name: Check that the receiver responds before stopping Prometheus
   custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine({'marker': __dr_drill_marker, 'wait': 0}) }}"
   register: __dr_drill_receiver_check
   failed_when: __dr_drill_receiver_check.msg is defined or __dr_drill_receiver_check.problem | default('') | length > 0
@@ -32,7 +32,7 @@
 - name: Wait for the alert of the secondary Prometheus server
   when: not __dr_drill_rehearsal
   block:
-    - name: Wait until the alert is at Alertmanager
+    - name: Wait until the alert reaches Alertmanager
       custodes.security_dr.alertmanager_alert_info:
         urls: "{{ dr_drill_alertmanagers }}"
         ca_cert: "{{ dr_drill_alertmanager_options.ca_cert | default(omit) }}"
@@ -42,7 +42,7 @@
         wait: "{{ dr_drill_monitoring_objective }}"
       register: __dr_drill_alert
 
-    - name: Fail if the alert is not at Alertmanager
+    - name: Fail if the alert did not reach Alertmanager
       ansible.builtin.fail:
         msg: >-
           The primary Prometheus server is stopped, but after {{ dr_drill_monitoring_objective }} s no Alertmanager has an alert with the labels
@@ -58,7 +58,7 @@
           wait: "{{ dr_drill_monitoring_objective }}"
       register: __dr_drill_arrived
 
-    - name: Fail if the alert is not at the receiver
+    - name: Fail if the alert did not reach the receiver
       ansible.builtin.fail:
         msg: >-
           Alertmanager has the alert {{ dr_drill_monitoring_labels.alertname }}, but it did not arrive at the {{ dr_drill_receiver.type }} within

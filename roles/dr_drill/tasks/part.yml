@@ -57,7 +57,7 @@
         # If the drill has refused the DR cluster, it must not delete its data.
         - dr_drill_part != 'vault' or __dr_drill_marked is defined
 
-    # Unlock the cluster after its data is deleted. Otherwise, a drill from another controller could find production's secrets there,
+    # Unlock the cluster after its data is deleted. Otherwise, a drill from another controller could find production secrets there,
     # or lose its own data.
     - name: Unlock the DR cluster
       ansible.builtin.include_role:

@@ -1,5 +1,5 @@
 ---
-# The production Vault must be unreachable too. The nodes of a restored copy contact the leader that the snapshot names, and
+# The production Vault must be unreachable too. The nodes of a restored copy contact the leader recorded in the snapshot, and
 # leave the cluster if that leader does not know them.
 - name: Check whether the DR cluster reaches production
   ansible.builtin.wait_for:
@@ -49,7 +49,7 @@
         tasks_from: choose
         rolespec_validate: false
 
-    - name: Check that the nodes of the DR cluster answer and are empty
+    - name: Check that the DR nodes respond and are empty
       custodes.security_dr.vault_health_info:
         url: "{{ item }}"
       loop: "{{ __dr_drill_vault_nodes }}"
@@ -157,7 +157,7 @@
         tasks_from: initialize
 
     # A node that has production's cluster ID before this point has joined production. Its data must not be deleted.
-    - name: Add the cluster ID of the snapshot to the mark
+    - name: Add the cluster ID of the snapshot to the marker file
       ansible.builtin.copy:
         content: "{{ __dr_drill_new_mark | combine({'cluster_id': (__dr_drill_snapshot.manifest or {}).cluster_id | default('', true)}) | to_json }}\n"
         dest: "{{ __dr_drill_restored }}"

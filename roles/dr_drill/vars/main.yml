@@ -4,14 +4,14 @@ __dr_drill_by_tags: >-
   {{ dr_drill_parts if 'all' in ansible_run_tags else dr_drill_parts | select('in', ansible_run_tags) | list }}
 __dr_drill_scope: "{{ __dr_drill_by_tags | reject('in', ansible_skip_tags) | list }}"
 __dr_drill_rehearsal: "{{ dr_drill_mode == 'rehearsal' }}"
-# The part vault changes only the isolated DR cluster. It needs no window and no confirmation.
+# The vault part changes only the isolated DR cluster. It needs no window and no confirmation.
 __dr_drill_affects_production: "{{ __dr_drill_scope | difference(['vault']) | length > 0 and dr_drill_mode == 'drill' }}"
-# Times with minutes, as text. The alphabetical order is the order in time.
+# The timestamps are strings with minute precision, so they sort chronologically.
 __dr_drill_window: ["{{ (dr_drill_window.begin | default('~'))[:16] }}", "{{ (dr_drill_window.end | default(''))[:16] }}"]
 __dr_drill_now: "{{ now(utc=true, fmt='%Y-%m-%dT%H:%M') }}"
 __dr_drill_folder: "{{ [lookup('ansible.builtin.env', 'PWD'), dr_drill_records | expanduser] | path_join | normpath }}"
 __dr_drill_abort_reason: "{{ __dr_drill_finished.abort_reason | default('') }}"
-# This file, the mark, exists while the DR cluster may contain production's secrets.
+# This marker file exists while the DR cluster may contain production secrets.
 __dr_drill_restored: "{{ __dr_drill_folder }}/dr-cluster.restored"
 __dr_drill_mark: "{{ lookup('ansible.builtin.file', __dr_drill_restored) | from_json if __dr_drill_restored is exists else __dr_drill_new_mark }}"
 __dr_drill_new_mark:

@@ -1,5 +1,5 @@
 ---
-# absent stops Fluent Bit and removes its configuration. The queues and the local file stay.
+# absent stops Fluent Bit and removes its configuration. The queues and the local log file are kept.
 fluent_bit_state: present
 
 # Log sources: [{type: journal, read_from_tail: false}, {type: files, path: "/var/log/nginx/*.log,/var/log/app/*.log"}, {type: containers}]
@@ -9,10 +9,11 @@ fluent_bit_inputs:
 # Two backends on separate infrastructure: {type: loki, host: …, port: …, token_env: LOKI_TOKEN}. docs/guides/log-pipeline.md has all options.
 fluent_bit_primary: {}
 fluent_bit_secondary: {}
-# Tokens and passwords by the name in token_env. Encrypt them with ansible-vault.
+# Tokens and passwords, keyed by the name in token_env. Encrypt them with ansible-vault.
 fluent_bit_secrets: {}
 
-# Length of an outage without lost lines, the average log volume, and the maximum size of each backend's queue on disk.
+# Longest outage to tolerate without losing log lines, the average log volume, and the maximum size of each backend's
+# queue on disk.
 fluent_bit_outage_hours: 4
 fluent_bit_bytes_per_second: 100000
 fluent_bit_queue_max_bytes: 5000000000
@@ -23,24 +24,24 @@ fluent_bit_local_directory: /var/log/fluent-bit-local
 fluent_bit_local_max_bytes: 100000000
 fluent_bit_local_keep: 10
 
-# Listen address of the metrics. If empty, 127.0.0.1 on hosts and 0.0.0.0 in pods.
+# Metrics listen address. If empty, Fluent Bit listens on 127.0.0.1 on hosts and 0.0.0.0 in pods.
 fluent_bit_metrics_listen: ""
 fluent_bit_metrics_port: 2020
 
-# Format of the configuration: yaml or classic.
+# Configuration format: yaml or classic.
 fluent_bit_format: yaml
 
-# Whether to install the package. If fluent_bit_repository is empty, it comes from the package repositories of the host.
+# Whether to install the package. If fluent_bit_repository is empty, it comes from the repositories configured on the host.
 fluent_bit_install: false
 fluent_bit_repository: ""
 fluent_bit_binary: /opt/fluent-bit/bin/fluent-bit
 fluent_bit_config_directory: /etc/fluent-bit
 # systemd kills and restarts Fluent Bit if it needs more memory.
 fluent_bit_memory_max: 512M
-# Fluent Bit needs one for each file that it reads, and about 200 more.
+# Fluent Bit needs one file descriptor for each file that it reads, and about 200 more.
 fluent_bit_open_files: 65536
 
 # Path on the controller for a ConfigMap with the configuration. If it is set, the role does not change any host.
 fluent_bit_manifest: ""
-# Whether to apply the ConfigMap as well, from the controller, with the collection kubernetes.core.
+# Whether to also apply the ConfigMap from the controller, using the kubernetes.core collection.
 fluent_bit_manifest_apply: false

@@ -4,35 +4,35 @@ argument_specs:
     short_description: Ship every log line to two backends
     description:
       - Configures Fluent Bit on hosts with systemd, or writes its configuration as a ConfigMap for Kubernetes.
-      - Refuses options that would lose lines without an error. The running configuration then stays unchanged.
-      - C(docs/guides/log-pipeline.md) describes the options of the dictionaries. Unknown options are refused.
+      - Rejects settings that would silently drop log lines. The running configuration then stays unchanged.
+      - C(docs/guides/log-pipeline.md) describes the keys of the dictionary options. Unknown keys are rejected.
     options:
       fluent_bit_state:
-        description: V(absent) stops Fluent Bit and removes its configuration. The queues and the local file stay.
+        description: V(absent) stops Fluent Bit and removes its configuration. The queues and the local log file are kept.
         type: str
         choices: [present, absent]
         default: present
       fluent_bit_inputs:
-        description: Log sources, as O(custodes.security_dr.fluent_bit_config#module:inputs).
+        description: Log sources, in the same format as O(custodes.security_dr.fluent_bit_config#module:inputs).
         type: list
         elements: dict
         default:
           - type: journal
       fluent_bit_primary:
-        description: The first backend, as O(custodes.security_dr.fluent_bit_config#module:primary).
+        description: Primary backend, in the same format as O(custodes.security_dr.fluent_bit_config#module:primary).
         type: dict
         default: {}
       fluent_bit_secondary:
-        description: The second backend, on separate infrastructure.
+        description: Secondary backend. It should run on separate infrastructure.
         type: dict
         default: {}
       fluent_bit_secrets:
-        description: Tokens and passwords by the name in C(token_env) of a backend. Only root can read them.
+        description: Tokens and passwords, keyed by the name in each backend's C(token_env). Only root can read them.
         type: dict
         no_log: true
         default: {}
       fluent_bit_outage_hours:
-        description: Length of a backend outage without lost lines, in hours.
+        description: Longest backend outage to tolerate without losing log lines, in hours.
         type: float
         default: 4
       fluent_bit_bytes_per_second:
@@ -44,11 +44,11 @@ argument_specs:
         type: int
         default: 5000000000
       fluent_bit_storage_directory:
-        description: Directory of the queues.
+        description: Directory for the on-disk queues.
         type: path
         default: /var/lib/fluent-bit/storage
       fluent_bit_local_directory:
-        description: Directory of the local copy of all lines, C(all.log).
+        description: Directory for C(all.log), the local copy of all log lines.
         type: path
         default: /var/log/fluent-bit-local
       fluent_bit_local_max_bytes:
@@ -60,42 +60,44 @@ argument_specs:
         type: int
         default: 10
       fluent_bit_metrics_listen:
-        description: Listen address of the metrics. If empty, C(127.0.0.1) on hosts and C(0.0.0.0) in pods.
+        description: Metrics listen address. If empty, Fluent Bit listens on C(127.0.0.1) on hosts and C(0.0.0.0) in pods.
         type: str
         default: ""
       fluent_bit_metrics_port:
-        description: Port of the metrics.
+        description: Metrics port.
         type: int
         default: 2020
       fluent_bit_format:
-        description: Format of the configuration.
+        description: Configuration format.
         type: str
         choices: [yaml, classic]
         default: yaml
       fluent_bit_install:
-        description: Whether to install the package C(fluent-bit).
+        description: Whether to install the C(fluent-bit) package.
         type: bool
         default: false
       fluent_bit_repository:
         description: >-
-          Base address of the package repository, as in Fluent Bit's installation instructions. If empty, the package
-          comes from the package repositories of the host.
+          Base URL of the package repository, as in Fluent Bit's installation instructions. If empty, the package comes
+          from the repositories configured on the host.
         type: str
         default: ""
       fluent_bit_binary:
-        description: Path of Fluent Bit, which also validates the configuration. With O(fluent_bit_manifest), on the controller.
+        description: >-
+          Path to the Fluent Bit binary, which is also used to validate the configuration. If O(fluent_bit_manifest) is
+          set, this is a path on the controller.
         type: path
         default: /opt/fluent-bit/bin/fluent-bit
       fluent_bit_config_directory:
-        description: Directory of the configuration.
+        description: Configuration directory.
         type: path
         default: /etc/fluent-bit
       fluent_bit_memory_max:
-        description: Memory limit, as systemd's C(MemoryMax). systemd kills and restarts Fluent Bit if it needs more.
+        description: Memory limit. Sets the systemd option C(MemoryMax). systemd kills and restarts Fluent Bit if it needs more.
         type: str
         default: 512M
       fluent_bit_open_files:
-        description: Maximum number of open files, as systemd's C(LimitNOFILE).
+        description: Maximum number of open files. Sets the systemd option C(LimitNOFILE).
         type: int
         default: 65536
       fluent_bit_manifest:
@@ -103,6 +105,6 @@ argument_specs:
         type: str
         default: ""
       fluent_bit_manifest_apply:
-        description: Whether to apply the ConfigMap as well, from the controller, with C(kubernetes.core).
+        description: Whether to also apply the ConfigMap from the controller, using C(kubernetes.core).
         type: bool
         default: false

@@ -1,5 +1,5 @@
 ---
-# In a separate file, because only these tasks need the collection kubernetes.core.
+# This file is separate because only these tasks need the kubernetes.core collection.
 - name: Apply the ConfigMap
   kubernetes.core.k8s:
     src: "{{ __fluent_bit_manifest }}"

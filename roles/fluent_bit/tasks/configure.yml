@@ -1,5 +1,5 @@
 ---
-- name: Create the directories of the queues and of the local file
+- name: Create the queue and local log directories
   ansible.builtin.file:
     path: "{{ item }}"
     state: directory

@@ -24,7 +24,7 @@
     gpgkey: "{{ fluent_bit_repository }}/fluentbit.key"
   when: fluent_bit_repository | length > 0 and ansible_facts['os_family'] == 'RedHat'
 
-- name: Update the package index of apt
+- name: Update the apt package index
   ansible.builtin.apt:
     update_cache: true
   when: __fluent_bit_repository is changed # noqa: no-handler

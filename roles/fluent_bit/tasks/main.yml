@@ -7,7 +7,8 @@
   ansible.builtin.import_tasks: configure.yml
   when: __fluent_bit_on_hosts
 
-# include_tasks: with import_tasks and run_once, a `when` on the role that skips the first host would skip all hosts.
+# This task uses include_tasks. With import_tasks and run_once, a `when` on the role that skips the first host would
+# skip all hosts.
 - name: Write the configuration for Kubernetes
   ansible.builtin.include_tasks: manifest.yml
   when: not __fluent_bit_on_hosts

@@ -6,5 +6,5 @@ __fluent_bit_local_file:
   path: "{{ fluent_bit_local_directory }}"
   max_bytes: "{{ fluent_bit_local_max_bytes | int }}"
   keep: "{{ fluent_bit_local_keep | int }}"
-# Relative to the directory of ansible-playbook.
+# Relative to the directory where you run ansible-playbook.
 __fluent_bit_manifest: "{{ [lookup('ansible.builtin.env', 'PWD'), fluent_bit_manifest] | path_join }}"

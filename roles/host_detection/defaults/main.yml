@@ -16,7 +16,7 @@ host_detection_infrastructure: {}
 # Webhooks that receive findings while the log store is not ready:
 # {destinations: [{name: …, type: slack, url_credential: …}]}
 host_detection_delivery: {}
-# Secrets by name. The options above refer to them as X_credential: NAME. Keep them in ansible-vault.
+# Secrets, keyed by name. The options above refer to them as X_credential: NAME. Keep them in ansible-vault.
 host_detection_credentials: {}
 
 # Hours after which an open finding is reported again.
@@ -25,21 +25,23 @@ host_detection_reminder_hours: 24
 host_detection_on_calendar: "*:0/5"
 # Spreads the load on the log store.
 host_detection_randomized_delay: 30s
-# systemd stops a run that takes longer; the run has failed.
+# systemd stops a run that takes longer and marks it as failed.
 host_detection_timeout: 2min
-# The kernel kills a run that needs more.
+# The kernel kills a run that exceeds this memory limit.
 host_detection_memory_max: 128M
-# Verify each change by a run.
+# Run the agent to verify each change.
 host_detection_verify: true
 
 # Baseline, recorded findings and queued webhook events.
 host_detection_state_directory: /var/lib/custodes/detection
-# Folder of alerts.log and degraded-mode.log. alerts.log is rotated at this size; this many rotated files are kept.
+# Directory for alerts.log and degraded-mode.log, the size at which alerts.log is rotated, and the number of rotated
+# files to keep.
 host_detection_log_directory: /var/log/security
 host_detection_log_max_bytes: 10485760
 host_detection_log_keep: 5
-# Folder of node_exporter's textfile collector; no metrics if empty.
+# Directory that the node_exporter textfile collector reads. If empty, no metrics are written.
 host_detection_metrics_directory: /var/lib/prometheus/node-exporter
 
-# Python 3.9 or newer for the agent. If empty: the Python of the installed agent, else /usr/bin/python3.
+# Python interpreter (3.9 or newer) for the agent. If empty, the role keeps the installed agent's interpreter, or falls
+# back to /usr/bin/python3.
 host_detection_python: ""

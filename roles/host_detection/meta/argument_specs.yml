@@ -4,32 +4,34 @@ argument_specs:
     short_description: Scan a host for signs of an intruder every five minutes
     description:
       - Installs the agent and a systemd timer that runs C(custodes detect), with one task per host.
-      - C(docs/guides/host-detection.md) describes every option of the dictionaries. An unknown option is an error.
+      - C(docs/guides/host-detection.md) describes the keys of the dictionary options. Unknown keys are rejected.
     options:
       host_detection_state:
         description: >-
-          V(absent) removes host detection, and the agent if no other command of it is configured. Findings are kept.
+          V(absent) removes host detection. It also removes the agent, unless another agent command is configured.
+          Findings are kept.
         type: str
         choices: [present, absent]
         default: present
       host_detection_purge:
-        description: With V(absent), whether to remove the baseline, the recorded findings and the logs as well.
+        description: Whether V(absent) also removes the baseline, the recorded findings and the logs.
         type: bool
         default: false
       host_detection_processes:
         description: >-
-          Additional signs of a suspicious process - C(miner_names), C(pool_ports), C(pool_names), C(temporary_folders),
-          C(defaults), C(network_namespaces).
+          Additional indicators of a suspicious process. The keys are C(miner_names), C(pool_ports), C(pool_names),
+          C(temporary_folders), C(defaults), C(network_namespaces).
         type: dict
         default: {}
       host_detection_listeners:
         description: >-
-          Ports that may be open - C(allowed), a list of C(port), C(protocol), C(address), C(user), C(program),
-          C(reason), C(expires); C(defaults), whether to allow the built-in ports; C(udp_ephemeral).
+          Ports that are allowed to be open. The keys are C(allowed), C(defaults) (whether to allow the built-in ports)
+          and C(udp_ephemeral). C(allowed) is a list of entries with C(port), C(protocol), C(address), C(user),
+          C(program), C(reason) and C(expires).
         type: dict
         default: {}
       host_detection_persistence:
-        description: Places to scan for persistence - C(setuid_folders), C(skip_folders).
+        description: Locations to scan for persistence mechanisms. The keys are C(setuid_folders) and C(skip_folders).
         type: dict
         default: {}
       host_detection_accept_package_changes:
@@ -37,7 +39,7 @@ argument_specs:
         type: bool
         default: true
       host_detection_allow:
-        description: Findings to ignore, by C(rule) and C(subject) as globs.
+        description: Findings to ignore, matched by the glob patterns in C(rule) and C(subject).
         type: list
         elements: dict
         default: []
@@ -55,23 +57,23 @@ argument_specs:
             type: str
             required: true
           expires:
-            description: Last day on which the entry applies, such as V(2027-01-01). No limit by default.
+            description: Last day on which the entry applies, such as V(2027-01-01). By default, the entry never expires.
             type: str
       host_detection_infrastructure:
         description: >-
-          Servers and certificates that this host checks - C(log_store), C(vault), C(prometheus), C(alertmanager),
-          C(certificates), C(timeout) in seconds.
+          Servers and certificates that this host checks. The keys are C(log_store), C(vault), C(prometheus),
+          C(alertmanager), C(certificates) and C(timeout) (in seconds).
         type: dict
         default: {}
       host_detection_delivery:
         description: >-
-          Webhooks that receive findings while the log store is not ready - C(when), C(to), C(min_severity),
-          C(hold_seconds), C(spool_max), C(destinations). Set a secret option X of a destination, such as its URL, as
-          C(X_credential), the name of an entry of O(host_detection_credentials).
+          Webhooks that receive findings while the log store is not ready. The keys are C(when), C(to), C(min_severity),
+          C(hold_seconds), C(spool_max), C(destinations). To keep a destination option X (such as the URL) secret, set
+          C(X_credential) to the name of an entry in O(host_detection_credentials).
         type: dict
         default: {}
       host_detection_credentials:
-        description: Secrets by name. Only root can read them (mode 0600); systemd passes them to the service.
+        description: Secrets, keyed by name. Only root can read them (mode 0600); systemd passes them to the service.
         type: dict
         no_log: true
         default: {}
@@ -80,31 +82,31 @@ argument_specs:
         type: int
         default: 24
       host_detection_on_calendar:
-        description: Schedule, as systemd's C(OnCalendar). The alert rules expect a run every five minutes.
+        description: Schedule, in systemd C(OnCalendar) format. The alert rules expect a run every five minutes.
         type: str
         default: "*:0/5"
       host_detection_randomized_delay:
-        description: Longest random delay, as systemd's C(RandomizedDelaySec).
+        description: Maximum random delay. Sets the systemd option C(RandomizedDelaySec).
         type: str
         default: 30s
       host_detection_timeout:
-        description: Maximum duration of a run, as systemd's C(TimeoutStartSec).
+        description: Maximum duration of a run. Sets the systemd option C(TimeoutStartSec).
         type: str
         default: 2min
       host_detection_memory_max:
-        description: Maximum memory of a run, as systemd's C(MemoryMax).
+        description: Memory limit for each run. Sets the systemd option C(MemoryMax).
         type: str
         default: 128M
       host_detection_verify:
-        description: Whether to verify each change by a run. If the run fails, the play fails.
+        description: Whether to run the agent to verify each change. If the run fails, the play fails.
         type: bool
         default: true
       host_detection_state_directory:
-        description: Folder of the baseline, the recorded findings and the queued webhook events.
+        description: Directory for the baseline, the recorded findings and the queued webhook events.
         type: path
         default: /var/lib/custodes/detection
       host_detection_log_directory:
-        description: Folder of C(alerts.log) and C(degraded-mode.log).
+        description: Directory for C(alerts.log) and C(degraded-mode.log).
         type: path
         default: /var/log/security
       host_detection_log_max_bytes:
@@ -116,12 +118,12 @@ argument_specs:
         type: int
         default: 5
       host_detection_metrics_directory:
-        description: Folder of node_exporter's textfile collector. No metrics if empty.
+        description: Directory that the node_exporter textfile collector reads. If empty, no metrics are written.
         type: str
         default: /var/lib/prometheus/node-exporter
       host_detection_python:
         description: >-
-          Python 3.9 or newer that runs the agent. If empty, the Python of the installed agent, else
-          C(/usr/bin/python3).
+          Python interpreter (3.9 or newer) for the agent. If empty, the role keeps the installed agent's interpreter,
+          or falls back to C(/usr/bin/python3).
         type: str
         default: ""

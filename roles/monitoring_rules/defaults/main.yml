@@ -1,5 +1,5 @@
 ---
-# absent removes the rules and the scrape configuration, and reloads Prometheus. An installed package stays.
+# absent removes the rules and the scrape configuration, and reloads Prometheus. The package is not uninstalled.
 monitoring_rules_state: present
 
 # Whether to install Prometheus from the distribution's packages. If true, the role manages the whole prometheus.yml. If
@@ -9,7 +9,7 @@ monitoring_rules_install: false
 # Components that this Prometheus monitors, in addition to Prometheus itself. A secondary that monitors the primary needs
 # only [alertmanager].
 monitoring_rules_components: [alertmanager, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill]
-# Name of this Prometheus, which becomes a label of its Watchdog. Each Prometheus has its own heartbeat.
+# Name of this Prometheus server. It is added as a label to the Watchdog alert. Each Prometheus has its own heartbeat.
 monitoring_rules_name: "{{ inventory_hostname }}"
 # Your job names, if they differ from the role's: {vault: vault-prod, node: node-exporter}.
 monitoring_rules_jobs: {}
@@ -17,21 +17,21 @@ monitoring_rules_jobs: {}
 monitoring_rules_labels: {}
 
 # Scrape targets as HOST:PORT, by job: {prometheus: [a:9090, b:9090], alertmanager: [a:9093, b:9093]}. List every
-# Prometheus, including this one.
+# Prometheus server, including this one.
 monitoring_rules_targets: {}
 # Additional scrape options by job: {vault: {scheme: https, tls_config: {ca_file: /etc/prometheus/ca.pem}}}.
 monitoring_rules_scrape_options: {}
 # HOST:PORT of a blackbox_exporter, for the jobs vault-health and loki-ready. The targets of these jobs are URLs.
 monitoring_rules_blackbox: ""
-# File with the scrape jobs for an existing Prometheus. Its scrape_config_files have to include this file (Prometheus 2.43
+# File with the scrape jobs for an existing Prometheus. Its scrape_config_files must include this file (Prometheus 2.43
 # or newer). If empty, the role configures no scrape jobs.
 monitoring_rules_scrape_file: ""
-# HOST:PORT of the Alertmanagers that receive the alerts. Only with monitoring_rules_install, like the next option.
+# HOST:PORT of the Alertmanagers that receive the alerts. This option and the next require monitoring_rules_install.
 monitoring_rules_alertmanagers: []
 # Additional options for prometheus.yml, such as {global: {external_labels: {region: eu}}, remote_write: […]}.
 monitoring_rules_config: {}
 
-# Directory of the rule files. rule_files in prometheus.yml has to include its *.yml.
+# Directory for the rule files. rule_files in prometheus.yml must include *.yml in this directory.
 monitoring_rules_directory: /etc/prometheus/rules
 monitoring_rules_promtool: promtool
 
@@ -47,10 +47,10 @@ monitoring_rules_ca_cert: ""
 monitoring_rules_username: ""
 monitoring_rules_password: ""
 
-# For tasks_from: kubernetes. Path of the manifest on the controller, relative to the directory of ansible-playbook.
+# For tasks_from: kubernetes. Path to the manifest on the controller, relative to the directory where you run ansible-playbook.
 monitoring_rules_kubernetes_manifest: monitoring-health.prometheusrule.yml
 monitoring_rules_kubernetes_namespace: monitoring
-# Labels by which the Prometheus operator selects rules.
+# Labels that the Prometheus Operator uses to select rules.
 monitoring_rules_kubernetes_labels: {prometheus: k8s, role: alert-rules}
-# Whether to apply the manifest as well, with the configuration of kubectl.
+# Whether to apply the manifest as well, using the kubectl configuration.
 monitoring_rules_kubernetes_apply: false

@@ -7,7 +7,7 @@ argument_specs:
       - With C(tasks_from) V(kubernetes), the role writes a C(PrometheusRule) instead.
     options: &options
       monitoring_rules_state:
-        description: V(absent) removes the rules and scrape jobs, and reloads Prometheus. An installed package stays.
+        description: V(absent) removes the rules and scrape jobs, and reloads Prometheus. The package is not uninstalled.
         type: str
         choices: [present, absent]
         default: present
@@ -26,10 +26,12 @@ argument_specs:
         choices: [alertmanager, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill]
         default: [alertmanager, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill]
       monitoring_rules_name:
-        description: Name of this Prometheus, which becomes a label of its Watchdog. The default is the inventory name.
+        description: >-
+          Name of this Prometheus server. It is added as a label to the Watchdog alert. The default is the inventory
+          name.
         type: str
       monitoring_rules_jobs:
-        description: Your job names, by the names that the rules use. Each job needs its own name.
+        description: Mapping from the job names in the rules to your own job names. Each name must be unique.
         type: dict
         default: {}
       monitoring_rules_labels:
@@ -38,12 +40,12 @@ argument_specs:
         default: {}
       monitoring_rules_targets:
         description: >-
-          Scrape targets by job, as C(HOST:PORT), and as URLs for the jobs V(vault-health) and V(loki-ready). List every
-          Prometheus, including this one.
+          Scrape targets for each job, as C(HOST:PORT). The V(vault-health) and V(loki-ready) jobs take URLs instead.
+          List every Prometheus server, including this one.
         type: dict
         default: {}
       monitoring_rules_scrape_options:
-        description: Additional scrape options by job. Secrets have to be in files, such as C(credentials_file).
+        description: Additional scrape options by job. Secrets must be in files, such as C(credentials_file).
         type: dict
         default: {}
       monitoring_rules_blackbox:
@@ -52,21 +54,21 @@ argument_specs:
         default: ""
       monitoring_rules_scrape_file:
         description: >-
-          File with the scrape jobs for an existing Prometheus. Its C(scrape_config_files) have to include this file
+          File with the scrape jobs for an existing Prometheus. Its C(scrape_config_files) must include this file
           (Prometheus 2.43 or newer). If empty, the role configures no scrape jobs.
         type: str
         default: ""
       monitoring_rules_alertmanagers:
-        description: C(HOST:PORT) of the Alertmanagers that receive the alerts. Only with O(monitoring_rules_install).
+        description: C(HOST:PORT) of the Alertmanagers that receive the alerts. Requires O(monitoring_rules_install).
         type: list
         elements: str
         default: []
       monitoring_rules_config:
-        description: Additional options, merged into C(prometheus.yml). Only with O(monitoring_rules_install).
+        description: Additional options, merged into C(prometheus.yml). Requires O(monitoring_rules_install).
         type: dict
         default: {}
       monitoring_rules_directory:
-        description: Directory of the rule files. C(rule_files) of Prometheus has to include its C(*.yml).
+        description: Directory for the rule files. The Prometheus C(rule_files) setting must include C(*.yml) in this directory.
         type: path
         default: /etc/prometheus/rules
       monitoring_rules_dashboard_directory:
@@ -74,7 +76,7 @@ argument_specs:
         type: str
         default: ""
       monitoring_rules_promtool:
-        description: Path of promtool, which checks the rules before they are installed.
+        description: Path to promtool, which checks the rules before they are installed.
         type: str
         default: promtool
       monitoring_rules_reload:
@@ -85,7 +87,7 @@ argument_specs:
         choices: [service, http]
         default: service
       monitoring_rules_service:
-        description: Name of the systemd service of Prometheus.
+        description: Name of the Prometheus systemd service.
         type: str
         default: prometheus
       monitoring_rules_url:
@@ -93,20 +95,20 @@ argument_specs:
         type: str
         default: http://127.0.0.1:9090
       monitoring_rules_ca_cert:
-        description: Path of the CA certificates on the host that verify Prometheus. The default is the system's.
+        description: Path to the CA certificates on the host that verify Prometheus. Defaults to the system trust store.
         type: str
         default: ""
       monitoring_rules_username:
-        description: User for basic authentication at Prometheus.
+        description: Username for basic authentication to Prometheus.
         type: str
         default: ""
       monitoring_rules_password:
-        description: Password of O(monitoring_rules_username).
+        description: Password for O(monitoring_rules_username).
         type: str
         no_log: true
         default: ""
       monitoring_rules_kubernetes_manifest:
-        description: Path of the manifest on the controller, relative to the directory of ansible-playbook.
+        description: Path to the manifest on the controller, relative to the directory where you run ansible-playbook.
         type: str
         default: monitoring-health.prometheusrule.yml
       monitoring_rules_kubernetes_namespace:
@@ -114,12 +116,13 @@ argument_specs:
         type: str
         default: monitoring
       monitoring_rules_kubernetes_labels:
-        description: Labels by which the Prometheus operator selects rules.
+        description: Labels that the Prometheus Operator uses to select rules.
         type: dict
         default: {prometheus: k8s, role: alert-rules}
       monitoring_rules_kubernetes_apply:
         description: >-
-          Whether to apply the manifest as well. Needs the collection C(kubernetes.core) and its Python package on the controller.
+          Whether to apply the manifest as well. Needs the C(kubernetes.core) collection and its Python package on the
+          controller.
         type: bool
         default: false
   kubernetes:

@@ -1,5 +1,5 @@
 ---
-# In a separate file, because only this task needs the collection kubernetes.core.
+# This file is separate because only this task needs the kubernetes.core collection.
 - name: Apply or remove the PrometheusRule
   kubernetes.core.k8s:
     definition: "{{ __monitoring_rules_manifest }}"

@@ -13,7 +13,7 @@
   no_log: true
   register: __monitoring_rules_before
 
-- name: Create the directory of the rules
+- name: Create the rules directory
   ansible.builtin.file:
     path: "{{ monitoring_rules_directory }}"
     state: directory

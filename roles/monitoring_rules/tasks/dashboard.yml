@@ -1,5 +1,5 @@
 ---
-- name: Create the directory of the dashboard
+- name: Create the dashboard directory
   ansible.builtin.file:
     path: "{{ monitoring_rules_dashboard_directory }}"
     state: directory

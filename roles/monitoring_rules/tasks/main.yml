@@ -13,7 +13,8 @@
 
     - name: Start and reload Prometheus
       ansible.builtin.import_tasks: service.yml
-  # promtool checks single files, and Prometheus all of them. A file that it rejects would break its next restart.
+  # promtool checks each file separately, but Prometheus loads them together. A file that Prometheus rejects would break
+  # its next restart.
   rescue:
     - name: Roll back to the previous files
       ansible.builtin.import_tasks: rollback.yml

@@ -1,6 +1,6 @@
 ---
 __monitoring_rules_root: "{{ role_path | dirname }}"
-# Each set of rules has one source file. Those of other roles are in the role that writes their metrics.
+# Each set of rules has one source file. Rules for other roles are stored in the role that writes their metrics.
 __monitoring_rules_sources:
   monitoring-health: "{{ __monitoring_rules_root }}/monitoring_rules/files/monitoring-health.rules.yml"
   vault-snapshot: "{{ __monitoring_rules_root }}/vault_snapshot/files/vault-snapshot.rules.yml"
@@ -63,7 +63,7 @@ __monitoring_rules_base:
       - static_configs:
           - targets: "{{ monitoring_rules_alertmanagers }}"
   scrape_configs: "{{ (lookup('ansible.builtin.template', 'scrape.yml.j2') | from_yaml).scrape_configs }}"
-# The time limit of the alerts is calculated with these intervals.
+# The alert delivery deadline is based on these intervals.
 __monitoring_rules_scrape_interval: 10s
 __monitoring_rules_scrape_timeout: 5s
 # Scrape options of jobs that do not serve their metrics at /metrics.
@@ -91,7 +91,7 @@ __monitoring_rules_reload:
   method: "{{ monitoring_rules_reload }}"
   service: "{{ monitoring_rules_service }}"
   jobs: "{{ __monitoring_rules_jobs }}"
-# Jobs whose alerts have to reach a receiver within two minutes.
+# Jobs whose alerts must reach a receiver within two minutes.
 __monitoring_rules_jobs: >-
   {{ ['prometheus', 'alertmanager', 'vault', 'vault-health', 'fluent-bit', 'loki', 'loki-ready']
   | difference(monitoring_rules_jobs) + monitoring_rules_jobs.values() | list }}

@@ -4,14 +4,14 @@
 # the host.
 trust_store_roots: []
 
-# Destinations: the system trust store, Java keystores, bundle files of applications, a ConfigMap in Kubernetes.
+# Destinations: the system trust store, Java keystores, application CA bundles, a ConfigMap in Kubernetes.
 trust_store_system: true
 # [{path: /etc/app/truststore.p12, password_file: /etc/app/truststore.password}, …]
 trust_store_java_keystores: []
 trust_store_keytool: keytool
 # [{path: /etc/app/ca.pem, system: false, owner: root, group: app, mode: "0640"}, …]
 trust_store_bundles: []
-# {name: internal-ca, namespace: default, key: ca.crt}; written by the controller with the collection kubernetes.core.
+# {name: internal-ca, namespace: default, key: ca.crt}; written by the controller with the kubernetes.core collection.
 trust_store_configmap: {}
 
 # systemd units to reload after a change, or to restart if they cannot be reloaded.
@@ -19,5 +19,5 @@ trust_store_reload_services: []
 
 # Proof that no server needs the absent roots: 'certificates' of tls_endpoint_info for all endpoints.
 trust_store_census: []
-# Maximum age of the census in seconds.
+# Maximum age of the endpoint scan, in seconds.
 trust_store_census_max_age: 3600

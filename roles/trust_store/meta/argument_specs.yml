@@ -3,8 +3,8 @@ argument_specs:
   main:
     short_description: Manage the root certificates that a host trusts
     description:
-      - Adds root certificates to the system trust store, Java keystores, bundle files of applications and a ConfigMap.
-        Removes them if a census proves that no server needs them.
+      - Adds root certificates to the system trust store, Java keystores, application CA bundles and a ConfigMap.
+        Removes them if an endpoint scan shows that no server needs them.
       - Rolls back all changes on a host if one of them fails. docs/guides/trust-store.md has examples.
     options:
       trust_store_roots:
@@ -19,7 +19,7 @@ argument_specs:
             type: str
             required: true
           content:
-            description: The certificate in PEM, without a private key. Also required for V(absent).
+            description: The certificate in PEM format, without a private key. Also required for V(absent).
             type: str
             required: true
           state:
@@ -32,23 +32,25 @@ argument_specs:
         type: bool
         default: true
       trust_store_java_keystores:
-        description: Java keystores - C(path), and C(password_file), a file on the host.
+        description: Java keystores to manage. Each entry takes C(path) and C(password_file), which is a file on the host.
         type: list
         elements: dict
         default: []
       trust_store_keytool:
-        description: Path of Java's C(keytool).
+        description: Path to Java's C(keytool).
         type: str
         default: keytool
       trust_store_bundles:
-        description: PEM files that contain exactly these roots - C(path), C(system), C(owner), C(group), C(mode).
+        description: >-
+          PEM files that contain exactly the listed roots. Each entry takes C(path), C(system), C(owner), C(group),
+          C(mode).
         type: list
         elements: dict
         default: []
       trust_store_configmap:
         description: >-
-          ConfigMap for these roots - C(name), C(namespace) (V(default)), C(key) (V(ca.crt)). The controller writes it
-          with the collection C(kubernetes.core).
+          ConfigMap that stores the roots. The keys are C(name), C(namespace) (defaults to V(default)) and C(key)
+          (defaults to V(ca.crt)). The controller writes it with the C(kubernetes.core) collection.
         type: dict
         default: {}
       trust_store_reload_services:
@@ -59,12 +61,12 @@ argument_specs:
         default: []
       trust_store_census:
         description: >-
-          Return value C(certificates) of C(tls_endpoint_info) for all endpoints, verified with a bundle of all roots.
-          Required to remove a trusted root.
+          Endpoint scan results. Pass the C(certificates) value that C(tls_endpoint_info) returns for all endpoints,
+          verified against a bundle of all roots. Required to remove a trusted root.
         type: list
         elements: dict
         default: []
       trust_store_census_max_age:
-        description: Maximum age of the census in seconds.
+        description: Maximum age of the endpoint scan, in seconds.
         type: float
         default: 3600

@@ -1,5 +1,5 @@
 ---
-# Without roots, the key is emptied and the ConfigMap stays, because it may have other keys.
+# If there are no roots, the key is emptied. The ConfigMap is kept, because it may have other keys.
 - name: Apply the ConfigMap
   kubernetes.core.k8s:
     definition:

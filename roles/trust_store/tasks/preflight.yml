@@ -1,5 +1,5 @@
 ---
-# Checked first: an unknown service would otherwise fail the role after the change, and in each run from then on.
+# Check the services first. Otherwise, an unknown service would fail the role after the change, and on every later run.
 - name: Check that the services exist
   ansible.builtin.command:
     argv: [systemctl, show, --property=LoadState, --value, "{{ item }}"]

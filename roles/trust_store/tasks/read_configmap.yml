@@ -1,5 +1,5 @@
 ---
-# A separate file, because only the tasks for the ConfigMap need the collection kubernetes.core.
+# This file is separate because only the tasks for the ConfigMap need the kubernetes.core collection.
 - name: Read the ConfigMap from Kubernetes
   kubernetes.core.k8s_info:
     api_version: v1

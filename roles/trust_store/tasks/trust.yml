@@ -1,5 +1,5 @@
 ---
-# The module rejects certificates that are not roots, and the removal of unlisted certificates and of roots that servers
+# The module rejects certificates that are not roots. It also refuses to remove unlisted certificates, or roots that servers
 # still need.
 - name: Add the present roots, and remove the absent ones
   custodes.security_dr.trust_store:

@@ -1,5 +1,5 @@
 ---
-- name: Check that no change is left to make
+- name: Check that no changes are pending
   custodes.security_dr.trust_store:
     roots: "{{ trust_store_roots }}"
     system: "{{ trust_store_system }}"

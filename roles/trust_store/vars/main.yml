@@ -1,6 +1,6 @@
 ---
-# Exists from before a change until the services are reloaded, even if the run is interrupted. A reboot restarts them
-# and empties /run.
+# This marker is created before a change and remains until the services are reloaded, even if the run is interrupted. A
+# reboot restarts the services and empties /run.
 __trust_store_marker: /run/custodes-trust-store.reload
 __trust_store_key: "{{ trust_store_configmap.key | default('ca.crt') }}"
 __trust_store_namespace: "{{ trust_store_configmap.namespace | default('default') }}"

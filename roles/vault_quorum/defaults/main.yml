@@ -9,7 +9,7 @@ vault_quorum_data_path: "{{ vault_recovery_data_path | default('/opt/vault/data'
 vault_quorum_stop_command: "{{ vault_recovery_stop_command | default('systemctl stop vault') }}"
 vault_quorum_start_command: "{{ vault_recovery_start_command | default('systemctl start vault') }}"
 
-# Seconds.
+# Timeouts in seconds.
 vault_quorum_stop_timeout: 60
 vault_quorum_wait_timeout: 120
 

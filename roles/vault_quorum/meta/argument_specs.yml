@@ -3,19 +3,20 @@ argument_specs:
   main:
     short_description: Recover a Vault cluster that has lost its quorum
     description:
-      - Fails, because a playbook runs the steps of this role. The other entry points have the options.
+      - This entry point always fails. Use the playbook, which runs the role's steps in order. The options are
+        documented under the other entry points.
     options: {}
   survey:
     short_description: Read the data folder of a node
     description:
       - The first step. C(playbooks/recover_vault_quorum.yml) runs the entry points of this role in the right order.
-      - C(vault_recovery_ca_cert), C(vault_recovery_key_shares), C(vault_recovery_auth), C(vault_recovery_canaries) and the
-        other options for the verification are options of the role C(vault_recovery).
+      - C(vault_recovery_ca_cert), C(vault_recovery_key_shares), C(vault_recovery_auth), C(vault_recovery_canaries) and
+        the other verification options belong to the C(vault_recovery) role.
     options: &options
       vault_quorum_lost:
         description:
-          - Names of the permanently lost hosts. They must be exactly the hosts that do not answer.
-          - A node without a host in the inventory is named by its C(node_id).
+          - Names of the permanently lost hosts. The list must exactly match the hosts that do not respond.
+          - If a node is not in the inventory, specify its C(node_id).
         type: list
         elements: str
         default: []
@@ -24,20 +25,25 @@ argument_specs:
         type: str
         default: ""
       vault_quorum_data_path:
-        description: Vault's data folder on the host. Defaults to C(vault_recovery_data_path), else V(/opt/vault/data).
+        description: >-
+          Vault's data folder on the host. Defaults to C(vault_recovery_data_path) if set, otherwise V(/opt/vault/data).
         type: str
       vault_quorum_stop_command:
-        description: Command that stops Vault, run as root. Defaults to C(vault_recovery_stop_command), else C(systemctl).
+        description: >-
+          Command that stops Vault, run as root. Defaults to C(vault_recovery_stop_command) if set, otherwise
+          C(systemctl).
         type: str
       vault_quorum_start_command:
-        description: Command that starts Vault, run as root. Defaults to C(vault_recovery_start_command), else C(systemctl).
+        description: >-
+          Command that starts Vault, run as root. Defaults to C(vault_recovery_start_command) if set, otherwise
+          C(systemctl).
         type: str
       vault_quorum_stop_timeout:
-        description: Longest wait until Vault has stopped, in seconds.
+        description: Maximum time to wait for Vault to stop, in seconds.
         type: int
         default: 60
       vault_quorum_wait_timeout:
-        description: Longest wait until the survivors serve requests, in seconds.
+        description: Maximum time to wait for the surviving nodes to serve requests, in seconds.
         type: int
         default: 120
       vault_quorum_directory:
@@ -56,7 +62,7 @@ argument_specs:
     description: A step of C(playbooks/recover_vault_quorum.yml).
     options: *options
   serve:
-    short_description: Wait until the survivors serve
+    short_description: Wait until the surviving nodes serve requests
     description: A step of C(playbooks/recover_vault_quorum.yml).
     options: *options
   start:
@@ -64,7 +70,7 @@ argument_specs:
     description: A step of C(playbooks/recover_vault_quorum.yml).
     options: *options
   join:
-    short_description: Start Vault on a node that joins
+    short_description: Start Vault on a joining node
     description: A step of C(playbooks/recover_vault_quorum.yml).
     options: *options
   verify:

@@ -2,7 +2,7 @@
 - name: Start Vault
   ansible.builtin.import_tasks: start.yml
 
-# If Vault used its old data in another folder, it could elect a leader together with the next node that starts like this.
+# If Vault used its old data in another folder, it could elect a leader together with the next node that does the same.
 - name: Check that Vault uses the empty folder
   when: not ansible_check_mode
   block:

@@ -51,7 +51,7 @@
     - __vault_recovery_prompt is not skipped
     - __vault_recovery_prompt.user_input | default('') | length == 0
 
-# From here on the survivors may be stopped. A later run must not take them for lost nodes.
+# From here on the survivors may be stopped. A later run must not mistake them for lost nodes.
 - name: Record the plan in the journal
   custodes.security_dr.vault_recovery_record:
     state: step

@@ -10,7 +10,7 @@
   register: __vault_quorum_unsealed
   retries: 20
   delay: 1
-  # Vault has just started, and its API may not answer yet.
+  # Vault has just started, and its API may not respond yet.
   until: __vault_quorum_unsealed.error_type | default('') != 'VaultUnreachableError'
 
 - name: Wait until the survivors serve with one leader

@@ -6,6 +6,6 @@ __vault_quorum_decided: "{{ hostvars['localhost'].__vault_quorum_plan }}"
 __vault_quorum_stamp: "{{ hostvars['localhost'].__vault_quorum_begun.journal.started_at | regex_replace('[-:]|[.].*$', '') }}Z"
 __vault_quorum_survivor_urls: "{{ __vault_quorum_plan.survivors | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
 __vault_quorum_rejoin_urls: "{{ __vault_quorum_plan.rejoin | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
-# The shares from the prompt if the variable is not set.
+# Use the key shares from the prompt if the variable is not set.
 __vault_quorum_key_shares: >-
   {{ vault_recovery_key_shares | default(__vault_recovery_prompt.user_input | default('') | split, true) }}

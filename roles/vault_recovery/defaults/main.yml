@@ -5,17 +5,17 @@ vault_recovery_nodes: >-
 vault_recovery_ca_cert: "{{ lookup('ansible.builtin.env', 'VAULT_CACERT') }}"
 vault_recovery_namespace: ""
 
-# Path of a snapshot or of a folder. Or a snapshot in vault_recovery_store: "latest", "previous", its name, or
+# Path to a snapshot or directory, or a snapshot in vault_recovery_store: "latest", "previous", its name, or
 # a time. A time selects the newest snapshot that was taken at or before it.
 vault_recovery_snapshot: ""
-# Snapshot store: the options of one store of the module vault_snapshot_fetch, such as type, bucket and prefix.
+# Snapshot store: the store options of the vault_snapshot_fetch module, such as type, bucket and prefix.
 vault_recovery_store: {}
 vault_recovery_snapshot_candidates: 3
 # Seal type of the snapshots to consider: "shamir" for escrow snapshots, which need no KMS. The nodes need
 # the same seal type.
 vault_recovery_seal: ""
 
-# Set to true to restore a snapshot of Vault on OpenBao, or the reverse. Test that pair of versions first.
+# Set to true to restore a Vault snapshot on OpenBao, or vice versa. Test that pair of versions first.
 vault_recovery_other_product: false
 
 # Name of the cluster whose data may be replaced. Confirms that the operator wants to replace it.
@@ -25,12 +25,12 @@ vault_recovery_confirm: ""
 # cannot reach it.
 vault_recovery_origin_isolated: false
 
-# Key shares of the origin cluster: recovery key shares with an auto-unseal, unseal key shares with Shamir. Keep them in
+# Key shares of the origin cluster: recovery key shares with auto-unseal, unseal key shares with Shamir. Keep them in
 # Ansible Vault.
 vault_recovery_key_shares: []
-# Login to the restored cluster: options of the Vault modules, such as auth_method, role_id and secret_id.
+# Authentication options for the restored cluster, such as auth_method, role_id and secret_id.
 vault_recovery_auth: {}
-# Set to true if the configuration of the nodes allows the generation of a root token from key shares. Vault 2 and newer
+# Set to true if the node configuration allows generating a root token from key shares. Vault 2 and newer
 # and OpenBao 2.5.3 and newer refuse it by default. The recovery needs it if vault_recovery_auth is empty.
 vault_recovery_generate_root_enabled: false
 # Credentials for a cluster that holds data and is replaced: its token, or its key shares.
@@ -41,8 +41,8 @@ vault_recovery_target_key_shares: []
 vault_recovery_canaries: []
 vault_recovery_dynamic_canaries: []
 
-# Recovery time objective and recovery point objective, in seconds. The default of the second one is the threshold of
-# the alert VaultSnapshotStale. The record says whether they were met. A missed objective does not fail the recovery.
+# Recovery time objective and recovery point objective, in seconds. The default RPO matches the VaultSnapshotStale alert
+# threshold. The record shows whether the objectives were met. A missed objective does not fail the recovery.
 vault_recovery_objective: 900
 vault_recovery_rpo_objective: 93600
 vault_recovery_wait_timeout: 120
@@ -53,8 +53,8 @@ vault_recovery_redundant_timeout: 120
 vault_recovery_directory: "{{ lookup('ansible.builtin.env', 'PWD') }}/vault-recovery"
 # Lock on each node, which prevents a simultaneous recovery from another controller. A reboot removes it.
 vault_recovery_lock_path: /run/vault-recovery.lock
-# ID of another controller's recovery whose locks are replaced. Set it only if you know that its ansible-playbook is
-# dead.
+# ID of another controller's recovery whose locks are replaced. Set it only if you know that its ansible-playbook
+# process is no longer running.
 vault_recovery_force_unlock: ""
 # Commands that restart Vault on all nodes after the restore, if necessary. They run as root. Host variables override
 # them.

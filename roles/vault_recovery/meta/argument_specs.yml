@@ -9,7 +9,7 @@ argument_specs:
   begin:
     short_description: Lock the recovery folder and start the journal
     description:
-      - Each step has its own file of tasks. C(playbooks/recover-vault.yml) runs them in the right order.
+      - Each step has its own task file. C(playbooks/recover-vault.yml) runs them in the right order.
     options: &options
       vault_recovery_nodes:
         description: API addresses of all nodes. The default is C(vault_api_addr) of each host in the inventory group
@@ -17,8 +17,7 @@ argument_specs:
         type: list
         elements: str
       vault_recovery_ca_cert:
-        description: Path on the controller of a PEM file with the CA certificates that the nodes' certificates are
-          verified against.
+        description: Path to a PEM file on the controller. It contains the CA certificates used to verify the nodes.
         type: str
       vault_recovery_namespace:
         description: Namespace of the canaries, in Vault Enterprise or OpenBao.
@@ -26,16 +25,16 @@ argument_specs:
         default: ""
       vault_recovery_snapshot:
         description:
-          - Path on the controller of a snapshot, or of a folder of C(*.snap) files. A value with a slash is always a path.
-          - With O(vault_recovery_store), V(latest), V(previous), the name of a snapshot in the store, or a time in ISO 8601. A time
-            selects the newest snapshot that was taken at or before it.
+          - Path to a snapshot, or to a directory of C(*.snap) files, on the controller. A value with a slash is always a path.
+          - If O(vault_recovery_store) is set, the value can be V(latest), V(previous), a snapshot name, or an ISO 8601
+            timestamp. A timestamp selects the newest snapshot that was taken at or before it.
         type: str
         default: ""
       vault_recovery_store:
         description:
-          - Snapshot store, as the options of one store of M(custodes.security_dr.vault_snapshot_fetch). The snapshot is
-            downloaded to O(vault_recovery_directory). If a snapshot is invalid, the recovery uses the previous one, and
-            the record lists the rejected one.
+          - Snapshot store, in the same format as an entry in the C(stores) option of
+            M(custodes.security_dr.vault_snapshot_fetch). The snapshot is downloaded to O(vault_recovery_directory). If
+            a snapshot is invalid, the recovery uses the previous one, and the record lists the rejected one.
         type: dict
         default: {}
         no_log: true
@@ -45,12 +44,12 @@ argument_specs:
         default: 3
       vault_recovery_seal:
         description:
-          - Seal type of the snapshots to consider, as in their manifests. V(shamir) selects escrow
-            snapshots, which nodes without a seal stanza can use if the KMS is unavailable.
+          - Seal type of the snapshots to consider, as recorded in their manifests. V(shamir) selects escrow snapshots,
+            which nodes without a seal stanza can use if the KMS is unavailable.
         type: str
         default: ""
       vault_recovery_other_product:
-        description: Whether to restore a snapshot of Vault on OpenBao, or the reverse. Test that pair of versions first.
+        description: Whether to restore a Vault snapshot on OpenBao, or vice versa. Test that pair of versions first.
         type: bool
         default: false
       vault_recovery_confirm:
@@ -69,7 +68,7 @@ argument_specs:
         default: false
       vault_recovery_key_shares:
         description:
-          - Key shares of the origin cluster - recovery key shares with an auto-unseal, unseal key shares with Shamir.
+          - Key shares of the origin cluster (recovery key shares for auto-unseal, or unseal key shares for a Shamir seal).
           - With Shamir, they unseal the nodes. If O(vault_recovery_auth) is empty, they also generate the root token
             that reads the canaries.
         type: list
@@ -77,27 +76,30 @@ argument_specs:
         default: []
         no_log: true
       vault_recovery_auth:
-        description: Login to the restored cluster that reads the canaries, as options of the Vault modules.
+        description: >-
+          Credentials for reading the canaries from the restored cluster. Accepts the authentication options of the
+          Vault modules.
         type: dict
         default: {}
         no_log: true
       vault_recovery_generate_root_enabled:
         description:
-          - Whether the configuration of the nodes allows the generation of a root token from key shares. Vault 2 and
-            newer and OpenBao 2.5.3 and newer refuse it by default.
+          - Whether the node configuration allows generating a root token from key shares. Vault 2 and newer and OpenBao
+            2.5.3 and newer refuse it by default.
           - The recovery needs such a token if O(vault_recovery_auth) is empty. On these versions the preflight then
-            refuses the recovery, unless this option is V(true). Before the restore, the playbook checks it again on the
-            temporary cluster.
+            refuses the recovery, unless this option is V(true). Before the restore, the playbook checks the setting
+            again on the temporary cluster.
         type: bool
         default: false
       vault_recovery_target_token:
-        description: Token of the cluster that is replaced, for its safety snapshot and the restore.
+        description: Token for the cluster being replaced. It is used for the safety snapshot and the restore.
         type: str
         default: ""
         no_log: true
       vault_recovery_target_key_shares:
-        description: Key shares of the cluster that is replaced, if O(vault_recovery_target_token) is empty. The default
-          is O(vault_recovery_key_shares).
+        description: >-
+          Key shares of the cluster being replaced. Used if O(vault_recovery_target_token) is empty. The default is
+          O(vault_recovery_key_shares).
         type: list
         elements: str
         default: []
@@ -113,50 +115,52 @@ argument_specs:
         elements: str
         default: []
       vault_recovery_objective:
-        description: Recovery time objective in seconds. The record says whether it was met. It does not fail a recovery.
+        description: >-
+          Recovery time objective in seconds. The record shows whether the objective was met. Missing it does not fail
+          the recovery.
         type: int
         default: 900
       vault_recovery_rpo_objective:
         description:
-          - Recovery point objective in seconds, the highest age of the snapshot when the recovery starts. The default is 26 hours,
-            the threshold of the alert C(VaultSnapshotStale).
-          - The record says whether it was met. It does not fail a recovery.
+          - Recovery point objective in seconds. This is the maximum acceptable age of the snapshot when the recovery
+            starts. The default is 26 hours, the threshold of the C(VaultSnapshotStale) alert.
+          - The record shows whether the objective was met. Missing it does not fail the recovery.
         type: int
         default: 93600
       vault_recovery_wait_timeout:
-        description: Timeout in seconds of each wait for the nodes.
+        description: Timeout in seconds for each task that waits for the nodes.
         type: int
         default: 120
       vault_recovery_redundant_timeout:
-        description: Timeout in seconds of the wait until the cluster tolerates the loss of a node. V(0) does not wait.
+        description: Maximum number of seconds to wait until the cluster tolerates the loss of a node. V(0) does not wait.
         type: int
         default: 120
       vault_recovery_directory:
         description:
           - Folder on the controller for the journal, the lock, the temporary keys and the records. Each cluster needs
             its own folder.
-          - Each run writes its record as C(recovery-TIME.json), C(recovery-TIME.md) and C(recovery-TIME.html), also if
+          - Each run writes its record as C(recovery-TIME.json), C(recovery-TIME.md) and C(recovery-TIME.html), even if
             the recovery failed. The HTML page is self-contained.
         type: path
       vault_recovery_lock_path:
         description:
-          - Path of the lock on each node, which prevents a simultaneous recovery of the same cluster from another
-            controller. Only root may have write access to its folder, and a reboot has to empty the folder. Two
-            clusters on the same hosts need two paths.
+          - Path to the lock on each node, which prevents a simultaneous recovery of the same cluster from another
+            controller. Only root may have write access to its folder, and a reboot must empty the folder. Two clusters
+            on the same hosts need two paths.
         type: str
         default: /run/vault-recovery.lock
       vault_recovery_force_unlock:
         description:
-          - ID of another recovery whose lock is replaced. The error message of a locked recovery has the ID.
-          - Set it only if you know that the other recovery's ansible-playbook is dead. To resume a killed recovery in
-            the same O(vault_recovery_directory), you do not need it.
+          - ID of another recovery whose lock you want to take over. The lock error message includes this ID.
+          - Set it only if you know that the other recovery's ansible-playbook process is no longer running. You do not
+            need this option to resume an interrupted recovery in the same O(vault_recovery_directory).
         type: str
         default: ""
       vault_recovery_stop_command:
         description:
           - Command that stops Vault on a node. If the restore requires a restart, it runs on all nodes, with C(become).
-            This needs a host in the inventory group C(vault) for each of O(vault_recovery_nodes), with that address as
-            C(vault_api_addr).
+            Each address in O(vault_recovery_nodes) must be the C(vault_api_addr) of a host in the C(vault) inventory
+            group.
         type: str
         default: systemctl stop vault
       vault_recovery_start_command:
@@ -212,7 +216,7 @@ argument_specs:
     description: A step of C(playbooks/recover-vault.yml).
     options: *options
   verify:
-    short_description: Read the canaries at every node
+    short_description: Read the canaries on every node
     description: A step of C(playbooks/recover-vault.yml).
     options: *options
   finish:

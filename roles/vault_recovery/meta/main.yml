@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: the custodes.security_dr authors
-  description: Recovers a Vault cluster from a snapshot, in steps that a playbook runs
+  description: Recovers a Vault cluster from a snapshot (run through a playbook)
   license: GPL-3.0-or-later
   min_ansible_version: "2.19"
   platforms:

@@ -1,5 +1,5 @@
 ---
-# The locks on the nodes stay only for a recovery that has changed a node.
+# The nodes stay locked only if the recovery has changed a node.
 - name: Record that this recovery has initialized no node
   custodes.security_dr.vault_recovery_record:
     state: step

@@ -1,5 +1,5 @@
 ---
-# The journal has this entry before the keys exist. So a later run knows that the keys in the folder are from this
+# This journal entry is written before the keys exist, so a later run knows that the keys in the folder are from this
 # recovery.
 - name: Record the start of the initialization
   custodes.security_dr.vault_recovery_record:
@@ -9,7 +9,7 @@
     facts:
       initializing: true
 
-# The restore makes the temporary cluster's keys worthless. Until then, they are in a file with mode 0600.
+# The restore invalidates the temporary cluster's keys. Until then, they are in a file with mode 0600.
 - name: Initialize the first node
   custodes.security_dr.vault_operator_init:
     url: "{{ __vault_recovery_nodes | first }}"
@@ -18,16 +18,16 @@
     output_file: "{{ __vault_recovery_plan.init_file }}"
   register: __vault_recovery_initialized
   vars:
-    # With Shamir, the nodes keep the temporary cluster's threshold after the restore. So the threshold has to be the
+    # With Shamir, the nodes keep the temporary cluster's threshold after the restore. Therefore, the threshold must be the
     # number of key shares that the operator provides. It may be higher than the threshold of the origin cluster.
-    __vault_recovery_given: "{{ [__vault_recovery_key_shares | length, 1] | max }}"
-    __vault_recovery_shares: "{{ __vault_recovery_given if __vault_recovery_plan.seal_type == 'shamir' else 1 }}"
+    __vault_recovery_share_count: "{{ [__vault_recovery_key_shares | length, 1] | max }}"
+    __vault_recovery_shares: "{{ __vault_recovery_share_count if __vault_recovery_plan.seal_type == 'shamir' else 1 }}"
 
 - name: Stop if the first node was already initialized
   ansible.builtin.include_tasks: already_initialized.yml
   when: __vault_recovery_plan.action == 'initialize' and __vault_recovery_initialized is not changed
 
-# Only the first node is unsealed with the temporary keys. Any other node could miss the key change of the restore, and
+# Only the first node is unsealed with the temporary keys. Any other node could miss the key change during the restore, and
 # its data folder would have to be emptied. The other nodes join after the restore, with the key shares of the origin
 # cluster.
 - name: Unseal the first node with the temporary keys

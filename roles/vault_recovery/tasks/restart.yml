@@ -1,10 +1,10 @@
 ---
 # There are three reasons to restart Vault after a restore:
-# - A standby that is a Raft peer during the restore can miss the restored keys, by a race in Vault.
+# - A standby that is a Raft peer during the restore can miss the restored keys, because of a race condition in Vault.
 # - A node that was left out joins later. Nodes that still have the temporary cluster's Raft keys in memory refuse it with
 #   `tls: unrecognized name`.
-# - Standbys of OpenBao 2.5 and newer answer reads, and use the mounts from before the restore until they restart.
-# All nodes restart simultaneously. In a cluster younger than a day, a node that restarts alone loses its Raft connection.
+# - Standbys of OpenBao 2.5 and newer serve reads, and use the mounts from before the restore until they restart.
+# All nodes restart simultaneously. In a cluster less than a day old, a node that restarts alone loses its Raft connection.
 - name: Check that every node has the restored keys and a leader
   custodes.security_dr.vault_cluster_info:
     nodes: "{{ __vault_recovery_nodes }}"
@@ -22,7 +22,7 @@
   when:
     - __vault_recovery_why | length > 0
     - __vault_recovery_node_hosts | length == __vault_recovery_nodes | length
-  # The play runs with the connection of localhost. ansible_connection of a node overrides this.
+  # The play runs with the local connection. A node's ansible_connection overrides this.
   connection: ssh
   become: true
   block:

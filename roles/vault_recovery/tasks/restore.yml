@@ -6,7 +6,7 @@
     # A cluster that is replaced with its own snapshot is the origin.
     - __vault_recovery_origin_id not in ['', __vault_recovery_plan.cluster_id]
 
-# The journal has this entry before the restore starts, because a later run must know that the restore may have
+# This journal entry is written before the restore starts, because a later run must know that the restore may have
 # happened.
 - name: Record the start of the restore
   custodes.security_dr.vault_recovery_record:

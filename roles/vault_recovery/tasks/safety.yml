@@ -23,7 +23,7 @@
     token: "{{ __vault_recovery_target }}"
     dest: "{{ __vault_recovery_directory }}"
   register: __vault_recovery_safety
-  # Until a restore starts, the cluster may accept writes. So each run takes a new safety snapshot.
+  # Until a restore starts, the cluster may accept writes, so each run takes a new safety snapshot.
   when: not __vault_recovery_begun.journal.restore | default(false) or __vault_recovery_begun.journal.safety_snapshot is not defined
 
 - name: Record the path of the safety snapshot
@@ -35,7 +35,7 @@
       safety_snapshot: "{{ __vault_recovery_safety.path }}"
     detail:
       safety_snapshot: "{{ __vault_recovery_safety.path }}"
-  # Until a restore starts, the cluster may accept writes. So each run takes a new safety snapshot.
+  # Until a restore starts, the cluster may accept writes, so each run takes a new safety snapshot.
   when: not __vault_recovery_begun.journal.restore | default(false) or __vault_recovery_begun.journal.safety_snapshot is not defined
 
 # A restore replaces all tokens. If the cluster rejects a token that was valid before, the restore has happened.

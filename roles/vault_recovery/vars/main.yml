@@ -14,7 +14,7 @@ __vault_recovery_node_hosts: >-
 # The key shares from the variable, or from the prompt.
 __vault_recovery_key_shares: >-
   {{ vault_recovery_key_shares | default((__vault_recovery_prompt | default({})).user_input | default('') | split, true) }}
-# A path overrides the store, so one file of variables serves both cases.
+# A path overrides the store, so one variables file covers both cases.
 __vault_recovery_from_store: "{{ vault_recovery_store | length > 0 and '/' not in vault_recovery_snapshot }}"
 # The chosen snapshot, with the snapshots that were rejected before it.
 __vault_recovery_chosen: "{{ __vault_recovery_fetched if __vault_recovery_from_store else __vault_recovery_found }}"
@@ -50,17 +50,17 @@ __vault_recovery_joins: "{{ __vault_recovery_left_out | length > 0 and __vault_r
 __vault_recovery_restarted: >-
   {{ (__vault_recovery_restart is defined and __vault_recovery_restart is not skipped) or __vault_recovery_begun.journal.restore | default('') == 'done' and
   __vault_recovery_begun.journal.steps | selectattr('name', 'match', 'Restart Vault on every node') | length > 0 }}
-# Why Vault has to restart on every node after the restore. Empty if it does not.
+# Why Vault must restart on every node after the restore. Empty if it does not.
 __vault_recovery_why: >-
   {{ 'a node missed the key change' if __vault_recovery_missed else '' if __vault_recovery_restarted
   else 'standbys answer reads' if __vault_recovery_plan.standby_reads | default(false)
   else 'a node that was left out joins later' if __vault_recovery_joins and __vault_recovery_plan.standby_reads is defined else '' }}
 __vault_recovery_ca: "{{ lookup('ansible.builtin.file', __vault_recovery_ca_cert) if vault_recovery_ca_cert | length > 0 else '' }}"
-# Each answer, with the host that sent the query.
+# Each response, with the host that sent the query.
 __vault_recovery_origin_answers: >-
   {%- set answers = [] -%}
-  {%- for one in (__vault_recovery_asked | default({})).results | default([]) if one.answers is defined -%}
-  {%- set _ = answers.extend(one.answers | map('combine', {'from': one.item})) -%}
+  {%- for result in (__vault_recovery_asked | default({})).results | default([]) if result.answers is defined -%}
+  {%- set _ = answers.extend(result.answers | map('combine', {'from': result.item})) -%}
   {%- endfor -%}
   {%- set _ = answers.extend((__vault_recovery_asked_here | default({})).answers | default([]) | map('combine', {'from': 'the controller'})) -%}
   {{ answers }}
@@ -68,7 +68,7 @@ __vault_recovery_origin_answers: >-
 __vault_recovery_lock_id: ""
 # Identity of this recovery in the locks on the nodes.
 __vault_recovery_holder: "{{ hostvars['localhost'].__vault_recovery_begun.holder }}"
-# If a recovery fails after it changed a node, only a run with the same folder can resume it. So the nodes stay locked.
+# If a recovery fails after it changed a node, only a run with the same folder can resume it. Therefore, the nodes stay locked.
 __vault_recovery_keeps_lock: "{{ (__vault_recovery_record | default({})).keeps_lock | default(false) }}"
 # The hosts to lock. In a play on the nodes, each host locks itself, so all are locked in parallel.
 __vault_recovery_lock_hosts: "{{ [inventory_hostname] | intersect(__vault_recovery_node_hosts) }}"

@@ -7,12 +7,12 @@ vault_server_install_method: package
 vault_server_package: vault
 # An https:// URL that the host downloads, or a file on the controller: a .zip or .tar.gz that contains `vault`.
 vault_server_archive: ""
-# Path of the program on the controller, or on the host with vault_server_binary_on_host.
+# Path to the Vault binary on the controller. To use a path on the host, set vault_server_binary_on_host.
 vault_server_binary: ""
 vault_server_binary_on_host: false
 # Checksum of the archive (required) or of the binary, as sha256:….
 vault_server_checksum: ""
-# Root runs the programs in this folder. So only root may have write access to it and to its parent folders.
+# Root runs the programs in this folder, so only root may have write access to it and to its parent folders.
 vault_server_releases_directory: /usr/local/lib/vault-releases
 
 vault_server_user: vault
@@ -26,7 +26,7 @@ vault_server_node_id: "{{ inventory_hostname }}"
 # All IPv4 addresses, or all addresses if vault_api_addr is an IPv6 address.
 vault_server_listen_address: "{{ '[::]' if '[' in vault_api_addr else '0.0.0.0' }}:8200"
 vault_server_cluster_listen_address: "{{ '[::]' if '[' in vault_api_addr else '0.0.0.0' }}:8201"
-# Maximum duration of a request's upload, such as the snapshot of a restore. In 15 minutes, 10 GB arrive at 12 MB/s.
+# Maximum upload time for a request, such as a snapshot restore. 15 minutes is enough for 10 GB at 12 MB/s.
 # Vault's default is 30s.
 vault_server_http_read_timeout: 15m
 vault_server_raft: {}
@@ -35,10 +35,10 @@ vault_server_log_level: info
 # HCL that is appended to the configuration.
 vault_server_extra_config: ""
 
-# CA certificates, a PEM file on the controller. It is also copied to the hosts, because the nodes verify each other
-# when they join. If it is empty, the CA certificates of the system are used.
+# PEM file on the controller that contains the CA certificates. It is also copied to the hosts, because the nodes verify
+# each other when they join. If it is empty, the system trust store is used.
 vault_server_ca_cert: "{{ vault_recovery_ca_cert | default(lookup('ansible.builtin.env', 'VAULT_CACERT')) }}"
-# Certificate and key, files on the controller. Leave them empty if another tool writes vault_server_tls_cert_file and
+# Certificate and key files on the controller. Leave them empty if another tool writes vault_server_tls_cert_file and
 # vault_server_tls_key_file on the host.
 vault_server_tls_cert: ""
 vault_server_tls_key: ""
@@ -55,13 +55,13 @@ vault_server_telemetry:
   prometheus_retention_time: 24h
   disable_hostname: true
 vault_server_metrics_unauthenticated: false
-# File of the audit device, none if empty. It needs vault_server_auth.
+# Audit log file. If empty, the role does not enable an audit device. Requires vault_server_auth.
 vault_server_audit_file: ""
 
-# Login, as options of the Vault modules, for the step-down, the check of fault tolerance and the audit device. Without
-# it, the leader hands over when it stops.
+# Credentials (Vault module options) used to step down the leader, check fault tolerance and enable the audit device. If
+# empty, the leader gives up leadership when it stops.
 vault_server_auth: {}
 # Key shares that unseal a node after its restart, with a Shamir seal. Keep them in Ansible Vault.
 vault_server_unseal_keys: []
-# Timeout in seconds of each wait for the nodes.
+# Timeout in seconds for each task that waits for the nodes.
 vault_server_wait_timeout: 120

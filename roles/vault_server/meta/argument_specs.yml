@@ -6,14 +6,14 @@ argument_specs:
       - Installs, configures and starts Vault on the hosts of an inventory group. Each host needs C(vault_api_addr).
       - Validates a new configuration with Vault before it replaces the current one. Restarts running nodes one at a
         time, the leader last, and only while all other nodes serve requests.
-      - Fails if a change would give a node with data another data folder or node ID.
+      - Refuses to change the data directory or node ID of a node that already holds data.
     options:
       vault_server_group:
         description: Inventory group whose hosts are the nodes of the cluster.
         type: str
         default: vault
       vault_server_install_method:
-        description: Installation method - a V(package) from a repository of the host, an V(archive), or a V(binary).
+        description: Whether to install Vault from a V(package) in the host's repositories, an V(archive), or a V(binary).
         type: str
         choices: [package, archive, binary]
         default: package
@@ -22,12 +22,13 @@ argument_specs:
         type: str
         default: vault
       vault_server_archive:
-        description: URL that the host downloads, or file on the controller, of a C(.zip) or C(.tar.gz) that contains
-          C(vault).
+        description: >-
+          A C(.zip) or C(.tar.gz) archive that contains C(vault). Specify a URL for the host to download, or a path on
+          the controller.
         type: str
         default: ""
       vault_server_binary:
-        description: Path of the program on the controller, or on the host with O(vault_server_binary_on_host).
+        description: Path to the Vault binary on the controller. To use a path on the host, set O(vault_server_binary_on_host).
         type: str
         default: ""
       vault_server_binary_on_host:
@@ -35,7 +36,7 @@ argument_specs:
         type: bool
         default: false
       vault_server_checksum:
-        description: C(sha256:) and the checksum of the archive, which is required, or of the binary.
+        description: Checksum of the archive or binary, prefixed with C(sha256:). Required for an archive.
         type: str
         default: ""
       vault_server_releases_directory:
@@ -54,8 +55,9 @@ argument_specs:
         type: path
         default: /etc/vault.d
       vault_server_data_path:
-        description: Folder on the host for Raft data. The default is C(vault_recovery_data_path), if set. The role
-          fails if a node with data would get another folder.
+        description: >-
+          Folder on the host for Raft data. The default is C(vault_recovery_data_path), if set. The role refuses to
+          change this path on a node that already holds data.
         type: path
       vault_server_log_directory:
         description: Folder on the host for Vault's logs.
@@ -66,8 +68,9 @@ argument_specs:
         type: str
         default: ""
       vault_server_node_id:
-        description: Raft node ID. The default is C(inventory_hostname). The role fails if a node with data would get
-          another ID.
+        description: >-
+          Raft node ID. The default is C(inventory_hostname). The role refuses to change the ID of a node that already
+          holds data.
         type: str
       vault_server_listen_address:
         description: Address and port on which the node listens for requests. The default is port 8200 on all addresses.
@@ -80,11 +83,11 @@ argument_specs:
         description:
           - C(http_read_timeout) of the listener, such as V(15m) or V(900s). Vault aborts a request whose upload takes
             longer.
-          - It has to be longer than the upload of the largest snapshot during a restore. Vault's default is 30 seconds.
+          - It must be long enough to upload the largest snapshot during a restore. Vault's default is 30 seconds.
         type: str
         default: 15m
       vault_server_raft:
-        description: Further options of the C(storage "raft") stanza, such as C(performance_multiplier).
+        description: Additional options for the C(storage "raft") stanza, such as C(performance_multiplier).
         type: dict
         default: {}
       vault_server_ui:
@@ -92,7 +95,7 @@ argument_specs:
         type: bool
         default: false
       vault_server_log_level:
-        description: Log level of Vault.
+        description: Vault log level.
         type: str
         choices: [trace, debug, info, warn, error]
         default: info
@@ -104,8 +107,7 @@ argument_specs:
         description:
           - PEM file on the controller with the CA certificates of the nodes. The role copies it to the hosts, because
             the nodes verify each other when they join.
-          - The default is C(vault_recovery_ca_cert) or E(VAULT_CACERT). If they are empty, the CA certificates of the
-            system are used.
+          - The default is C(vault_recovery_ca_cert) or E(VAULT_CACERT). If they are empty, the system trust store is used.
         type: str
       vault_server_tls_cert:
         description: File on the controller with the node's certificate. Leave it empty if another tool writes
@@ -118,12 +120,10 @@ argument_specs:
         type: str
         default: ""
       vault_server_tls_cert_file:
-        description: Path of the certificate on the host. The default is C(tls/server.pem) in
-          O(vault_server_config_directory).
+        description: Path to the certificate on the host. The default is C(tls/server.pem) in O(vault_server_config_directory).
         type: path
       vault_server_tls_key_file:
-        description: Path of the private key on the host. The default is C(tls/server.key) in
-          O(vault_server_config_directory).
+        description: Path to the private key on the host. The default is C(tls/server.key) in O(vault_server_config_directory).
         type: path
       vault_server_seal_type:
         description: Seal type.
@@ -139,30 +139,29 @@ argument_specs:
         default: {}
       vault_server_environment:
         description:
-          - Environment variables of Vault, such as the seal's credentials. They are written to a file that only root
-            can read.
-          - A value may have several lines, such as a PEM certificate. Lists and dictionaries are written as JSON.
+          - Environment variables for Vault, such as the seal's credentials. They are written to a file that only root can read.
+          - A value can span multiple lines, such as a PEM certificate. Lists and dictionaries are written as JSON.
         type: dict
         default: {}
         no_log: true
       vault_server_telemetry:
-        description: Options of the C(telemetry) stanza. If empty, the configuration has no such stanza.
+        description: Options of the C(telemetry) stanza. If empty, the stanza is omitted.
         type: dict
         default: {prometheus_retention_time: 24h, disable_hostname: true}
       vault_server_metrics_unauthenticated:
-        description: Whether C(sys/metrics) answers without a token.
+        description: Whether C(sys/metrics) is accessible without a token.
         type: bool
         default: false
       vault_server_audit_file:
         description:
-          - File of the audit device on every node, in O(vault_server_log_directory).
+          - Audit log file on each node. Use a path in O(vault_server_log_directory).
           - The role enables the audit device when the cluster serves requests. This needs O(vault_server_auth).
         type: str
         default: ""
       vault_server_auth:
         description:
-          - Login, as options of the Vault modules. With it, the leader steps down before its restart, and the role
-            restarts the next node only when the cluster tolerates the loss of a node.
+          - Vault credentials. Accepts the authentication options of the Vault modules. If set, the leader steps down
+            before its restart, and the role restarts the next node only when the cluster tolerates the loss of a node.
           - Its policy needs C(update) and C(sudo) on C(sys/step-down), C(read) on C(sys/storage/raft/configuration) and
             C(sys/storage/raft/autopilot/state), and for the audit device C(read), C(update) and C(sudo) on C(sys/audit) and
             C(sys/audit/file).
@@ -177,6 +176,6 @@ argument_specs:
         default: []
         no_log: true
       vault_server_wait_timeout:
-        description: Timeout in seconds of each wait for a node or the cluster.
+        description: Timeout in seconds for each task that waits for a node or the cluster.
         type: int
         default: 120

@@ -7,7 +7,7 @@
     create_home: false
     shell: /usr/sbin/nologin
 
-# Vault validates the new configuration in a temporary folder, also in check mode. This does not affect the running
+# Vault validates the new configuration in a temporary folder, even in check mode. This does not affect the running
 # node.
 - name: Validate the configuration with Vault and write it
   custodes.security_dr.vault_server_config:

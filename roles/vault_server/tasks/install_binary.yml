@@ -3,7 +3,7 @@
   ansible.builtin.stat:
     path: "{{ vault_server_binary }}"
     checksum_algorithm: sha256
-  register: __vault_server_given_here
+  register: __vault_server_stat_local
   delegate_to: localhost
   become: false
   vars:
@@ -14,13 +14,13 @@
   ansible.builtin.stat:
     path: "{{ vault_server_binary }}"
     checksum_algorithm: sha256
-  register: __vault_server_given_there
+  register: __vault_server_stat_remote
   when: vault_server_binary_on_host | bool
 
-- name: Install the release from the program
+- name: Install the release from the binary
   vars:
-    __vault_server_given: "{{ __vault_server_given_there if vault_server_binary_on_host | bool else __vault_server_given_here }}"
-    __vault_server_sum: "{{ __vault_server_given.stat.checksum | default('') }}"
+    __vault_server_stat: "{{ __vault_server_stat_remote if vault_server_binary_on_host | bool else __vault_server_stat_local }}"
+    __vault_server_sum: "{{ __vault_server_stat.stat.checksum | default('') }}"
   block:
     - name: Fail if the program is missing or has the wrong checksum
       ansible.builtin.fail:
@@ -32,7 +32,7 @@
         __vault_server_sum | length == 0
         or (vault_server_checksum | length > 0 and vault_server_checksum | split(':') | last != __vault_server_sum)
 
-    - name: Check whether the release from the program is already installed
+    - name: Check whether the release from the binary is already installed
       ansible.builtin.include_tasks: release_check.yml
 
     - name: Copy the program if the release is missing or modified
@@ -43,5 +43,5 @@
         __vault_server_program_sum: "{{ __vault_server_sum }}"
       when: __vault_server_release.rc != 0
 
-    - name: Activate the release from the program
+    - name: Activate the release from the binary
       ansible.builtin.include_tasks: release_use.yml

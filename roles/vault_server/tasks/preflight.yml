@@ -18,7 +18,7 @@
       vault_server_archive and vault_server_checksum (sha256:…), binary needs vault_server_binary. Set both
       vault_server_tls_cert and vault_server_tls_key, or neither.
 
-# The configuration of every node has the addresses of all nodes. The role also queries all nodes before and after each
+# Each node's configuration contains the addresses of all nodes. The role also queries all nodes before and after each
 # restart.
 - name: Fail if a node of the cluster has no address
   ansible.builtin.fail:
@@ -56,7 +56,7 @@
   loop: "{{ [vault_server_data_path, __vault_server_old_path] | select | unique }}"
   register: __vault_server_data
 
-- name: Fail if a node with data would get another data folder or node ID
+- name: Fail if the data directory or node ID of an existing node would change
   ansible.builtin.fail:
     msg: >-
       Cannot configure {{ inventory_hostname }}: it has Raft data in {{ __vault_server_holding | join(' and ') }}, as

@@ -1,5 +1,5 @@
 ---
-- name: Create the folder of the release
+- name: Create the release directory
   ansible.builtin.file:
     path: "{{ __vault_server_release_file | dirname }}"
     state: directory
@@ -7,7 +7,7 @@
     group: root
     mode: "0755"
 
-- name: Copy the program to the folder of the release
+- name: Copy the program to the release directory
   ansible.builtin.copy:
     src: "{{ __vault_server_source }}"
     dest: "{{ __vault_server_release_file }}"

@@ -2,7 +2,7 @@
 # Restarts one node, __vault_server_node. The tasks run once for all hosts, and those for the node are delegated to it.
 - name: "Wait until the cluster tolerates a restart of {{ __vault_server_node }}"
   custodes.security_dr.vault_cluster_info:
-    # All other nodes have to serve requests, even if this node does not.
+    # All other nodes must serve requests, even if this node does not.
     nodes: "{{ __vault_server_nodes if hostvars[__vault_server_node].__vault_server_turn > 0 else __vault_server_others }}"
     wait_for: serving
     wait_timeout: "{{ vault_server_wait_timeout }}"

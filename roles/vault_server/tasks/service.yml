@@ -16,7 +16,7 @@
     - not __vault_server_ran
     - __vault_server_unit.status is defined
 
-# This has to happen before the first query, because the old certificates may have expired.
+# This must happen before the first query, because the old certificates may have expired.
 - name: Reload Vault's certificates
   ansible.builtin.systemd_service:
     name: vault
@@ -44,7 +44,7 @@
 - name: Determine whether this node needs a restart, and the order of the restarts
   ansible.builtin.set_fact:
     __vault_server_outdated: "{{ __vault_server_ran and __vault_server_written.newer_than_start }}"
-    # First the nodes that do not serve requests, the leader last.
+    # Restart nodes that are not serving requests first, and the leader last.
     __vault_server_turn: "{{ 2 if __vault_server_self.is_leader | default(false, true) else 1 if __vault_server_self.serving | default(false) else 0 }}"
 
 - name: Unseal the node with the key shares

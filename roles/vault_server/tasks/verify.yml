@@ -8,8 +8,8 @@
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_server_connection }}"
   block:
-    # Hosts that --limit excludes, or that a later batch installs, are not part of this.
-    - name: Wait until every node of this run answers
+    # Hosts that --limit excludes, or that a later batch installs, are not checked.
+    - name: Wait until every node in this run responds
       custodes.security_dr.vault_cluster_info:
         nodes: "{{ __vault_server_batch | map(attribute='vault_api_addr') }}"
         wait_for: reachable

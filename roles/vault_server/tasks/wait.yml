@@ -1,5 +1,5 @@
 ---
-- name: "Check from the controller the node {{ __vault_server_node }}"
+- name: "From the controller, check node {{ __vault_server_node }}"
   delegate_to: localhost
   become: false
   vars:
@@ -13,15 +13,15 @@
         nodes: ["{{ __vault_server_url }}"]
         wait_for: reachable
         wait_timeout: "{{ vault_server_wait_timeout }}"
-      register: __vault_server_back
+      register: __vault_server_after_restart
 
     - name: "Fail if there are no key shares to unseal {{ __vault_server_node }}"
       ansible.builtin.fail:
         msg: The node is sealed, and vault_server_unseal_keys is empty.
       when:
         - __vault_server_serves
-        - __vault_server_back.nodes[0].seal.type == 'shamir'
-        - __vault_server_back.nodes[0].sealed
+        - __vault_server_after_restart.nodes[0].seal.type == 'shamir'
+        - __vault_server_after_restart.nodes[0].sealed
         - vault_server_unseal_keys | length == 0
 
     - name: "Unseal {{ __vault_server_node }}"

@@ -5,8 +5,8 @@ __vault_server_ca_file: "{{ vault_server_config_directory }}/ca.pem"
 __vault_server_unit_file: /etc/systemd/system/vault.service
 __vault_server_certificate_files: ["{{ __vault_server_ca_file }}", "{{ vault_server_tls_cert_file }}", "{{ vault_server_tls_key_file }}"]
 __vault_server_program: "{{ '/usr/bin/vault' if vault_server_install_method == 'package' else '/usr/local/bin/vault' }}"
-# The unit touches this file as root when Vault starts. Files that are newer need a restart. /run/vault would be
-# writable for Vault's user.
+# The unit touches this file as root when Vault starts. If other files are newer, Vault needs a restart. The file is not
+# in /run/vault, because the Vault user could write to it there.
 __vault_server_started_file: /run/vault.started
 
 __vault_server_hosts: "{{ groups[vault_server_group] }}"
@@ -34,10 +34,10 @@ __vault_server_old_path: >-
 # Each release has its own folder, named after the checksum of its archive or program. /usr/local/bin/vault is a link to
 # the active release. The role changes the link only after it copied the program completely and checked that it runs.
 __vault_server_release_file: "{{ vault_server_releases_directory }}/{{ __vault_server_sum[:12] }}/vault"
-# Input of sha256sum. The checksum of an archive does not verify the program in it. So the role recorded the program's
+# Input for sha256sum. The checksum of an archive does not verify the program in it. Therefore, the role recorded the program's
 # checksum when it unpacked the archive.
 __vault_server_release_record: "{{ __vault_server_release_file ~ '.sha256' if vault_server_install_method == 'archive' else '-' }}"
-# Lines of namei (mode, owner, group, name) with paths that another user could replace. A link has no mode. On Debian,
+# Lines of namei output (mode, owner, group, name) with paths that another user could replace. A link has no mode. On Debian,
 # the group staff has write access to /usr/local and is as trusted as root.
 __vault_server_release_writable: >-
   {{ __vault_server_release_owners.stdout_lines | select('match', '[a-z-][rwxsStT-]{9}') | map('regex_replace', ' +', ' ') | unique

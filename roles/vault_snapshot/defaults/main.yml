@@ -1,9 +1,10 @@
 ---
-# Connection and login of the agent: options of the Vault modules. Without role_id, the role creates an AppRole.
+# Connection and authentication settings for the agent. Accepts the same options as the Vault modules. Without role_id,
+# the role creates an AppRole.
 vault_snapshot_vault:
   url: "{{ vault_api_addr | default('') }}"
   ca_cert: /etc/vault.d/ca.pem
-# Snapshot stores: options of the destinations of the module vault_snapshot_backup. The default folder is lost with its
+# Snapshot stores: the destination options of the vault_snapshot_backup module. The default folder is lost with its
 # host, so add a bucket.
 vault_snapshot_destinations:
   - type: filesystem
@@ -11,7 +12,7 @@ vault_snapshot_destinations:
     retention:
       max_age_days: 30
       min_count: 7
-# Secrets by name. To use a secret as the option X above, set X_credential to its name. Keep the secrets in Ansible
+# Secrets, keyed by name. To use a secret as the option X above, set X_credential to its name. Keep the secrets in Ansible
 # Vault.
 vault_snapshot_credentials: {}
 
@@ -20,11 +21,11 @@ vault_snapshot_only_on_leader: true
 vault_snapshot_max_key_loss_percent: 50
 vault_snapshot_read_back_every: 7
 vault_snapshot_first_byte_timeout: 600
-# ID of the seal's key, for the manifests. Vault does not report it.
+# Seal key ID to record in the manifests. Vault does not report it.
 vault_snapshot_seal_key_id: ""
 
-# Login of an operator that creates the policy and the AppRole: options of the Vault modules. Without it, the role
-# changes neither.
+# Credentials (Vault module options) used to create the policy and the AppRole. If empty, the role does not manage the
+# policy or the AppRole.
 vault_snapshot_admin: {}
 vault_snapshot_policy: vault-snapshot
 vault_snapshot_approle: vault-snapshot
@@ -34,13 +35,13 @@ vault_snapshot_bound_cidrs: []
 vault_snapshot_on_calendar: "*-*-* 02:00:00"
 # Only used if vault_snapshot_only_on_leader is false.
 vault_snapshot_randomized_delay: 30m
-# Timeout of a run. systemd then stops it, and it has failed.
+# Timeout for each run. systemd stops a run that takes longer and marks it as failed.
 vault_snapshot_timeout: 4h
 # Whether the role takes a snapshot after a change, to verify it.
 vault_snapshot_verify: true
 
 vault_snapshot_state_directory: /var/lib/custodes/vault-snapshot
-# Folder of node_exporter's textfile collector; no metrics if empty.
+# Directory that the node_exporter textfile collector reads. If empty, no metrics are written.
 vault_snapshot_metrics_directory: /var/lib/prometheus/node-exporter
 
 vault_snapshot_python: /usr/bin/python3
@@ -48,17 +49,18 @@ vault_snapshot_requirements: ["hvac>=2.1.0", "boto3>=1.36.0", "requests>=2.31.0"
 # Folder of wheels on the controller, for hosts without access to a package index.
 vault_snapshot_wheels: ""
 
-# File on the controller for the CronJob for Kubernetes, and its image, which needs Python and the requirements above.
+# Output path on the controller for the CronJob manifest, and the container image. The image needs Python and the
+# requirements above.
 vault_snapshot_kubernetes_manifest: ""
 vault_snapshot_kubernetes_image: ""
 vault_snapshot_kubernetes_namespace: vault
 vault_snapshot_kubernetes_schedule: "0 2 * * *"
-# Timeout of a run in seconds.
+# Timeout for each run in seconds.
 vault_snapshot_kubernetes_deadline: 14400
-# Secret with the credentials, by the same names.
+# Secret with the credentials, keyed by the same names.
 vault_snapshot_kubernetes_secret: ""
 # ConfigMap with Vault's CA certificate as ca.pem, mounted at /etc/vault.d.
 vault_snapshot_kubernetes_ca_configmap: ""
-# PersistentVolumeClaim for the facts of the last valid snapshot. Without it, no run can compare its snapshot with the
+# PersistentVolumeClaim for metadata about the last valid snapshot. Without it, no run can compare its snapshot with the
 # previous one.
 vault_snapshot_kubernetes_claim: ""

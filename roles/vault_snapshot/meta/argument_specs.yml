@@ -3,23 +3,24 @@ argument_specs:
   main:
     short_description: Take verified Vault snapshots every night
     description:
-      - Installs the snapshot agent, creates its access to Vault, and runs it with a systemd timer. The agent verifies
+      - Installs the snapshot agent, grants it access to Vault, and runs it with a systemd timer. The agent verifies
         each snapshot in every destination.
     options:
       vault_snapshot_vault:
         description: >-
-          Connection and login of the agent, as options of the Vault modules. For a secret option X, set C(X_credential)
-          to a name in O(vault_snapshot_credentials). Without C(auth_method) and C(role_id), the role creates an
-          AppRole.
+          Connection and authentication settings for the agent. Accepts the same options as the Vault modules. For a
+          secret option X, set C(X_credential) to a name in O(vault_snapshot_credentials). Without C(auth_method) and
+          C(role_id), the role creates an AppRole.
         type: dict
       vault_snapshot_destinations:
         description: >-
-          Snapshot stores, as the C(destinations) of M(custodes.security_dr.vault_snapshot_backup). For a secret option
-          X, set C(X_credential). The role creates the folders of type C(filesystem).
+          Snapshot stores, in the same format as the C(destinations) option of
+          M(custodes.security_dr.vault_snapshot_backup). For a secret option X, set C(X_credential). The role creates
+          the directories for C(filesystem) destinations.
         type: list
         elements: dict
       vault_snapshot_credentials:
-        description: Secrets by name. Only root can read their files, and systemd passes them to the service.
+        description: Secrets, keyed by name. Only root can read their files, and systemd passes them to the service.
         type: dict
         no_log: true
         default: {}
@@ -28,26 +29,27 @@ argument_specs:
         type: bool
         default: true
       vault_snapshot_max_key_loss_percent:
-        description: Maximum loss of keys in percent, compared with the last valid snapshot. If a snapshot exceeds it,
-          the agent flags it and deletes no old snapshot.
+        description: >-
+          Maximum percentage drop in the key count, compared with the last valid snapshot. If a snapshot exceeds it, the
+          agent flags it and does not delete any old snapshots.
         type: int
         default: 50
       vault_snapshot_read_back_every:
-        description: Number of runs between complete downloads for verification, for stores that report checksums.
+        description: Number of runs between full verification downloads. Applies to stores that report checksums.
         type: int
         default: 7
       vault_snapshot_first_byte_timeout:
-        description: Timeout in seconds until the leader sends the first byte. It reads its whole database first.
+        description: Timeout in seconds until the leader sends the first byte. The leader reads its entire database first.
         type: int
         default: 600
       vault_snapshot_seal_key_id:
-        description: ID of the seal's key, for the manifests. Vault does not report it.
+        description: Seal key ID to record in the manifests. Vault does not report it.
         type: str
         default: ""
       vault_snapshot_admin:
         description: >-
-          Login that creates the policy and the AppRole, as options of the Vault modules. The role uses it on the
-          controller. Without it, the role changes neither.
+          Credentials used on the controller to create the policy and the AppRole. Accepts the same options as the Vault
+          modules. If empty, the role does not manage the policy or the AppRole.
         type: dict
         no_log: true
         default: {}
@@ -70,17 +72,17 @@ argument_specs:
         elements: str
         default: []
       vault_snapshot_on_calendar:
-        description: Schedule, as C(OnCalendar) of systemd.
+        description: Schedule, in systemd C(OnCalendar) format.
         type: str
         default: "*-*-* 02:00:00"
       vault_snapshot_randomized_delay:
         description: >-
-          Maximum random delay, as C(RandomizedDelaySec) of systemd. It is ignored with
-          O(vault_snapshot_only_on_leader), because then all nodes have to start at the same time.
+          Maximum random delay. Sets the systemd option C(RandomizedDelaySec). It is ignored with
+          O(vault_snapshot_only_on_leader), because then all nodes must start at the same time.
         type: str
         default: 30m
       vault_snapshot_timeout:
-        description: Timeout of a run, as C(TimeoutStartSec) of systemd.
+        description: Timeout for each run. Sets the systemd option C(TimeoutStartSec).
         type: str
         default: 4h
       vault_snapshot_verify:
@@ -88,15 +90,15 @@ argument_specs:
         type: bool
         default: true
       vault_snapshot_state_directory:
-        description: Folder for the lock and for the facts of the last valid snapshot.
+        description: Folder for the lock and for metadata about the last valid snapshot.
         type: path
         default: /var/lib/custodes/vault-snapshot
       vault_snapshot_metrics_directory:
-        description: Folder of node_exporter's textfile collector. If empty, the agent writes no metrics.
+        description: Directory that the node_exporter textfile collector reads. If empty, the agent writes no metrics.
         type: str
         default: /var/lib/prometheus/node-exporter
       vault_snapshot_python:
-        description: Python 3.9 or newer for the virtual environment.
+        description: Python interpreter (3.9 or newer) for the virtual environment.
         type: path
         default: /usr/bin/python3
       vault_snapshot_requirements:
@@ -109,11 +111,11 @@ argument_specs:
         type: str
         default: ""
       vault_snapshot_kubernetes_manifest:
-        description: File on the controller for the CronJob for Kubernetes. If empty, the role writes none.
+        description: Output path on the controller for the Kubernetes CronJob manifest. If empty, no manifest is written.
         type: str
         default: ""
       vault_snapshot_kubernetes_image:
-        description: Image of the CronJob, with Python and O(vault_snapshot_requirements).
+        description: Container image for the CronJob. It must include Python and O(vault_snapshot_requirements).
         type: str
         default: ""
       vault_snapshot_kubernetes_namespace:
@@ -121,15 +123,15 @@ argument_specs:
         type: str
         default: vault
       vault_snapshot_kubernetes_schedule:
-        description: Schedule, as C(schedule) of a CronJob.
+        description: CronJob schedule, in cron format.
         type: str
         default: "0 2 * * *"
       vault_snapshot_kubernetes_deadline:
-        description: Timeout of a run in seconds.
+        description: Timeout for each run in seconds.
         type: int
         default: 14400
       vault_snapshot_kubernetes_secret:
-        description: Name of a Secret with the credentials, by the names in C(X_credential).
+        description: Name of a Secret with the credentials, keyed by the names in C(X_credential).
         type: str
         default: ""
       vault_snapshot_kubernetes_ca_configmap:
@@ -137,7 +139,8 @@ argument_specs:
         type: str
         default: ""
       vault_snapshot_kubernetes_claim:
-        description: Name of a PersistentVolumeClaim for the facts of the last valid snapshot. Without it, no run can
-          compare its snapshot with the previous one.
+        description: >-
+          Name of a PersistentVolumeClaim for metadata about the last valid snapshot. Without it, no run can compare its
+          snapshot with the previous one.
         type: str
         default: ""

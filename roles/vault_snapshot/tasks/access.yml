@@ -22,7 +22,7 @@
   failed_when: false
 
 # no_log also hides the reason for the failure.
-- name: Fail if the access could not be created
+- name: Fail if access could not be granted
   ansible.builtin.fail:
     msg: "{{ __vault_snapshot_access.msg }}"
   when: __vault_snapshot_access.role_id is not defined

@@ -21,7 +21,7 @@
       custodes.security_dr.agent_install:
         path: "{{ __vault_snapshot_built.path }}/custodes"
         interpreter: /usr/bin/python3
-        # The image may have another version of Python, and a ConfigMap is limited to 1 MiB.
+        # The image may have a different Python version, and a ConfigMap is limited to 1 MiB.
         compiled: false
       changed_when: false
       check_mode: false

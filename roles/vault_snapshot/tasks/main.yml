@@ -5,7 +5,7 @@
 - name: Install the agent
   ansible.builtin.import_tasks: install.yml
 
-- name: Create the agent's access to Vault
+- name: Grant the agent access to Vault
   ansible.builtin.include_tasks: access.yml
   when: vault_snapshot_admin | length > 0
 

@@ -15,25 +15,25 @@
 - name: Fail if a requirement is missing
   ansible.builtin.fail:
     msg: "{{ item.message }} Nothing was changed."
-  when: not item.given
+  when: not item.met
   loop:
     - name: systemd
-      given: "{{ ansible_facts['service_mgr'] == 'systemd' }}"
+      met: "{{ ansible_facts['service_mgr'] == 'systemd' }}"
       message: "Cannot install the snapshot agent: this host has no systemd."
     - name: Python
-      given: "{{ __vault_snapshot_python.rc == 0 }}"
+      met: "{{ __vault_snapshot_python.rc == 0 }}"
       message: >-
         Cannot install the snapshot agent: {{ vault_snapshot_python }} does not exist or is older than Python 3.9. Set
         vault_snapshot_python.
     - name: Vault's address
-      given: "{{ vault_snapshot_vault.url | default('') | length > 0 }}"
+      met: "{{ vault_snapshot_vault.url | default('') | length > 0 }}"
       message: The address of Vault is not set. Set url in vault_snapshot_vault, or vault_api_addr for each host.
     - name: a login
-      given: "{{ not __vault_snapshot_uses_approle or vault_snapshot_vault.role_id is defined or vault_snapshot_admin | length > 0 }}"
+      met: "{{ not __vault_snapshot_uses_approle or vault_snapshot_vault.role_id is defined or vault_snapshot_admin | length > 0 }}"
       message: The agent has no login. Set role_id in vault_snapshot_vault, or set vault_snapshot_admin to a login that
         can create an AppRole.
     - name: a destination
-      given: "{{ vault_snapshot_destinations | length > 0 }}"
+      met: "{{ vault_snapshot_destinations | length > 0 }}"
       message: vault_snapshot_destinations is empty. Add a destination.
   loop_control:
     label: "{{ item.name }}"

@@ -21,8 +21,8 @@
       ansible.builtin.command:
         argv: [journalctl, --unit=custodes-snapshot.service, --lines=20, --output=cat, --no-pager]
       changed_when: false
-      register: __vault_snapshot_said
+      register: __vault_snapshot_journal
 
     - name: Fail because the snapshot failed
       ansible.builtin.fail:
-        msg: "{{ __vault_snapshot_said.stdout_lines }}"
+        msg: "{{ __vault_snapshot_journal.stdout_lines }}"

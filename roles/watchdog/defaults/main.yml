@@ -8,24 +8,25 @@ watchdog_prometheus: []
 watchdog_alertmanager: []
 # The alert that always fires.
 watchdog_alert: Watchdog
-# Seconds for which a server may be unavailable before the watchdog notifies.
+# Seconds for which a server may be unavailable before the watchdog sends a notification.
 watchdog_grace_period: 45
-# Maximum age in seconds of the alert, since Prometheus last sent it.
+# Maximum number of seconds since Prometheus last sent the alert.
 watchdog_heartbeat_age: 180
-# Timeout of one request in seconds.
+# Request timeout in seconds.
 watchdog_timeout: 5
 # Hours after which an ongoing failure is reported again.
 watchdog_reminder_hours: 1
 
 # Webhooks to notify, see docs/guides/host-detection.md: {destinations: [{name: …, type: slack, url_credential: …}]}
 watchdog_delivery: {}
-# Secrets by name. The option above refers to them as X_credential: NAME. Keep them in ansible-vault.
+# Secrets, keyed by name. The option above refers to them as X_credential: NAME. Keep them in ansible-vault.
 watchdog_credentials: {}
 
 watchdog_on_calendar: "*:*:0/30"
-# Verify each change by a run.
+# Run the agent to verify each change.
 watchdog_verify: true
-# Folder of the watchdog's state.
+# Directory for the watchdog's state.
 watchdog_state_directory: /var/lib/custodes/watchdog
-# Python 3.9 or newer for the agent. If empty: the Python of the installed agent, else /usr/bin/python3.
+# Python interpreter (3.9 or newer) for the agent. If empty, the role keeps the installed agent's interpreter, or falls
+# back to /usr/bin/python3.
 watchdog_python: ""

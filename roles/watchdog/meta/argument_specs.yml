@@ -3,29 +3,29 @@ argument_specs:
   main:
     short_description: Notify emergency webhooks when Prometheus or Alertmanager fails
     description:
-      - Installs the agent and a systemd timer that runs C(custodes watchdog), with one task per host. Use a host that
-        does not fail together with Prometheus and Alertmanager.
-      - C(docs/guides/watchdog.md) describes when the watchdog notifies.
+      - Installs the agent and a systemd timer that runs C(custodes watchdog), with one task per host. Use a host in a
+        different failure domain from Prometheus and Alertmanager.
+      - C(docs/guides/watchdog.md) describes when the watchdog sends a notification.
     options:
       watchdog_state:
-        description: V(absent) removes the watchdog, and the agent if no other command of it is configured.
+        description: V(absent) removes the watchdog. It also removes the agent, unless another agent command is configured.
         type: str
         choices: [present, absent]
         default: present
       watchdog_purge:
-        description: With V(absent), whether to remove the watchdog's state as well.
+        description: Whether V(absent) also removes the watchdog's state.
         type: bool
         default: false
       watchdog_prometheus:
         description: >-
-          Prometheus servers to check. Each must be ready, and Alertmanager must have its alert, identified by the label
-          C(prometheus).
+          Prometheus servers to check. Each must be ready, and Alertmanager must receive its heartbeat alert, which is
+          identified by the C(prometheus) label.
         type: list
         elements: dict
         default: []
         options: &server
           name:
-            description: Name of the server in notifications. For Prometheus, its C(monitoring_rules_name).
+            description: Name of the server in notifications. For a Prometheus server, use its C(monitoring_rules_name).
             type: str
             required: true
           url:
@@ -33,7 +33,7 @@ argument_specs:
             type: str
             required: true
           ca_cert:
-            description: PEM file on the host with the trusted CA certificates. Defaults to the system's.
+            description: PEM file on the host with the trusted CA certificates. Defaults to the system trust store.
             type: path
       watchdog_alertmanager:
         description: Alertmanager servers to check for the alert that always fires. At least one is required.
@@ -46,15 +46,15 @@ argument_specs:
         type: str
         default: Watchdog
       watchdog_grace_period:
-        description: Seconds for which a server may be unavailable before the watchdog notifies.
+        description: Seconds for which a server may be unavailable before the watchdog sends a notification.
         type: int
         default: 45
       watchdog_heartbeat_age:
-        description: Maximum age of the alert in seconds, since Prometheus last sent it.
+        description: Maximum number of seconds since Prometheus last sent the alert.
         type: int
         default: 180
       watchdog_timeout:
-        description: Timeout of one request in seconds.
+        description: Request timeout in seconds.
         type: int
         default: 5
       watchdog_reminder_hours:
@@ -63,31 +63,31 @@ argument_specs:
         default: 1
       watchdog_delivery:
         description: >-
-          Webhooks to notify, with the same C(destinations) as in host detection. At least one is required. Set a secret
-          option X of a destination, such as its URL, as C(X_credential), the name of an entry of
+          Webhooks to notify, with the same C(destinations) as in host detection. At least one is required. To keep a
+          destination option X (such as the URL) secret, set C(X_credential) to the name of an entry in
           O(watchdog_credentials).
         type: dict
         default: {}
       watchdog_credentials:
-        description: Secrets by name. Only root can read them (mode 0600); systemd passes them to the service.
+        description: Secrets, keyed by name. Only root can read them (mode 0600); systemd passes them to the service.
         type: dict
         no_log: true
         default: {}
       watchdog_on_calendar:
-        description: Schedule, as systemd's C(OnCalendar).
+        description: Schedule, in systemd C(OnCalendar) format.
         type: str
         default: "*:*:0/30"
       watchdog_verify:
-        description: Whether to verify each change by a run. If the run fails, the play fails.
+        description: Whether to run the agent to verify each change. If the run fails, the play fails.
         type: bool
         default: true
       watchdog_state_directory:
-        description: Folder of the watchdog's state.
+        description: Directory for the watchdog's state.
         type: path
         default: /var/lib/custodes/watchdog
       watchdog_python:
         description: >-
-          Python 3.9 or newer that runs the agent. If empty, the Python of the installed agent, else
-          C(/usr/bin/python3).
+          Python interpreter (3.9 or newer) for the agent. If empty, the role keeps the installed agent's interpreter,
+          or falls back to C(/usr/bin/python3).
         type: str
         default: ""

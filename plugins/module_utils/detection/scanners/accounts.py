@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Read a host's accounts and home folders.
 
-Only accounts in /etc/passwd are read. Of a directory service's accounts (LDAP, SSSD), the homes in /home are scanned.
+Only accounts in /etc/passwd are read. For directory service accounts (LDAP, SSSD), the homes in /home are scanned.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class Account(NamedTuple):
 
 
 class Accounts(NamedTuple):
-    """Attributes: accounts, in the file's order; homes, resolved existing paths; seen, the unreadable places."""
+    """Attributes: accounts, in the file's order; homes, resolved existing paths; seen, the unreadable locations."""
 
     accounts: list[Account]
     homes: list[str]
@@ -46,7 +46,7 @@ def read(reader: Reader) -> Accounts:
         seen.add_blind(PASSWD, f"{PASSWD} is longer than {HASHED} bytes; the rest of the accounts was not read.")
     accounts = parse(text)
     if seen.unseen:
-        # Some homes may be unknown now, so no missing file may be reported as deleted.
+        # Some home directories may be unknown, so missing files must not be reported as deleted.
         seen.unseen.add("/")
     homes: dict[str, None] = {}
     for path in dict.fromkeys(["/root", *(account.home for account in accounts), *_in_home(reader, seen)]):
@@ -63,7 +63,7 @@ def read(reader: Reader) -> Accounts:
 def parse(text: str) -> list[Account]:
     """Return the accounts in the text of a passwd file, and skip the lines that the C library skips.
 
-    Source of the format: passwd(5). User IDs are parsed as by strtoul(3): "00" and "+0" are 0 too. A line may end
+    Format reference: passwd(5). User IDs are parsed as by strtoul(3): "00" and "+0" are 0 too. A line may end
     after the group ID: glibc treats the missing fields as empty.
     """
     accounts = []

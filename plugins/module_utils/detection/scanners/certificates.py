@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Read the expiry dates of PEM and DER certificates, which the standard library cannot do.
 
-Source of the format: RFC 5280, section 4.1 (the certificate and its validity), and ITU-T X.690 (DER).
+Format reference: RFC 5280, section 4.1 (the certificate and its validity), and ITU-T X.690 (DER).
 """
 
 from __future__ import annotations
@@ -80,7 +80,7 @@ def judge(name: str, times: Sequence[datetime], now: datetime, days: float) -> l
         name: the file's path, or the endpoint.
         times: expiry dates of its certificates.
         now: the current time, with a time zone.
-        days: remaining days below which a certificate is reported.
+        days: report a certificate that expires in fewer than this number of days.
     """
     first = min(times)
     if first - now >= timedelta(days=days):
@@ -94,5 +94,5 @@ def judge(name: str, times: Sequence[datetime], now: datetime, days: float) -> l
 
 
 def problem(name: str, summary: str, evidence: dict[str, str], severity: str = "high") -> Finding:
-    """Return a finding. Its fingerprint is the same for every problem of a file or endpoint."""
+    """Return a finding. Its fingerprint is the same for every problem with a given file or endpoint."""
     return found("infrastructure.certificate", name, summary, evidence, ("certificate", name), severity)

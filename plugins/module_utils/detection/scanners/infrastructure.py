@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Check the security infrastructure from this host: Vault, the log store, Prometheus, Alertmanager, certificates.
 
-An unreachable server and an unhealthy server are findings of separate rules. A server that could not be checked is a
+An unreachable server and an unhealthy server are reported by separate rules. A server that could not be checked is a
 blind spot.
 """
 
@@ -90,7 +90,7 @@ class Options(NamedTuple):
 
     @classmethod
     def from_config(cls, config: Any) -> Options:
-        """Validate the section `infrastructure` of the configuration. Raises ConfigError."""
+        """Validate the `infrastructure` section of the configuration. Raises ConfigError."""
         options = read(config, "infrastructure", _OPTIONS)
         probes = []
         if options["log_store"] is not None:
@@ -175,10 +175,10 @@ def scan(
 
     Args:
         options: the targets.
-        now: seconds since 1970.
+        now: seconds since the epoch.
         get, peer, sleep: replacements for transport.get, transport.peer_certificate and time.sleep in tests.
     """
-    import threading  # noqa: PLC0415 - a run without infrastructure needs none
+    import threading  # noqa: PLC0415 - only needed for infrastructure checks
 
     outcomes: dict[int, Outcome] = {}
     threads = []
@@ -258,7 +258,7 @@ def _unreachable(target: Target, error: transport.HttpError) -> Outcome:
     if error.kind == "ca":
         return _blind(target, str(error).rstrip("."))
     if isinstance(target, Certificate) and error.certificate:
-        from . import certificates  # noqa: PLC0415 - not in every run
+        from . import certificates  # noqa: PLC0415 - not needed in every run
 
         severity = "critical" if error.expired else "high"
         evidence = {"endpoint": target.name}
@@ -297,7 +297,7 @@ def _dated(target: Certificate, timeout: float, now: float, peer: Callable[..., 
 
 
 class Running:
-    """A scan that runs in a child process. Use it as a context manager: it stops the child process at the end."""
+    """A scan that runs in a child process. Use it as a context manager to stop the child process on exit."""
 
     def __init__(self, options: Options, now: float, child: Optional[Child]) -> None:
         self._options, self._now, self._child = options, now, child
@@ -309,7 +309,7 @@ class Running:
         self.stop()
 
     def finish(self) -> tuple[Scan, str]:
-        """Wait for the result of scan(); all blind if the child process fails or times out. Call this once."""
+        """Wait for scan(). If the child fails or times out, every target is a blind spot. Call this once."""
         if self._child is None:
             return scan(self._options, self._now)
         result = self._child.result()
@@ -320,7 +320,7 @@ class Running:
         return Scan.from_json(seen), state
 
     def stop(self) -> None:
-        """Stop the child process if it still runs."""
+        """Stop the child process if it is still running."""
         if self._child is not None:
             self._child.stop()
 

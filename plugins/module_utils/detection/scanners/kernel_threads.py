@@ -7,14 +7,14 @@ from __future__ import annotations
 
 import re
 
-# Compiled on demand, because compiling takes 2% of a scan.
+# Compiled on demand, because compiling takes 2% of the scan time.
 _KERNEL = (
     r"\[?(?:kworker(?:/[\w:.+-]*)?|(?:ksoftirqd|migration|cpuhp|watchdog|idle_inject|posixcputmr|ktimers|rcuc|"
     r"rcuop|rcuog|rcuos|stopper|irq|jbd2|scsi_eh|card\d)/[\w:.+-]*|kthreadd|kswapd\d*|kcompactd\d*|khugepaged|kdevtmpfs|"
     r"kauditd|kblockd|khungtaskd|kintegrityd|ksmd|oom_reaper|oom_kill|rcu_(?:sched|bh|preempt|gp|par_gp|tasks\w*|exp\w*)|"
     r"(?:scsi_eh|scsi_tmf|nfsd|xfsaild|xfs-\w+|ext4-rsv\w*|md)_\d+|netns|writeback|kthrotld|mm_percpu_wq|watchdogd|"
     r"pool_workqueue\w*|inet_frag_wq|kpsmoused|ipv6_addrconf|kstrp|zswap\w*|charger_manager|devfreq_wq|edac-poller)\]?|"
-    # Only as a title in brackets: without brackets, an ordinary program may have some of these names.
+    # These names match only in brackets, because ordinary programs may use some of them.
     r"\[(?:loop\d+|md\d+_\w+|ata_sff|psimon|hwrng|cryptd|bioset|mld|kdmflush(?:/[\d:]*)?|dmcrypt_write(?:/[\d:]*)?|"
     r"kcryptd\w*(?:/[\w:]*)?|acpi_thermal_pm|tpm_dev_wq|blkcg_punt_bio|nvme-[\w-]+|napi/[\w-]*|usb-storage|"
     r"ecryptfs-kthrea\w*|btrfs-[\w-]+|xfs\w*(?:[/-][\w-]*)?|kvm-[\w-]+|vhost-\d+|lockd|nfsiod|rpciod|xprtiod|khubd|"

@@ -95,7 +95,7 @@ class Options(NamedTuple):
 
     @classmethod
     def from_config(cls, config: Any, today: str) -> Options:
-        """Validate the section "listeners"; `today` is YYYY-MM-DD. Raises ConfigError."""
+        """Validate the "listeners" section; `today` is YYYY-MM-DD. Raises ConfigError."""
         spec: dict[str, tuple[Kind, Any]] = {
             "allowed": (list, []),
             "defaults": (bool, True),
@@ -172,7 +172,7 @@ def _allowed(socket: Socket, options: Options) -> bool:
 
 
 class _Owned:
-    """Findings about sockets whose processes must be known."""
+    """Builds findings for sockets that require a lookup of the owning process."""
 
     def __init__(self, proc: Proc, options: Options, blind: list[str]) -> None:
         self._proc = proc

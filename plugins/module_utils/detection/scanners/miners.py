@@ -4,7 +4,7 @@
 """Recognize cryptocurrency miners by their names, their arguments, and the ports and names of mining pools.
 
 Sources: the miners' own documentation (xmrig, cpuminer, ccminer, T-Rex, NBMiner, lolMiner, PhoenixMiner, TeamRedMiner,
-SRBMiner), from pools' help pages, and from public reports on Kinsing, H2Miner, TeamTNT, WatchDog, Sysrv, 8220, Perfctl.
+SRBMiner), the pools' help pages, and public reports on Kinsing, H2Miner, TeamTNT, WatchDog, Sysrv, 8220, Perfctl.
 """
 
 from __future__ import annotations
@@ -91,7 +91,7 @@ class Names:
     """Recognizes names of mining programs."""
 
     def __init__(self, names: Iterable[str]) -> None:
-        """Set the names, in any case."""
+        """Set the names to match (case-insensitive)."""
         every = sorted({name.lower() for name in names if name}, key=len, reverse=True)
         # The kernel truncates a process's name to 15 bytes.
         parts = [re.escape(name) for name in every] + [f"{re.escape(name[:15])}$" for name in every if len(name) > 15]
@@ -99,7 +99,7 @@ class Names:
         self._known: dict[str, Optional[str]] = {}
 
     def match(self, name: str) -> Optional[str]:
-        """Return the miner's name if `name` contains one as a separate word, which digits may follow."""
+        """Return the miner's name if `name` contains one as a separate word, optionally followed by digits."""
         if self._pattern is None or not name:
             return None
         if name in self._known:
@@ -115,7 +115,7 @@ class Arguments:
     """Recognizes arguments that only miners use."""
 
     def __init__(self, pools: Iterable[str]) -> None:
-        """Set the domains of pools. Each includes its subdomains."""
+        """Set the pool domains. Subdomains also match."""
         self._pools = frozenset(name.lower().strip(".") for name in pools if name.strip("."))
         self._signs = (*_SCHEMES, *map(os.fsencode, self._pools))
 
@@ -131,7 +131,7 @@ class Arguments:
         return None
 
     def _look(self, command: bytes) -> Optional[str]:
-        """One sign that only miners have is sufficient. Signs that other programs may share count only in pairs."""
+        """Match on one miner-specific indicator, or on two indicators that other programs may also use."""
         weak: dict[str, str] = {}
         for option, value, shown in _options(command):
             if self._certain(option, value):
@@ -165,7 +165,7 @@ class Arguments:
 
 
 def _options(command: bytes) -> Iterator[tuple[str, str, str]]:
-    """Yield each option, its value (either may be empty), and both as written."""
+    """Yield each option, its value (either may be empty), and their original text."""
     option = ""
     for whole in commands.arguments(command):
         argument = whole[:4096]

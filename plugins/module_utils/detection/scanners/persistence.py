@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find places where an intruder can persist: keys, preloaded libraries, privileges, units, startup scripts, accounts.
+"""Scan for persistence mechanisms: keys, preloaded libraries, privileges, units, startup scripts, accounts.
 
 Not scanned, because they are rare, large or change constantly: /etc/pam.d, udev rules, lists of kernel modules, file
 capabilities, /etc/ld.so.conf.d, NetworkManager's dispatcher, hooks of apt and dnf, polkit rules, desktop autostart.
@@ -95,7 +95,7 @@ SETUID_FOLDERS = (
 )
 """Scanned together with their direct subfolders. /usr/lib is not included as a whole: it can have 10,000 folders."""
 MOST_FOLDERS = 1_000
-"""Maximum number of scanned subfolders of one such folder."""
+"""Maximum number of subfolders to scan in each setuid folder."""
 
 
 class Options(NamedTuple):
@@ -106,7 +106,7 @@ class Options(NamedTuple):
 
     @classmethod
     def from_config(cls, config: Any) -> Options:
-        """Validate the section "persistence". Raises ConfigError."""
+        """Validate the "persistence" section. Raises ConfigError."""
         given = read(config, "persistence", {"setuid_folders": (list, None), "skip_folders": (list, None)})
         return cls(**{name: _paths(name, value) for name, value in given.items() if value is not None})
 
@@ -151,7 +151,7 @@ def _home(reader: Reader, into: Inventory, home: str) -> None:
 
 
 def _keys_elsewhere(reader: Reader, into: Inventory, known: list[accounts.Account]) -> None:
-    """Read the key files that sshd_config names. Source: sshd_config(5), AuthorizedKeysFile and TOKENS."""
+    """Read the key files that sshd_config specifies. Source: sshd_config(5), AuthorizedKeysFile and TOKENS."""
     files = [SSHD_CONFIG, *(path for path in into.items if path.startswith(f"{SSHD_FOLDER}/"))]
     patterns = [pattern for path in files for pattern in key_patterns(reader.text(into, path))]
     for pattern in dict.fromkeys(patterns):

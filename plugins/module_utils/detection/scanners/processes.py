@@ -44,9 +44,9 @@ class Options(NamedTuple):
     """What to scan for.
 
     Attributes:
-        names, arguments: recognize miners.
-        ports: of mining pools.
-        temporary: names of folders, each with a trailing slash.
+        names, arguments: matchers that recognize miners.
+        ports: mining pool ports.
+        temporary: temporary folder paths, each with a trailing slash.
         namespaces: maximum number of other network namespaces to scan.
     """
 
@@ -58,7 +58,7 @@ class Options(NamedTuple):
 
     @classmethod
     def from_config(cls, config: Any) -> Options:
-        """Validate the section "processes". Its lists extend the built-in ones unless `defaults` is false.
+        """Validate the "processes" section. Its lists extend the built-in ones unless `defaults` is false.
 
         Raises ConfigError.
         """
@@ -105,7 +105,7 @@ def scan(proc: Proc, options: Options) -> Scan:
 
 
 class _Group:
-    """Processes with the same rule, program, user and place."""
+    """Processes with the same rule, program, user and location."""
 
     def __init__(self, severity: Optional[str], summary: str, subject: str, evidence: dict[str, Any]) -> None:
         self.severity = severity
@@ -137,7 +137,7 @@ class _Survey:
         return [*(_finding(key, group) for key, group in self._groups.items()), *self._others]
 
     def look(self, pid: str) -> None:
-        """Scan one process. Skip it if it has ended or belongs to the kernel."""
+        """Scan one process. Skip it if it has exited or belongs to the kernel."""
         proc = self._proc
         try:
             exe = self._program_of(pid)
@@ -321,7 +321,7 @@ class _Survey:
         ]
 
     def look_at_connections(self) -> None:
-        """Find connections to ports of mining pools, from the host and from containers."""
+        """Find connections to mining pool ports, from the host and from containers."""
         own = self._networks.pop("self", "")
         self._networks.pop(own, None)
         others = [pid for pid in self._networks.values() if self._proc.established(f"{pid}/net")]
@@ -329,7 +329,7 @@ class _Survey:
         for problem in problems:
             self.blind_at(problem)
         for pid in others[: self._options.namespaces]:
-            # If this cannot be read, the process and its network namespace have ended.
+            # If this cannot be read, the process and its network namespace no longer exist.
             sockets += self._proc.connections(self._options.ports, f"{pid}/net")[0]
         if len(others) > self._options.namespaces:
             self.blind_at("More containers have connections than processes.network_namespaces allows. Raise it.")
@@ -390,7 +390,7 @@ def _title(command: bytes) -> str:
 
 
 def _started_as(title: str) -> str:
-    # A process title may continue with a user's input, such as an account name: "postgres: xmrig".
+    # A process title may end with user input, such as an account name: "postgres: xmrig".
     return title.split(None, 1)[0].rpartition("/")[2] if title.strip() else ""
 
 

@@ -29,7 +29,7 @@ AT_FOLDERS = ("/var/spool/cron/atjobs", "/var/spool/atjobs", "/var/spool/at")
 
 
 def scan(reader: Reader) -> Inventory:
-    """Return every scheduled job of this host, by its file."""
+    """Return every scheduled job on this host, keyed by file path."""
     into = empty()
     for path in CRON_FILES:
         reader.file(into, path, "schedule.cron")
@@ -45,5 +45,5 @@ def scan(reader: Reader) -> Inventory:
 
 
 def _is_at_job(name: str) -> bool:
-    """Return whether atd could run the file: not the counter, and not the queue "=" of jobs that already run."""
+    """Return whether atd could run the file. This excludes the sequence counter and running jobs (queue "=")."""
     return name != ".SEQ" and not name.startswith("=")

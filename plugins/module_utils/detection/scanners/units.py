@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find systemd units of the system and of users: their files, drop-ins and the links that enable them.
+"""Find systemd system and user units: their files, drop-ins and the links that enable them.
 
 Sources: systemd.unit(5), "Unit File Load Path"; systemd.timer(5). Not scanned: units that generators write at each
 boot (/run/systemd/generator*), and transient units other than timers and their services, which do not persist.
@@ -43,7 +43,7 @@ OF_A_HOME = (".config/systemd/user.control", ".config/systemd/user", ".local/sha
 OF_A_SESSION = ("systemd/user.control", "systemd/transient", "systemd/user")
 
 _LARGEST_TIMER = 64 * 2**10
-"""Maximum bytes of a timer in which to search for the name of its unit. The name only determines the rule."""
+"""Maximum bytes of a timer file to search for its unit name. The name only determines the rule."""
 
 _TRANSIENT = re.compile(r"/run/(?:user/[^/]+/)?systemd/transient(?:/|\Z)")
 
@@ -91,7 +91,7 @@ def _places(reader: Reader) -> list[str]:
 
 
 def _sessions(reader: Reader) -> list[str]:
-    """Return the runtime folders of logged-in users. Reading errors are reported when the units in them are read."""
+    """Return the runtime folders of logged-in users. Read errors are reported when the units in them are read."""
     place, entries = reader.entries(empty(), "/run/user")
     return [f"{place}/{entry.name}" for entry in entries]
 

@@ -19,7 +19,10 @@ LOCK = "recovery-lock-{}" + SUFFIX
 """Name of the lock of the recovery with this ID. It is a manifest without a snapshot, so no listing contains it."""
 
 LONGEST_NAME = 200
-"""Longest name of a snapshot in bytes. A file system allows 255, but manifests and partial files have longer names."""
+"""Maximum length of a snapshot name in bytes.
+
+A file system allows 255, but manifests and partial files have longer names.
+"""
 
 
 @dataclass(frozen=True)
@@ -78,13 +81,13 @@ class Store(Protocol):
         """Return the content of ``<name>.json``, or None if the file does not exist."""
 
     def locks(self) -> list[str]:
-        """Return the names of the manifests that are locks of recoveries."""
+        """Return the names of the manifests that are recovery locks."""
 
     def delete(self, name: str) -> None:
         """Delete the manifest, then the snapshot. If this is interrupted, the snapshot counts as not verified."""
 
     def clean(self, older_than: timedelta) -> list[str]:
-        """Remove the incomplete data of killed runs, and return a description of each removed item."""
+        """Remove the incomplete data left by killed runs, and return a description of each removed item."""
 
     def warnings(self) -> list[str]:
         """Return a sentence for each recommended setting that this store does not have."""
@@ -96,7 +99,7 @@ def is_name(name: str) -> bool:
 
 
 def check_name(name: str) -> None:
-    """Raise StoreError if the name of a snapshot is invalid, leads out of the store, or is hidden."""
+    """Raise StoreError if the name of a snapshot is invalid, points outside the store, or is hidden."""
     if not is_name(name):
         raise StoreError(
             f"{name!r} is no name of a snapshot: it ends in {SUFFIX}, has no slash and does not start with a dot."
@@ -109,5 +112,5 @@ def check_name(name: str) -> None:
 
 
 def newest_first(found: Iterable[Stored]) -> list[Stored]:
-    """Return the snapshots, newest first. Snapshots of the same second are ordered by name."""
+    """Return the snapshots, newest first. Snapshots taken in the same second are ordered by name."""
     return sorted(found, key=lambda stored: (stored.taken_at, stored.name), reverse=True)

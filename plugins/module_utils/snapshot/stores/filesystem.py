@@ -89,7 +89,7 @@ class FilesystemStore:
         with file:
             yield self._chunks(file)
 
-    def checksum_matches(self, name: str, sha256: str) -> bool | None:  # noqa: ARG002 - as every store
+    def checksum_matches(self, name: str, sha256: str) -> bool | None:  # noqa: ARG002 - Store interface
         """Return None, because a file system reports no checksum. The caller reads the file back."""
         return None
 
@@ -114,8 +114,8 @@ class FilesystemStore:
                 f"Cannot delete {name} in {self._folder}: {explain(error)}. Check the folder's owner, mode and mount."
             ) from error
 
-    def clean(self, older_than: timedelta) -> list[str]:  # noqa: ARG002 - as every store
-        """Remove partial files of any age. A lock on the file shows that a process still writes it."""
+    def clean(self, older_than: timedelta) -> list[str]:  # noqa: ARG002 - Store interface
+        """Remove partial files of any age. A lock on the file shows that a process is still writing to it."""
         partial = sorted(self._folder.glob(f".*{SUFFIX}*.partial"))
         return [f"unfinished file {path}" for path in partial if remove_unless_in_use(path)]
 

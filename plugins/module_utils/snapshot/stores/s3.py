@@ -99,7 +99,7 @@ class S3Store:
             body.close()
 
     def checksum_matches(self, name: str, sha256: str) -> bool | None:
-        """See `Store`. Return None also for a snapshot that another process has written."""
+        """See `Store`. Also return None for a snapshot that another process has written."""
         written = self._written.get(name)
         if written is None:
             return None
@@ -144,7 +144,7 @@ class S3Store:
         return [key[len(self._bucket.prefix) : -len(MANIFEST_SUFFIX)] for key in keys if key.endswith(MANIFEST_SUFFIX)]
 
     def delete(self, name: str) -> None:
-        """See `Store`. In a versioned bucket, both stay behind delete markers until a lifecycle rule removes them."""
+        """See `Store`. In a versioned bucket, both objects remain as old versions until a lifecycle rule runs."""
         for suffix in (MANIFEST_SUFFIX, ""):
             self._bucket.send("delete_object", f"delete {name}{suffix}", Key=self._key(name) + suffix)
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A client for one S3 bucket. Every request has a timeout, and every error message has the next step."""
+"""A client for one S3 bucket. Every request has a timeout, and every error message includes the next step."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ class S3Error(StoreError):
     """The service returned an error.
 
     Attributes:
-        code: Error code of S3, such as ``NoSuchKey``.
+        code: S3 error code, such as ``NoSuchKey``.
         status: HTTP status.
     """
 
@@ -67,7 +67,7 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
     """Return a botocore client without sending a request.
 
     Credentials come from the options, else from the environment, the profile or the host, in AWS's usual order. Other
-    variables of the environment are ignored: AWS_ENDPOINT_URL or a proxy could send snapshots to an unexpected host.
+    environment variables are ignored: AWS_ENDPOINT_URL or a proxy could send snapshots to an unexpected host.
 
     Args:
         options: Options of the destination.
@@ -129,7 +129,7 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
 def timestamp(value: Any) -> datetime:
     """Return the UTC time of a response. Raise ValueError if it is invalid.
 
-    Times of listings are parsed without dateutil, which would need half of the time of a long listing.
+    Listing timestamps are parsed without dateutil, which would double the time that a long listing takes.
     """
     from botocore.utils import parse_timestamp  # noqa: PLC0415 - as above
 
@@ -183,10 +183,10 @@ class Bucket:
         from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
 
         try:
-            answer: dict[str, Any] = getattr(self._client, operation)(Bucket=self.name, **arguments)
+            response: dict[str, Any] = getattr(self._client, operation)(Bucket=self.name, **arguments)
         except (ClientError, BotoCoreError) as error:
             raise self._explain(error, doing, operation) from error
-        return answer
+        return response
 
     def pages(self, operation: str, doing: str, **arguments: Any) -> Iterator[dict[str, Any]]:
         """Yield every page of a paginated response. Raise the same errors as `send`."""
@@ -213,13 +213,15 @@ class Bucket:
         where = f"in {self.label} at {endpoint}{through}"
         request = self._client.meta.method_to_api_mapping[operation]
         if not isinstance(getattr(error, "response", None), dict):
-            said = str(error).rstrip(".")
-            return StoreError(f"Cannot {doing} {where}: {request} got no answer: {said}. {_no_response_advice(error)}")
-        answer, meta = error.response.get("Error", {}), error.response.get("ResponseMetadata", {})
-        code, status = str(answer.get("Code") or "?"), int(meta.get("HTTPStatusCode") or 0)
+            reason = str(error).rstrip(".")
+            return StoreError(
+                f"Cannot {doing} {where}: {request} got no answer: {reason}. {_no_response_advice(error)}"
+            )
+        response, meta = error.response.get("Error", {}), error.response.get("ResponseMetadata", {})
+        code, status = str(response.get("Code") or "?"), int(meta.get("HTTPStatusCode") or 0)
         code = "NoSuchBucket" if (operation, code) == ("head_bucket", "404") else _HEAD_CODES.get(code, code)
         tries = f" (tried {meta['RetryAttempts'] + 1} times)" if meta.get("RetryAttempts") else ""
-        message = f"{status} {code}: {str(answer.get('Message') or 'no reason given').rstrip('.')}"
+        message = f"{status} {code}: {str(response.get('Message') or 'no reason given').rstrip('.')}"
         return S3Error(
             f"Cannot {doing} {where}: {request} failed with {message}{tries}. {_advice(code, status, message)}",
             code,

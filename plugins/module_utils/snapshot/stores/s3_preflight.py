@@ -10,39 +10,39 @@ from typing import Any
 
 from .s3_client import Bucket, S3Error
 
-Answer = Mapping[str, Any]
+Response = Mapping[str, Any]
 
 
-def _versioning(answer: Answer, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001 - same signature for all checks
-    if answer.get("Status") != "Enabled":
+def _versioning(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001 - shared signature
+    if response.get("Status") != "Enabled":
         yield "versioning is not enabled: anyone with write access can overwrite every snapshot. Enable it."
 
 
-def _lock(answer: Answer, options: Mapping[str, Any]) -> Iterator[str]:
-    if answer.get("ObjectLockConfiguration", {}).get("ObjectLockEnabled") == "Enabled":
+def _lock(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
+    if response.get("ObjectLockConfiguration", {}).get("ObjectLockEnabled") == "Enabled":
         return
-    asked = options.get("object_lock_mode")
+    lock_mode = options.get("object_lock_mode")
     yield "object lock is not enabled: anyone with the right to delete can destroy every snapshot." + (
-        f" object_lock_mode {asked} will be refused until it is." if asked else ""
+        f" object_lock_mode {lock_mode} will be refused until it is." if lock_mode else ""
     )
 
 
-def _encryption(answer: Answer, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
-    if not answer.get("ServerSideEncryptionConfiguration", {}).get("Rules"):
+def _encryption(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
+    if not response.get("ServerSideEncryptionConfiguration", {}).get("Rules"):
         yield "it has no default encryption, so other objects are not encrypted. Enable it, preferably with a KMS key."
 
 
-def _public(answer: Answer, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
-    block = answer.get("PublicAccessBlockConfiguration", {})
+def _public(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
+    block = response.get("PublicAccessBlockConfiguration", {})
     names = ("BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy", "RestrictPublicBuckets")
     missing = [name for name in names if not block.get(name)]
     if missing:
         yield f"public access is not blocked ({', '.join(missing)} is off): a policy could make it public. Block it."
 
 
-def _region(answer: Answer, options: Mapping[str, Any]) -> Iterator[str]:
-    headers = answer.get("ResponseMetadata", {}).get("HTTPHeaders", {})
-    region = answer.get("BucketRegion") or headers.get("x-amz-bucket-region")
+def _region(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
+    headers = response.get("ResponseMetadata", {}).get("HTTPHeaders", {})
+    region = response.get("BucketRegion") or headers.get("x-amz-bucket-region")
     if region is None:
         return
     if options.get("region") and region != options["region"]:
@@ -51,7 +51,7 @@ def _region(answer: Answer, options: Mapping[str, Any]) -> Iterator[str]:
         yield f"it is in {region}, like Vault: one outage can affect both. Add a destination in another region."
 
 
-_CHECKS: dict[str, tuple[str, str, Callable[[Answer, Mapping[str, Any]], Iterator[str]]]] = {
+_CHECKS: dict[str, tuple[str, str, Callable[[Response, Mapping[str, Any]], Iterator[str]]]] = {
     "head_bucket": ("its region", "", _region),
     "get_bucket_versioning": ("versioning", "", _versioning),
     "get_object_lock_configuration": ("object lock", "ObjectLockConfigurationNotFoundError", _lock),
@@ -67,16 +67,16 @@ def check_bucket(bucket: Bucket) -> list[str]:
     Raise StoreError if the bucket does not exist or is unreachable.
     """
     found = []
-    for operation, (what, none, judge) in _CHECKS.items():
-        answer: Answer
+    for operation, (what, missing_code, judge) in _CHECKS.items():
+        response: Response
         try:
-            answer = bucket.send(operation, f"check {what}")
+            response = bucket.send(operation, f"check {what}")
         except S3Error as error:
             if error.code == "NoSuchBucket" or (error.status >= 500 and error.status != 501):
                 raise
-            if error.code != none:
+            if error.code != missing_code:
                 found.append(f"{bucket.label}: cannot check {what}: {error.status} {error.code}.")
                 continue
-            answer = {}
-        found += [f"{bucket.label}: {sentence}" for sentence in judge(answer, bucket.options)]
+            response = {}
+        found += [f"{bucket.label}: {sentence}" for sentence in judge(response, bucket.options)]
     return found

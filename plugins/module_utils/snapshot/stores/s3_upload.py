@@ -118,7 +118,7 @@ class Upload:
         return written
 
     def abort(self) -> None:
-        """Abort the upload and remove its parts. If the service is unavailable, a later `clean` does it."""
+        """Abort the upload and remove its parts. If the service is unavailable, a later `clean` removes them."""
         self._pool.shutdown(cancel_futures=True)
         if self._id is not None:
             with contextlib.suppress(StoreError):
@@ -132,14 +132,14 @@ class Upload:
 
     def _send_part(self) -> None:
         if self._id is None:
-            answer = self._bucket.send(
+            response = self._bucket.send(
                 "create_multipart_upload",
                 self._doing,
                 Key=self._key,
                 ChecksumAlgorithm="SHA256",
                 **self._attributes,
             )
-            self._id = str(answer["UploadId"])
+            self._id = str(response["UploadId"])
         self._wait_for_parts(_PARALLEL - 1)
         self._in_flight.append(self._pool.submit(self._upload, self._id, self._number, self._part))
         self._number += 1
@@ -152,7 +152,7 @@ class Upload:
 
     def _upload(self, upload: str, number: int, body: BytesIO) -> _Part:
         digest = _digest(body)
-        answer = self._bucket.send(
+        response = self._bucket.send(
             "upload_part",
             f"{self._doing} (part {number})",
             Key=self._key,
@@ -161,7 +161,7 @@ class Upload:
             Body=body,
             ChecksumSHA256=_base64(digest),
         )
-        return _Part(number, str(answer["ETag"]), digest)
+        return _Part(number, str(response["ETag"]), digest)
 
 
 def put(bucket: Bucket, key: str, doing: str, body: BytesIO, attributes: Mapping[str, Any]) -> str:
