@@ -34,7 +34,9 @@
   ignore_unreachable: true
   module_defaults:
     group/custodes.security_dr.vault:
-      ca_cert: "{{ vault_recovery_ca_cert | default(lookup('ansible.builtin.env', 'VAULT_CACERT'), true) | default(omit, true) }}"
+      ca_cert: >-
+        {{ vault_recovery_ca_cert | default(lookup('ansible.builtin.env', 'VAULT_CACERT'), true)
+        | custodes.security_dr.controller_path | default(omit, true) }}
       namespace: ""
   tasks:
     - name: Preflight - check that the drill may start

@@ -40,7 +40,7 @@
   tasks:
     - name: Find the newest intact snapshot
       custodes.security_dr.vault_raft_snapshot_find:
-        path: "{{ [lookup('ansible.builtin.env', 'PWD'), vault_escrow_snapshot | expanduser] | path_join }}"
+        path: "{{ vault_escrow_snapshot | custodes.security_dr.controller_path }}"
       register: __vault_escrow_chosen
 
     - name: Ask for the recovery key shares

@@ -28,7 +28,7 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     __vault_snapshot_folder:
       type: filesystem
-      path: "{{ [lookup('ansible.builtin.env', 'PWD'), vault_recovery_snapshot | expanduser] | path_join }}"
+      path: "{{ vault_recovery_snapshot | custodes.security_dr.controller_path }}"
     __vault_snapshot_store: "{{ __vault_snapshot_folder if '/' in vault_recovery_snapshot | default('') else vault_recovery_store | default({}) }}"
   tasks:
     - name: Fail if there is neither a store nor a folder

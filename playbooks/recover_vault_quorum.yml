@@ -42,7 +42,9 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
   module_defaults: &connection
     group/custodes.security_dr.vault:
-      ca_cert: "{{ vault_recovery_ca_cert | default(lookup('ansible.builtin.env', 'VAULT_CACERT'), true) | default(omit, true) }}"
+      ca_cert: >-
+        {{ vault_recovery_ca_cert | default(lookup('ansible.builtin.env', 'VAULT_CACERT'), true)
+        | custodes.security_dr.controller_path | default(omit, true) }}
       namespace: ""
   tasks:
     - name: Run the preflight checks

@@ -31,7 +31,9 @@
     __vault_snapshot_hosts: "{{ groups['vault'] | default([]) | map('extract', hostvars) }}"
     __vault_snapshot_nodes: "{{ vault_snapshot_nodes | default(__vault_snapshot_hosts | map(attribute='vault_api_addr') | list) }}"
     __vault_snapshot_connection:
-      ca_cert: "{{ vault_snapshot_ca_cert | default(lookup('ansible.builtin.env', 'VAULT_CACERT'), true) | default(omit, true) }}"
+      ca_cert: >-
+        {{ vault_snapshot_ca_cert | default(lookup('ansible.builtin.env', 'VAULT_CACERT'), true)
+        | custodes.security_dr.controller_path | default(omit, true) }}
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_snapshot_connection | combine(vault_snapshot_auth | default({})) }}"
   tasks:
@@ -53,7 +55,7 @@
     - name: Take a snapshot from the leader and verify it
       custodes.security_dr.vault_raft_snapshot:
         url: "{{ (__vault_snapshot_cluster.nodes | selectattr('serving') | first).url }}"
-        dest: "{{ [lookup('ansible.builtin.env', 'PWD'), vault_snapshot_dest | expanduser] | path_join }}"
+        dest: "{{ vault_snapshot_dest | custodes.security_dr.controller_path }}"
         max_age: "{{ vault_snapshot_max_age | default(0) }}"
       register: __vault_snapshot_taken
 

@@ -27,7 +27,7 @@
   gather_facts: false
   vars:
     # Without this, a relative path would be resolved against the playbook directory.
-    __dr_drill_folder: "{{ [lookup('ansible.builtin.env', 'PWD'), dr_drill_records | expanduser] | path_join }}"
+    __dr_drill_folder: "{{ dr_drill_records | custodes.security_dr.controller_path }}"
   tasks:
     - name: Verify the hashes of the records
       custodes.security_dr.drill_record:

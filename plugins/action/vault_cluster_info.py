@@ -21,7 +21,7 @@ from typing import Any
 from ansible.plugins.action import normal
 
 try:
-    # Public since ansible-core 2.17, for tests. Without it, Ansible runs the modules as usual.
+    # Public since ansible-core 2.19, for tests. Without it, Ansible runs the modules as usual.
     from ansible.module_utils.testing import patch_module_args
 except ImportError:
     patch_module_args = None

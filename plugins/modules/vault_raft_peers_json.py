@@ -79,7 +79,7 @@ from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.errors import QuorumError
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.folder import write_peers
+from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.peers_json import write_peers
 
 
 def main() -> None:

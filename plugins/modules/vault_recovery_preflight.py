@@ -138,6 +138,11 @@ summary:
   type: list
   elements: str
   sample: ["Login: approle"]
+key_threshold:
+  description: Minimum number of key shares that the recovery needs, read from the snapshot. V(1) if it is unknown.
+  returned: success
+  type: int
+  sample: 3
 checks:
   description: Checks, each with C(name), C(result) (V(passed), V(failed), V(not checked)) and C(detail).
   returned: success

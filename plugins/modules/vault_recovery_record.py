@@ -150,7 +150,7 @@ holder:
 keeps_lock:
   description: Whether the nodes stay locked, because this recovery changed a node and only a run with the same
     O(directory) can resume the recovery.
-  returned: when O(state=finished) or O(state=failed)
+  returned: when O(state=started), O(state=finished) or O(state=failed)
   type: bool
   sample: false
 lock:

@@ -348,7 +348,7 @@ def test_does_not_replace_data_without_the_name_of_the_cluster(
     if confirm:
         assert "holds the data of the cluster 'prod' (vault_recovery_confirm is 'staging')" in finished.words
     else:
-        assert "already serves the cluster 'prod' that the snapshot was taken of" in finished.words
+        assert "already serves the cluster 'prod' that the snapshot was taken from" in finished.words
         assert "If its data is correct, there is nothing to do" in finished.words
     assert "vault_recovery_confirm=" not in finished.words
     for node in serving.cluster.nodes:

@@ -169,6 +169,9 @@ def test_shamir_recovery_without_inventory_finishes_after_a_kill(shamir: Origin,
     )
     assert len(shamir.keys) > shamir.threshold
     playbook = Playbook(known.variables, known.directory, env=FORKED_VAULT_MODULES)
+    too_few = playbook.run(vault_recovery_key_shares=[shamir.keys[0]] * 2)
+    assert "Cannot recover with 1 distinct key shares: the snapshot needs at least 2." in too_few.words
+    assert {node.health() for node in cluster.nodes} == {501}
     for task, restored in ((NOTE, False), (UNSEAL, True)):
         run = playbook.start()
         run.wait_for_task(task)
@@ -178,7 +181,7 @@ def test_shamir_recovery_without_inventory_finishes_after_a_kill(shamir: Origin,
     assert finished.rc == 0, finished.output
     assert_recovered(shamir)
     record = finished.record
-    assert (record["runs"], record["redundant"]) == (3, True)
+    assert (record["runs"], record["redundant"]) == (4, True)
     space = next(check for check in record["checks"] if check["name"] == "free space on every node")
     assert space["result"] == "not checked"
 
@@ -313,8 +316,7 @@ def test_every_reason_to_refuse_is_reported(single: Origin, tmp_path: Path) -> N
     refused = playbook.run()
     assert refused.rc == 2
     assert f"{down}: connection refused" in refused.words
-    version = cluster.server.version
-    older = f"runs Vault {version}, but the snapshot is from Vault 99.0.0: install that version or a newer one."
+    older = f"runs {cluster.server}, but the snapshot is from {cluster.server.product} 99.0.0: install that version"
     assert older in refused.words
     assert (
         f"The snapshot was sealed with 'gcpckms', but the nodes have a '{manifest['seal_type']}' seal" in refused.words
@@ -335,7 +337,7 @@ def test_latest_snapshot_without_a_store_is_refused(tmp_path: Path) -> None:
     variables = {"vault_recovery_nodes": ["https://127.0.0.1:1"], "vault_recovery_snapshot": "latest"}
     refused = Playbook(variables, tmp_path / "recovery").run()
     assert refused.rc == 2
-    assert "The value 'latest' also needs vault_recovery_store" in refused.words
+    assert "The snapshot 'latest' needs vault_recovery_store" in refused.words
     assert not (tmp_path / "recovery").exists()
 
 

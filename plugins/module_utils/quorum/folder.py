@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Vault's Raft data folder on a node: read the peers, detect a running Vault, move data aside, write peers.json.
+"""Inspect the Raft data folder of a node, and move, copy or delete its data.
 
 Layout (Vault's physical/raft): ``vault.db`` is a bbolt file, ``raft/`` holds the log and ``peers.json``. bbolt
 holds an exclusive lock on a file that it has open.
@@ -10,7 +10,6 @@ holds an exclusive lock on a file that it has open.
 from __future__ import annotations
 
 import fcntl
-import json
 import mmap
 import os
 import re
@@ -299,36 +298,3 @@ def _copy(source: Folder, name: str, dest: Folder) -> None:
         status = os.fstat(file.fileno())
         like(status, target.fileno())
         os.utime(target.fileno(), ns=(status.st_atime_ns, status.st_mtime_ns))
-
-
-def write_peers(path: Path, peers: Sequence[dict[str, Any]], writes: bool = True) -> tuple[bool, Path]:
-    """Write ``raft/peers.json`` with the owner of its folder. Vault reads the file once, at its next start.
-
-    Returns:
-        True if the content has changed, and the path of the file.
-
-    Raises:
-        QuorumError: Vault is running with this data, or the folder has no Vault data.
-        FileError: The file cannot be written.
-    """
-    content = (json.dumps(list(peers), indent=2, sort_keys=True) + "\n").encode()
-    if not (path / DATABASE).is_file() or not (path / PEERS.parent).is_dir():
-        raise QuorumError(
-            f"Cannot write {PEERS.name}: {path} has no Raft data of Vault, so this node is not a survivor. Check the "
-            "path."
-        )
-    if writes and is_in_use(path / DATABASE):
-        raise QuorumError(
-            f"Cannot write {PEERS.name}: Vault is running with the data in {path}, and would read the file only at its "
-            "next start. Stop Vault first."
-        )
-    try:
-        with open_folder(path) as here, here.below(PEERS.parts[0]) as raft:
-            with suppress(FileNotFoundError), raft.read(PEERS.name) as file:
-                if file.read(len(content) + 1) == content:
-                    return False, path / PEERS
-            if writes:
-                raft.replace(PEERS.name, content)
-    except OSError as error:
-        raise FileError(f"Cannot write {path / PEERS}: {explain(error)}.") from error
-    return True, path / PEERS

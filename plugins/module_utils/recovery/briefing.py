@@ -40,8 +40,8 @@ def describe_recovered(record: Mapping[str, Any], now: datetime) -> list[str]:
     """Return the message for an operator who reruns the completed recovery described by this record."""
     message = (
         f"Nothing to do: this cluster was recovered from this snapshot {_age(record['finished_at'], now)} ago, by "
-        f"{record['operator']}. Every node serves requests. To restore the snapshot again and lose all newer data, "
-        "set vault_recovery_confirm to the name of the cluster."
+        f"{record['operator']}. Every node serves requests. This run did not check the data. To restore the snapshot "
+        "again and lose all newer data, set vault_recovery_confirm to the name of the cluster."
     )
     return [message]
 

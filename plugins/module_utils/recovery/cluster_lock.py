@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from datetime import datetime, timedelta, timezone
 from typing import Any
 
@@ -60,20 +61,22 @@ def lock_cluster(
         # The bucket may be lost too, and a recovery from a folder must not wait for it.
         store = {**store, "timeout": 5, "retries": 0}
     problems = [f"{result['item']}: {result.get('problem') or result.get('msg') or 'no answer'}" for result in results]
-    why = problems[0] if problems else "no node is a host of the inventory group 'vault'"
+    reasons = [] if on_nodes else problems[:1] or ["no node is a host of the inventory group 'vault'"]
     try:
         if store.get("path") and not os.path.isdir(store["path"]):
             # Writing the lock would create a mistyped folder.
-            why = f"{why.rstrip('.')}; {store['path']} does not exist"
+            reasons.append(f"{store['path']} does not exist")
         elif store:
             lock_store(open_store(store), holder, nodes, force_unlock, datetime.now(timezone.utc), writes=writes)
             return {"store": writes}
     except FileError as error:
-        why = f"{why.rstrip('.')}; {error}"
-    if on_nodes:
+        reasons.append(str(error))
+    if not reasons:
         return {"store": False}
-    warning = f"Cannot lock the cluster against a recovery from another controller: {why.rstrip('.')}."
-    return {"store": False, "warnings": [warning]}
+    who = "a controller without SSH access to the nodes" if on_nodes else "another controller"
+    why = "; ".join(reason.rstrip(".") for reason in reasons)
+    advice = "The recovery continues. Make sure that no colleague starts a second one."
+    return {"store": False, "warnings": [f"Cannot lock the cluster against a recovery from {who}: {why}. {advice}"]}
 
 
 def lock_store(
@@ -85,16 +88,30 @@ def lock_store(
         RecoveryError: another recovery holds a lock.
         FileError: the store cannot be read, or the credentials have no write access.
     """
-    if writes:
-        store.write_manifest(_name(holder), {**holder, "nodes": list(nodes)})
+    # Read before writing too, so that credentials without write access still see the lock of another recovery.
+    _refuse_if_locked(store, holder, nodes, force_unlock, now)
+    if not writes:
+        return
+    if force_unlock and LOCK.format(force_unlock) in store.locks():
+        unlock_store(store, {"id": force_unlock})
+    store.write_manifest(_name(holder), {**holder, "nodes": list(nodes)})
+    try:
+        _refuse_if_locked(store, holder, nodes, force_unlock, now)
+    except RecoveryError:
+        unlock_store(store, holder)
+        raise
+
+
+def _refuse_if_locked(
+    store: Store, holder: Mapping[str, Any], nodes: Sequence[str], force_unlock: str, now: datetime
+) -> None:
     for name in store.locks():
-        other = store.read_manifest(name) or {}
-        if other.get("id") in (None, holder["id"], force_unlock) or not set(nodes) & set(other["nodes"]):
-            continue
-        if now - datetime.fromisoformat(other["since"]) < EXPIRES_AFTER:
-            if writes:
-                unlock_store(store, holder)
-            raise _refusal(other, f"{store.label}/{name}{MANIFEST_SUFFIX}")
+        # The backup credentials can write here. A file that is not a valid lock must not prevent a recovery.
+        with suppress(FileError, LookupError, TypeError, ValueError):
+            other = store.read_manifest(name) or {}
+            valid = name == _name(other) and abs(now - datetime.fromisoformat(other["since"])) < EXPIRES_AFTER
+            if valid and other["id"] not in (holder["id"], force_unlock) and set(nodes) & set(other["nodes"]):
+                raise _refusal(other, f"{store.label}/{name}{MANIFEST_SUFFIX}")
 
 
 def unlock_cluster(holder: Mapping[str, Any], store: Mapping[str, Any], *, writes: bool) -> dict[str, Any]:
@@ -108,7 +125,7 @@ def unlock_cluster(holder: Mapping[str, Any], store: Mapping[str, Any], *, write
 
 
 def unlock_store(store: Store, holder: Mapping[str, Any]) -> None:
-    """Remove the recovery's own lock. Raises FileError."""
+    """Remove the lock of a recovery. Raises FileError."""
     try:
         store.delete(_name(holder))
     except FileError:

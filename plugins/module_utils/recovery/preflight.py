@@ -293,8 +293,8 @@ def _decide(situation: Situation, nodes: Sequence[Mapping[str, Any]]) -> tuple[s
         return REPLACE, None
     if origin and ids == [origin] and not situation.confirm:
         return None, (
-            f"{initialized[0]['url']} already serves the cluster '{name}' that the snapshot was taken of. If its data "
-            "is correct, there is nothing to do. To replace its data with the snapshot, set vault_recovery_confirm to "
+            f"{initialized[0]['url']} already serves the cluster '{name}' that the snapshot was taken from. If its "
+            "data is correct, there is nothing to do. To replace it with the snapshot, set vault_recovery_confirm to "
             "the name of the cluster. You then lose everything that was written since the snapshot."
         )
     typed = f" (vault_recovery_confirm is '{situation.confirm}')" if situation.confirm else ""

@@ -89,6 +89,7 @@ class Recovery:
             journal.begin_run(now)
         held = asdict(lock.current_holder())
         result = {"changed": self.writes, "resumed": previous is not None, "journal": journal.data}
+        result["keeps_lock"] = journal.has_changed_something()
         result["holder"] = {
             "id": journal.data["lock_id"],
             "user": held["user"],

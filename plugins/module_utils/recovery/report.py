@@ -166,10 +166,11 @@ def _verdicts(record: Mapping[str, Any]) -> list[tuple[str, str]]:
 
 def summary_lines(record: Mapping[str, Any]) -> list[str]:
     """Return the record as a table for the terminal."""
-    lines = [f"{'Step':<42} {'seconds':>8}"]
+    width = max([42, *(len(step["name"]) for step in record["steps"])])
+    lines = [f"{'Step':<{width}} {'seconds':>8}"]
     for step in record["steps"]:
         name = step["name"] if record["runs"] == 1 else f"{step['name']} (run {step['run']})"
-        lines.append(f"{name:<42} {step['seconds']:>8.1f}")
+        lines.append(f"{name:<{width}} {step['seconds']:>8.1f}")
     lines.append("")
     for secret in record["secrets"]:
         state = "readable" if secret["readable"] else f"NOT READABLE: {secret['problem']}"

@@ -83,7 +83,7 @@ def check_seal(nodes: Nodes, manifest: Mapping[str, Any]) -> Check:
     advice = (
         "Remove the seal stanza from the configuration of every node, and restart Vault."
         if wanted == "shamir"
-        else f"Configure a '{wanted}' seal with the same key on every node. If that key is permanently lost, you need "
+        else f"Configure the '{wanted}' seal with the same key on every node. If that key is lost, you need "
         "an escrow snapshot, and this is not one. Choose the folder or prefix that is in vault_escrow_stores."
     )
     problem = f"The snapshot was sealed with '{wanted}', but the nodes have a '{min(known or found)}' seal"

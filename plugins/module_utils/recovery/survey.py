@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from ..host.files import FileError, explain, read_json
+from ..snapshot.threshold import key_threshold
 from ..vault.client import VaultClient
 from ..vault.cluster import read_cluster
 from ..vault.generate_root import is_allowed
@@ -86,9 +87,7 @@ def survey(
     )
     decision = plan(situation)
     if decision.problems:
-        raise RecoveryError(
-            "Cannot recover this cluster. This run has changed nothing:\n- " + "\n- ".join(decision.problems)
-        )
+        raise RecoveryError("Cannot recover this cluster:\n- " + "\n- ".join(decision.problems))
     if decision.action == INITIALIZE and writes:
         if root_token or (not ours and init_file.exists()):
             _set_aside(init_file)
@@ -107,7 +106,17 @@ def survey(
             )
     repeated = decision.action == NOTHING
     summary = describe_recovered(finished, now()) if repeated else describe_plan(situation, decision, now())
-    return {"changed": False, **decision.to_dict(), "summary": summary, "init_file": str(init_file)}
+    needs_shares = not repeated and (decision.seal_type == "shamir" or situation.proof_by_shares)
+    shares = (key_threshold(snapshot["path"]) or 1) if needs_shares else 0
+    if shares:
+        summary.append(f"Key shares: the playbook needs at least {shares}.")
+    return {
+        "changed": False,
+        **decision.to_dict(),
+        "key_threshold": shares,
+        "summary": summary,
+        "init_file": str(init_file),
+    }
 
 
 def _recent_record(directory: Path, snapshot: Mapping[str, Any], now: datetime) -> dict[str, Any]:

@@ -129,13 +129,15 @@ def _table(described: Sequence[dict[str, Any]], total: int, now: datetime) -> li
         size = f"{one['size'] / 2**20:.1f} MiB" if one["size"] >= 2**20 else f"{one['size'] / 2**10:.0f} KiB"
         manifest = one["manifest"] or {}
         status = "escrow" if manifest.get("escrow_of") else "verified" if one["verified"] else "no manifest"
+        if one["verified"] and manifest.get("size") != one["size"]:
+            status = "wrong size"
         status = "unreadable manifest" if one["problem"] else "flagged" if one["flagged"] else status
         rows.append([one["name"], age, size, manifest.get("seal_type") or "unknown", status, one["store"]])
     if len({one["store"] for one in described}) < 2:
         rows = [row[:-1] for row in rows]
     widths = [max(map(len, column)) for column in zip(*rows)]
     lines = ["  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip() for row in rows]
-    return [*lines, f"{len(described)} of {total} snapshots"]
+    return [*lines, f"{len(described)} of {total} snapshots. The status is from the time of the backup."]
 
 
 def _state(store: Store, copies: list[Copy], problem: str | None) -> dict[str, Any]:

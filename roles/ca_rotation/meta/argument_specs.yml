@@ -144,45 +144,45 @@ argument_specs:
         type: path
   recover:
     short_description: Read the root of a rebuilt authority
-    description: A step of C(playbooks/rotate_root_ca.yml) and C(playbooks/recover_ca.yml).
+    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options
   prepare:
     short_description: Create the new root
-    description: A step of C(playbooks/rotate_root_ca.yml) and C(playbooks/recover_ca.yml).
+    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options
   trust:
     short_description: Add a root to the trust store of a host
-    description: A step of C(playbooks/rotate_root_ca.yml) and C(playbooks/recover_ca.yml).
+    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options
   verify_trust:
     short_description: Verify that a host trusts a root
-    description: A step of C(playbooks/rotate_root_ca.yml) and C(playbooks/recover_ca.yml).
+    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options
   require_trust:
     short_description: Fail unless every host trusts the new root
-    description: A step of C(playbooks/rotate_root_ca.yml) and C(playbooks/recover_ca.yml).
+    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options
   activate:
     short_description: Issue certificates from the new root
-    description: A step of C(playbooks/rotate_root_ca.yml) and C(playbooks/recover_ca.yml).
+    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options
   reissue:
     short_description: Reissue the certificates of a host
-    description: A step of C(playbooks/rotate_root_ca.yml) and C(playbooks/recover_ca.yml).
+    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options
   cert_manager:
     short_description: Reissue cert-manager certificates
-    description: A step of C(playbooks/rotate_root_ca.yml) and C(playbooks/recover_ca.yml).
+    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options
   census:
     short_description: Verify that no client rejects a server
-    description: A step of C(playbooks/rotate_root_ca.yml) and C(playbooks/recover_ca.yml).
+    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options
   retire:
     short_description: Retire the old root
-    description: A step of C(playbooks/rotate_root_ca.yml) and C(playbooks/recover_ca.yml).
+    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options
   remove_root:
     short_description: Remove the old root from a host
-    description: A step of C(playbooks/rotate_root_ca.yml) and C(playbooks/recover_ca.yml).
+    description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options

@@ -1,8 +1,8 @@
 ---
-__ca_rotation_files: "{{ [lookup('ansible.builtin.env', 'PWD'), ca_rotation_directory | expanduser] | path_join }}"
+__ca_rotation_files: "{{ ca_rotation_directory | custodes.security_dr.controller_path }}"
 # Relative paths refer to the current directory of the operator. A lookup would search in the role.
-__ca_rotation_old_path: "{{ [lookup('ansible.builtin.env', 'PWD'), ca_rotation_old_file | expanduser] | path_join }}"
-__ca_rotation_new_path: "{{ [lookup('ansible.builtin.env', 'PWD'), ca_rotation_new_file | expanduser] | path_join }}"
+__ca_rotation_old_path: "{{ ca_rotation_old_file | custodes.security_dr.controller_path }}"
+__ca_rotation_new_path: "{{ ca_rotation_new_file | custodes.security_dr.controller_path }}"
 # Names of the issuers in Vault, for messages.
 __ca_rotation_issuer_names: >-
   {{ __ca_rotation_issuers.issuers | map(attribute='name') | zip(__ca_rotation_issuers.issuers | map(attribute='id')) | map('select')

@@ -12,6 +12,7 @@
   loop_control:
     label: "{{ item.0 }} to {{ item.1.address }}:{{ item.1.port }}"
   register: __dr_drill_reach
+  check_mode: false
   ignore_unreachable: true
   # A failed connection is the desired result.
   failed_when: false
@@ -35,6 +36,17 @@
     __dr_drill_open: "{{ __dr_drill_reach.results | selectattr('state', 'defined') | map(attribute='item') | list }}"
     __dr_drill_reached: "{{ __dr_drill_open | map('first') | zip(__dr_drill_open | map('last') | map(attribute='host')) | map('join', ' reaches ') }}"
   when: __dr_drill_open | length > 0
+
+# An extra variable would override the variables of the blocks below.
+- name: Check that vault_recovery_nodes is the DR cluster
+  ansible.builtin.assert:
+    that: vault_recovery_nodes | sort == __dr_drill_vault_nodes | sort
+    fail_msg: >-
+      vault_recovery_nodes is {{ vault_recovery_nodes | join(', ') }}, but the DR cluster is {{ __dr_drill_vault_nodes | join(', ') }}. Nothing was
+      restored. Remove vault_recovery_nodes from the command line and from the files that you pass with -e.
+    quiet: true
+  vars:
+    vault_recovery_nodes: "{{ __dr_drill_vault_nodes }}"
 
 - name: Check the conditions for a restore in a rehearsal
   when: __dr_drill_rehearsal
@@ -94,15 +106,6 @@
     __vault_recovery_lock_hosts: "{{ dr_drill_vault_hosts }}"
   when: not __dr_drill_rehearsal
   block:
-    # An extra variable would override the variable of this block.
-    - name: Fail if vault_recovery_nodes is not the DR cluster
-      ansible.builtin.assert:
-        that: vault_recovery_nodes | sort == __dr_drill_vault_nodes | sort
-        fail_msg: >-
-          vault_recovery_nodes is {{ vault_recovery_nodes | join(', ') }}, but the DR cluster is {{ __dr_drill_vault_nodes | join(', ') }}. Nothing was
-          restored. Remove vault_recovery_nodes from the command line.
-        quiet: true
-
     - name: Take the recovery lock on the controller
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery

@@ -9,7 +9,7 @@ __dr_drill_affects_production: "{{ __dr_drill_scope | difference(['vault']) | le
 # The timestamps are strings with minute precision, so they sort chronologically.
 __dr_drill_window: ["{{ (dr_drill_window.begin | default('~'))[:16] }}", "{{ (dr_drill_window.end | default(''))[:16] }}"]
 __dr_drill_now: "{{ now(utc=true, fmt='%Y-%m-%dT%H:%M') }}"
-__dr_drill_folder: "{{ [lookup('ansible.builtin.env', 'PWD'), dr_drill_records | expanduser] | path_join | normpath }}"
+__dr_drill_folder: "{{ dr_drill_records | custodes.security_dr.controller_path | normpath }}"
 __dr_drill_abort_reason: "{{ __dr_drill_finished.abort_reason | default('') }}"
 # This marker file exists while the DR cluster may contain production secrets.
 __dr_drill_restored: "{{ __dr_drill_folder }}/dr-cluster.restored"
@@ -37,8 +37,8 @@ __dr_drill_left: >-
   | rejectattr('initialized', 'false') if __dr_drill_ours else __dr_drill_full }}
 __dr_drill_marker: "drill-{{ __dr_drill_begun.drill.id }}"
 __dr_drill_vault_nodes: "{{ dr_drill_vault_hosts | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
-# API and cluster port of every node of the production cluster.
 __dr_drill_vault_addresses: "{{ groups['vault'] | default([]) | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
+# API and cluster port of every node of the production cluster.
 __dr_drill_vault_production: "{{ __dr_drill_vault_addresses | custodes.security_dr.vault_ports }}"
 __dr_drill_faults:
   logs: "{{ dr_drill_logs_fault }}"

@@ -7,4 +7,4 @@ __fluent_bit_local_file:
   max_bytes: "{{ fluent_bit_local_max_bytes | int }}"
   keep: "{{ fluent_bit_local_keep | int }}"
 # Relative to the directory where you run ansible-playbook.
-__fluent_bit_manifest: "{{ [lookup('ansible.builtin.env', 'PWD'), fluent_bit_manifest] | path_join }}"
+__fluent_bit_manifest: "{{ fluent_bit_manifest | custodes.security_dr.controller_path }}"

@@ -3,7 +3,7 @@
 - name: Write the PrometheusRule manifest
   ansible.builtin.template:
     src: prometheusrule.yml.j2
-    dest: "{{ [lookup('ansible.builtin.env', 'PWD'), monitoring_rules_kubernetes_manifest] | path_join }}"
+    dest: "{{ monitoring_rules_kubernetes_manifest | custodes.security_dr.controller_path }}"
     mode: "0644"
 
 - name: Apply the PrometheusRule manifest

@@ -1,5 +1,5 @@
 ---
-__vault_quorum_directory: "{{ [lookup('ansible.builtin.env', 'PWD'), vault_quorum_directory | expanduser] | path_join }}"
+__vault_quorum_directory: "{{ vault_quorum_directory | custodes.security_dr.controller_path }}"
 __vault_quorum_nodes: "{{ groups['vault'] | map('extract', hostvars) | map(attribute='__vault_quorum_node') | list }}"
 __vault_quorum_decided: "{{ hostvars['localhost'].__vault_quorum_plan }}"
 # Every run of the same recovery has the same stamp, so that the data is copied only once.

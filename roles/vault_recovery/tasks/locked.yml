@@ -16,6 +16,7 @@
     # If two recoveries start simultaneously, each may have locked some of the nodes.
     - name: Unlock the nodes that this recovery has locked
       ansible.builtin.import_tasks: unlock.yml
+      when: not __vault_recovery_begun.keeps_lock | default(false)
 
     - name: Fail because another controller is recovering this cluster
       ansible.builtin.fail:

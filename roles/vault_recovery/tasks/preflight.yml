@@ -26,6 +26,5 @@
 - name: Get the key shares from the operator
   ansible.builtin.include_tasks: prompt.yml
   when:
-    - vault_recovery_key_shares | length == 0
-    - __vault_recovery_plan.seal_type == 'shamir' or vault_recovery_auth | length == 0
-    - not ansible_check_mode and __vault_recovery_plan.action != 'nothing'
+    - vault_recovery_key_shares | unique(case_sensitive=true) | length < __vault_recovery_plan.key_threshold
+    - not ansible_check_mode or vault_recovery_key_shares | length > 0

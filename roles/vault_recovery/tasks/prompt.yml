@@ -1,16 +1,21 @@
 ---
 - name: Prompt for the key shares of the origin cluster
   ansible.builtin.pause:
-    prompt: Key shares of the cluster that the snapshot was taken from, separated by spaces (input is hidden)
+    prompt: >-
+      Enter at least {{ __vault_recovery_plan.key_threshold }} key shares of the cluster that the snapshot was taken from, on one line, separated by spaces
     echo: false
   no_log: true
   register: __vault_recovery_prompt
+  when: vault_recovery_key_shares | length == 0
 
-- name: Fail if there are no key shares
+# With too few key shares, the temporary cluster would get a lower threshold. Its nodes would then reject the correct
+# key shares until a restart.
+- name: Fail if there are too few key shares
   ansible.builtin.fail:
     msg: >-
-      Cannot recover without key shares: vault_recovery_key_shares is empty, and no key shares were entered at the
-      prompt. With Shamir, they unseal the nodes. With an auto-unseal, they generate the root token that reads the
-      canaries, unless vault_recovery_auth is set. Nothing was changed in Vault. Set vault_recovery_key_shares, or with
-      an auto-unseal vault_recovery_auth, and run the playbook again.
-  when: __vault_recovery_key_shares | length == 0
+      Cannot recover with {{ __vault_recovery_count }} distinct key shares: the snapshot needs at least {{ __vault_recovery_plan.key_threshold }}.
+      Run the playbook again and enter all of them on one line, or set vault_recovery_key_shares.{{
+      '' if __vault_recovery_plan.seal_type == 'shamir' else ' With a login in vault_recovery_auth, you need no key shares.' }}
+  vars:
+    __vault_recovery_count: "{{ __vault_recovery_key_shares | unique(case_sensitive=true) | length }}"
+  when: __vault_recovery_count < __vault_recovery_plan.key_threshold

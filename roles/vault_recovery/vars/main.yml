@@ -21,9 +21,9 @@ __vault_recovery_chosen: "{{ __vault_recovery_fetched if __vault_recovery_from_s
 __vault_recovery_failed: "{{ ansible_failed_result.results | default([ansible_failed_result]) }}"
 # Relative paths are relative to the folder in which ansible-playbook was started. Modules would use the playbook's
 # folder.
-__vault_recovery_directory: "{{ [lookup('ansible.builtin.env', 'PWD'), vault_recovery_directory | expanduser] | path_join }}"
-__vault_recovery_snapshot: "{{ [lookup('ansible.builtin.env', 'PWD'), vault_recovery_snapshot | expanduser] | path_join }}"
-__vault_recovery_ca_cert: "{{ [lookup('ansible.builtin.env', 'PWD'), vault_recovery_ca_cert | expanduser] | path_join if vault_recovery_ca_cert else '' }}"
+__vault_recovery_directory: "{{ vault_recovery_directory | custodes.security_dr.controller_path }}"
+__vault_recovery_snapshot: "{{ vault_recovery_snapshot | custodes.security_dr.controller_path }}"
+__vault_recovery_ca_cert: "{{ vault_recovery_ca_cert | custodes.security_dr.controller_path }}"
 __vault_recovery_origin_id: "{{ (__vault_recovery_chosen.manifest or {}).cluster_id | default('', true) }}"
 # Addresses at which the origin cluster may still run: the node that the snapshot was taken from, and every host in the
 # group `vault`.

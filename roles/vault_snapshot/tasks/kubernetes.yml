@@ -35,7 +35,7 @@
     - name: Write the CronJob and its resources
       ansible.builtin.template:
         src: cronjob.yml.j2
-        dest: "{{ [lookup('ansible.builtin.env', 'PWD'), vault_snapshot_kubernetes_manifest] | path_join }}"
+        dest: "{{ vault_snapshot_kubernetes_manifest | custodes.security_dr.controller_path }}"
         mode: "0644"
   always:
     - name: Remove the temporary folder

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.folders import open_folder
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum import folder as raft
+from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.peers_json import write_peers
 
 VAULT, MALLORY = 65534, 65533
 
@@ -109,7 +110,7 @@ def test_raft_data_behind_a_symlink_planted_by_the_vault_user(tmp_path: Path, li
         os.chown(path, VAULT, VAULT, follow_symlinks=False)
     why = f"{linked} is a link, which is not followed"
     with pytest.raises(raft.FileError, match=why):
-        raft.write_peers(data, [])
+        write_peers(data, [])
     if linked == "data":
         for move in (False, True):
             with pytest.raises(raft.FileError, match=why):

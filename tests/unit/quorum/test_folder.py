@@ -15,6 +15,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum import folder
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.errors import QuorumError
+from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.peers_json import write_peers
 from hypothesis import given
 from hypothesis import strategies as st
 from unit.modules.runner import Runner
@@ -96,7 +97,7 @@ def test_a_running_vault_is_detected_by_its_lock(data: Path) -> None:
         with pytest.raises(QuorumError, match=r"Vault still has .* open, 5 s after it was stopped"):
             folder.wait_released(data, 5, sleep=lambda _seconds: None, monotonic=lambda: float(next(ticks)))
         with pytest.raises(QuorumError, match=r"Cannot write peers\.json: Vault is running with the data in"):
-            folder.write_peers(data, [])
+            write_peers(data, [])
     assert not folder.is_in_use(data / "vault.db")
     folder.wait_released(data, 0)
 
@@ -201,12 +202,12 @@ def test_the_copy_does_not_follow_a_link_in_the_data(data: Path, tmp_path: Path)
 
 def test_peers_json(data: Path) -> None:
     peers = [{"id": "q-1", "address": "10.0.0.1:8201", "non_voter": False}]
-    assert folder.write_peers(data, peers) == (True, data / "raft" / "peers.json")
+    assert write_peers(data, peers) == (True, data / "raft" / "peers.json")
     assert json.loads((data / "raft" / "peers.json").read_text()) == peers
     assert (data / "raft" / "peers.json").stat().st_mode & 0o777 == 0o600
-    assert folder.write_peers(data, peers)[0] is False
+    assert write_peers(data, peers)[0] is False
     with pytest.raises(QuorumError, match="so this node is not a survivor"):
-        folder.write_peers(data / "raft", peers)
+        write_peers(data / "raft", peers)
 
 
 def test_the_modules(data: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -52,15 +52,15 @@ def test_error_names_the_holder_the_nodes_and_a_solution() -> None:
         lock(recovery("1"), {**held[0], "other": {"id": "2"}})
 
 
-def test_warns_only_if_no_node_can_be_locked() -> None:
+def test_warns_if_the_nodes_or_the_store_cannot_be_locked() -> None:
     unreachable = {"item": "vault-2", "unreachable": True, "msg": "Failed to connect to the host via ssh."}
-    assert lock(recovery("1"), unreachable, LOCKED, store={"type": "filesystem", "path": "/nowhere"}) == {
-        "store": False
-    }
+    assert lock(recovery("1"), unreachable, LOCKED) == {"store": False}
+    (warning,) = lock(recovery("1"), LOCKED, store={"type": "filesystem", "path": "/nowhere"})["warnings"]
+    assert "from a controller without SSH access to the nodes: /nowhere does not exist" in warning
     (warning,) = lock(recovery("1"), unreachable)["warnings"]
     assert warning == (
         "Cannot lock the cluster against a recovery from another controller: vault-2: Failed to connect to the host "
-        "via ssh."
+        "via ssh. The recovery continues. Make sure that no colleague starts a second one."
     )
     (warning,) = lock(recovery("1"), store={"type": "filesystem", "path": "/nowhere/store"})["warnings"]
     assert "no node is a host of the inventory group 'vault'; " in warning
@@ -80,7 +80,8 @@ def test_locks_the_snapshot_store_if_no_node_is_a_host(tmp_path: Path) -> None:
     # The lock does not apply to another cluster, or after force_unlock.
     assert lock(recovery("3"), store=store, nodes=["https://other:8200"]) == {"store": True}
     assert lock(recovery("2"), store=store, force_unlock="1") == {"store": True}
-    for identity in "123":
+    assert lock(recovery("2"), store=store) == {"store": True}
+    for identity in "23":
         unlock_cluster(recovery(identity), store, writes=True)
     assert not list(tmp_path.iterdir())
 
@@ -110,3 +111,10 @@ def test_controllers_with_and_without_ssh_lock_each_other_out(tmp_path: Path) ->
         with pytest.raises(RecoveryError, match="another recovery of this cluster is in progress"):
             lock(recovery("2"), *second, store=store)
         unlock_cluster(recovery("1"), store, writes=True)
+
+
+@pytest.mark.parametrize("changed", [{"since": "x"}, {"since": "2999-01-01T00:00:00+00:00"}, {"nodes": 1}, {"id": "y"}])
+def test_invalid_lock_in_the_store_does_not_prevent_a_recovery(tmp_path: Path, changed: dict[str, Any]) -> None:
+    (tmp_path / "recovery-lock-x.snap.json").write_text(json.dumps({**recovery("x"), "nodes": NODES, **changed}))
+    (tmp_path / "recovery-lock-z.snap.json").write_text("not JSON")
+    assert lock(recovery("1"), store={"type": "filesystem", "path": str(tmp_path)}) == {"store": True}

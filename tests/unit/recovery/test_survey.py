@@ -200,9 +200,7 @@ class TestRefusal:
     def test_error_has_all_reasons(self, vault: FakeVault, run: Any, tmp_path: Path) -> None:
         node(vault, URL, 200)
         down(vault, OTHER)
-        with pytest.raises(
-            RecoveryError, match=r"Cannot recover this cluster\. This run has changed nothing:\n- "
-        ) as caught:
+        with pytest.raises(RecoveryError, match=r"Cannot recover this cluster:\n- ") as caught:
             run(confirm="prod", free={"vault-1": 1})
         assert str(caught.value).count("\n- ") == 2
         assert "connection refused" in str(caught.value)

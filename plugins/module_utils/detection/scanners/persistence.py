@@ -130,7 +130,7 @@ def scan(reader: Reader, options: Options) -> Inventory:
         _home(reader, into, home.rstrip("/"))
     _keys_elsewhere(reader, into, known.accounts)
     visited: set[str] = set()
-    # Folders that contain another listed folder come first, so that their direct subfolders are scanned as well.
+    # Folders that contain another listed folder come last, so that each listed folder is scanned to its full depth.
     for path in sorted(options.setuid_folders, key=lambda one: _holds_another(one, options.setuid_folders)):
         _setuid(reader, into, path, visited)
     _accounts(into, known.accounts)

@@ -23,7 +23,7 @@ from ..sockets import Socket, is_loopback, is_private, with_port
 from . import kernel_threads, miners
 
 TEMPORARY = ("/tmp", "/var/tmp", "/dev/shm", "/run/shm", "/run/user", "/run/lock")  # noqa: S108 - scanned for, not used
-"""World-writable folders in which no program is installed."""
+"""Temporary folders in which no program is installed."""
 NAMESPACES = 128
 """Maximum number of other network namespaces, such as those of containers, to scan; each takes up to 10 ms of CPU."""
 
