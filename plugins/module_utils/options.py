@@ -27,7 +27,7 @@ def empty_options(spec: Mapping[str, Mapping[str, Any]], given: Mapping[str, Any
         return None
     return (
         f"Cannot run the task: {', '.join(found)} {'is' if len(found) == 1 else 'are'} set but empty. Nothing was "
-        "changed. Set a value, or omit the option, for example with the filter default(omit, true)."
+        "changed. Set a value, or omit the option, for example with the default(omit, true) filter."
     )
 
 

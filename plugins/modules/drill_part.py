@@ -164,5 +164,5 @@ abort_reason:
   description: Reason to abort the drill. Empty if the drill continues.
   returned: when O(state=finished)
   type: str
-  sample: "a real alert fires: VaultDown"
+  sample: "a real alert is firing: VaultDown"
 """

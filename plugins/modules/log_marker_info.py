@@ -122,7 +122,7 @@ backends:
   type: dict
   sample:
     primary: {found: true, seconds: 0.8, age: 1.4, problem: ""}
-    secondary: {found: false, seconds: 30.1, age: 30.7, problem: "secondary does not answer: timed out."}
+    secondary: {found: false, seconds: 30.1, age: 30.7, problem: "secondary is not responding: timed out."}
 summary:
   description: The result in one line.
   returned: always

@@ -192,11 +192,11 @@ def test_errors_are_reported_and_change_nothing(site: Site, ansible: Ansible, tm
     messages = [result["msg"] for result in results]
     assert "uses the secret pagerduty, which does not exist" in messages[0]
     assert all("amtool rejects" in one and "Nothing was changed" in one for one in messages[1:3])
-    assert "its --config.file names another file" in messages[3]
+    assert "its --config.file points to another file" in messages[3]
     assert "Cannot run /nowhere/amtool" in messages[4]
-    assert "500 to /-/reload: failed to reload config: unable to load specified CA cert /nowhere/ca.pem" in messages[5]
+    assert "500 for /-/reload: failed to reload config: unable to load specified CA cert /nowhere/ca.pem" in messages[5]
     assert "The previous files were restored." in messages[5]
-    assert "does not answer" in messages[6]
+    assert "is not responding" in messages[6]
     assert site.dest.read_bytes() == site.theirs
     assert site.uses(site.theirs)
     assert not site.secrets.exists()

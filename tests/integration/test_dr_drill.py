@@ -273,7 +273,7 @@ def test_real_alert_aborts_the_drill(site: DrillLab, tmp_path: Path) -> None:
         assert requests.post(url, json=[ended], timeout=5).ok
     assert run.rc == 2
     record = newest(tmp_path)
-    assert (record["outcome"], record["abort_reason"]) == ("aborted", "a real alert fires: VaultDown")
+    assert (record["outcome"], record["abort_reason"]) == ("aborted", "a real alert is firing: VaultDown")
     assert [(one["name"], one["verdict"], one["fault"]) for one in record["parts"]] == [("logs", "skipped", None)]
 
 
@@ -349,7 +349,9 @@ def test_all_parts(site: DrillLab, tmp_path: Path, capsys: pytest.CaptureFixture
     faults = [one["fault"] for one in record["parts"] if one["fault"]]
     assert [fault["rolled_back_by"] for fault in faults] == ["drill"] * len(faults)
     assert len(faults) == len(site.parts) - 2
-    assert "2 of 2 reads" not in str(find_part(record, "vault")["evidence"]), "every canary is read at every node"
+    assert "2 of 2 canary reads" not in str(find_part(record, "vault")["evidence"]), (
+        "every canary is read at every node"
+    )
     assert find_part(record, "vault")["measurements"]["rpo_seconds"] > 0
     assert "renewal without the CA failed with status 1" in find_part(record, "certificates")["evidence"]
     assert [node.health() for node in site.dr.nodes] == [501, 501, 501], "the DR cluster is empty again"

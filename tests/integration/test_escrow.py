@@ -100,7 +100,7 @@ def test_a_host_that_reaches_a_database_is_refused(lab: Lab, options: dict[str, 
         ]
     )
     for result in results:
-        assert f"This host reaches {reached}: " in result["msg"]
+        assert f"This host can reach {reached}: " in result["msg"]
     assert_nothing_left(options)
 
 

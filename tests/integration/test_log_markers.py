@@ -164,8 +164,8 @@ def test_an_unknown_certificate_authority_and_a_wrong_address(
     )
     messages = [run["msg"] for run in runs]
     assert "certificate verify failed" in messages[0]
-    assert "answers 404. Check url." in messages[1]
-    assert "answers 404. Check url." in messages[2]
+    assert "returned HTTP 404. Check url." in messages[1]
+    assert "returned HTTP 404. Check url." in messages[2]
 
 
 def test_responses_that_do_not_prove_a_delivery(ansible: Ansible) -> None:
@@ -205,11 +205,11 @@ def test_responses_that_do_not_prove_a_delivery(ansible: Ansible) -> None:
         runs,
         (
             "repeats the query in its response, so a match does not prove that the line exists",
-            "answers 302. Check url.",
-            "answers 401. Check its credentials.",
-            "answers 429. It is reachable, but cannot answer now.",
-            "answers 503. It is reachable, but cannot answer now.",
-            "does not answer: Remote end closed connection without response",
+            "returned HTTP 302. Check url.",
+            "returned HTTP 401. Check its credentials.",
+            "returned HTTP 429. It is reachable, but temporarily unavailable.",
+            "returned HTTP 503. It is reachable, but temporarily unavailable.",
+            "is not responding: Remote end closed connection without response",
         ),
     ):
         assert run["failed"]

@@ -385,7 +385,7 @@ def test_a_line_of_every_host_reaches_both_backends(pipeline: Pipeline, capsys: 
     assert done.rc != 0
     assert done.output.count("FAILED! =>") == 2, done.output
     assert re.search(r"secondary did not return the line \S+ within 5 seconds\. secondary \(http://127", done.words)
-    assert "does not answer: [Errno 111] Connection refused." in done.words
+    assert "is not responding: [Errno 111] Connection refused." in done.words
 
     primary = {"name": "primary", "type": "loki", "url": pipeline.primary.url}
     done = verify_delivery(pipeline, log_pipeline_backends=[primary])

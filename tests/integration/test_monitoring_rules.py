@@ -180,7 +180,7 @@ def test_refused_options_change_neither_files_nor_prometheus(secondary: Site, tm
         "label": ({"labels": {"no-good": "x"}}, "'no-good' is not a valid label"),
         "component": ({"components": ["valut"]}, "value of monitoring_rules_components must be one or more of"),
         "promtool": ({"promtool": "/nowhere/promtool"}, "Cannot run /nowhere/promtool"),
-        "address": ({"url": "http://127.0.0.1:9"}, "Prometheus does not answer on http://127.0.0.1:9"),
+        "address": ({"url": "http://127.0.0.1:9"}, "Prometheus is not responding at http://127.0.0.1:9"),
         "authority": ({"ca_cert": "/nowhere/ca.pem"}, "Cannot use the CA certificates /nowhere/ca.pem"),
         "secret": ({"scrape_options": {"vault": {"basic_auth": {"password": SECRET}}}}, "contains a secret"),
         "probe": (
@@ -189,7 +189,7 @@ def test_refused_options_change_neither_files_nor_prometheus(secondary: Site, tm
         ),
         "lifecycle": (
             {"url": without_lifecycle.url, "directory": str(tmp_path / "none")},
-            "Start it with --web.enable-lifecycle, or use the method service",
+            "Start it with --web.enable-lifecycle, or use the service method",
         ),
         # The rendered label is a Prometheus template, which promtool rejects.
         "template": ({"labels": {"team": "{{ '{{' }} $nothing }}"}}, "undefined variable"),
@@ -232,7 +232,7 @@ def test_files_that_prometheus_rejects_are_rolled_back(secondary: Site) -> None:
         for given in (changed, {"monitoring_rules_state": "absent"}):
             done = secondary.converge(**given)
             assert done.rc != 0
-            assert "answers 500: failed to reload config" in done.words
+            assert "returned HTTP 500: failed to reload config" in done.words
             assert "The previous files were restored" in done.words
             assert secondary.files() == {**before, "theirs.yml": "groups: {}"}
             assert scrape.read_text() == jobs

@@ -206,7 +206,7 @@ def test_recover_after_the_loss_of_two_nodes_and_their_data(unsealed_by_kms: Los
     assert not (loss.survivor.data / "raft" / "peers.json").exists()
     again = run.run()
     assert again.rc == 0, again.output
-    assert "Every node serves. There is nothing to recover." in again.words
+    assert "Every node is serving requests. There is nothing to recover." in again.words
 
 
 def test_a_sealed_majority_has_not_lost_the_quorum(shamir: Loss, ansible: Ansible) -> None:

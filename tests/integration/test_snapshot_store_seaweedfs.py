@@ -125,7 +125,7 @@ def test_a_snapshot_is_not_overwritten(s3: SeaweedFS, bucket: str) -> None:
     store = opened(s3, bucket)
     put(store, SMALL)
 
-    with pytest.raises(FileError, match="exists already and is not overwritten"):
+    with pytest.raises(FileError, match="already exists and was not overwritten"):
         put(store, b"another")
 
     assert content(store) == SMALL

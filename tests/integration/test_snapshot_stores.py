@@ -212,7 +212,7 @@ def test_no_snapshot_is_overwritten(moto: Moto, bucket: str) -> None:
     moto.s3().put_object(Bucket=bucket, Key=f"{PREFIX}/{NAME}.json", Body=b"{}")
     put(store, SMALL)
 
-    assert "exists already and is not overwritten" in refused(store, b"another")
+    assert "already exists and was not overwritten" in refused(store, b"another")
     assert content(store) == SMALL
 
 
@@ -282,10 +282,10 @@ def test_lost_response_does_not_fail_the_upload(
     [
         ("unavailable", r"503 ServiceUnavailable: .* \(tried 2 times\)\. The service is overloaded or unavailable"),
         ("slow_down", r"503 SlowDown: Please reduce your request rate \(tried 2 times\)\. The service is overloaded"),
-        ("denied", r"403 AccessDenied: .*rights that docs/guides/snapshot-stores\.md lists"),
+        ("denied", r"403 AccessDenied: .*permissions listed in docs/guides/snapshot-stores\.md"),
         ("expired", r"400 ExpiredToken: .*Check the credentials, whether they have expired"),
-        ("hang", r"got no answer: .*Check endpoint_url, region, network and firewall"),
-        ("cut", r"got no answer: .*Check endpoint_url, region, network and firewall"),
+        ("hang", r"got no response: .*Check endpoint_url, region, network and firewall"),
+        ("cut", r"got no response: .*Check endpoint_url, region, network and firewall"),
     ],
 )
 @pytest.mark.parametrize(("operation", "part"), [("PutObject", None), ("UploadPart", 2)])
@@ -396,7 +396,7 @@ def test_slow_connection_does_not_time_out(moto: Moto, bucket: str, faulty: Faul
 
 def test_missing_snapshot_or_bucket_is_reported(moto: Moto, bucket: str) -> None:
     store = opened(moto, bucket)
-    with pytest.raises(FileError, match=f"Cannot read {NAME} .* 404 NoSuchKey.*List the snapshots of this store"):
+    with pytest.raises(FileError, match=f"Cannot read {NAME} .* 404 NoSuchKey.*List the snapshots in this store"):
         content(store)
     nowhere = opened(moto, "there-is-no-such-bucket")
     for ask in (nowhere.listing, nowhere.warnings, lambda: nowhere.clean(timedelta(0))):
@@ -407,7 +407,9 @@ def test_missing_snapshot_or_bucket_is_reported(moto: Moto, bucket: str) -> None
 
 def test_error_names_the_unreachable_endpoint(moto: Moto, bucket: str) -> None:
     store = opened(moto, bucket, endpoint_url="http://127.0.0.1:9", retries=0)
-    with pytest.raises(FileError, match=r"at http://127\.0\.0\.1:9: ListObjectsV2 got no answer: .*Check endpoint_url"):
+    with pytest.raises(
+        FileError, match=r"at http://127\.0\.0\.1:9: ListObjectsV2 got no response: .*Check endpoint_url"
+    ):
         store.listing()
 
 
@@ -434,7 +436,7 @@ def test_fully_configured_bucket_has_no_warnings(moto: Moto) -> None:
         "one outage can affect both" in lack for lack in opened(moto, bucket, vault_region=moto.region).warnings()
     ] == [True]
     (wrong,) = opened(moto, bucket, region="us-west-2").warnings()
-    assert f"it is in {moto.region}, but the option region is us-west-2" in wrong
+    assert f"it is in {moto.region}, but the region option is us-west-2" in wrong
 
 
 def test_denied_bucket_checks_are_only_warnings(moto: Moto, bucket: str, faulty: FaultyS3) -> None:

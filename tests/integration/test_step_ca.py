@@ -58,14 +58,14 @@ def test_rejected_requests(server: StepCaServer, ours: StepCa, tmp_path: Path) -
     name = "drill.example.com"
     with pytest.raises(CaError, match="cannot be decrypted"):
         ours.sign(name, create_request(name), PROVISIONER, "wrong")
-    with pytest.raises(CaError, match=rf"no JWK provisioner 'other'. It has: {PROVISIONER} \(JWK\)"):
+    with pytest.raises(CaError, match=rf"no JWK provisioner 'other'. Available provisioners: {PROVISIONER} \(JWK\)"):
         ours.sign(name, create_request(name), "other", server.password)
     with pytest.raises(CaError, match="returned HTTP 40"):
         ours.sign(name, create_request("other-host.example.com"), PROVISIONER, server.password)
     other = StepCaServer(tmp_path / "other")
     with pytest.raises(CaError, match="Check that ca_cert is its root"):
         StepCa(server.url, str(other.root_file)).health()
-    with pytest.raises(CaError, match="Check that step-ca runs"):
+    with pytest.raises(CaError, match="Check that step-ca is running"):
         StepCa("https://127.0.0.1:1").health()
 
 

@@ -121,8 +121,8 @@ def test_configmap_follows_the_same_rules(site: Site, tmp_path: Path) -> None:
         "unnamed": {"trust_store_roots": [one("new", new)]},
     }
     errors = refusals(site.playbook, "trust_store", cases, "--limit", "app-1")
-    assert "without a census" in errors["none"]
-    assert "still leads to old" in errors["old"]
+    assert "without an endpoint scan" in errors["none"]
+    assert "still chains to old" in errors["old"]
     assert "external_bundle has a certificate that would be removed" in errors["unnamed"]
     assert old.ca_file.read_text() in site.map["ca.crt"]
 

@@ -13,7 +13,7 @@
       - {name: the same backend twice, secondary: {type: loki, host: "{{ hostvars['loki-1'].ansible_host }}", port: 3443}, says: have the same address}
       - {name: a missing CA file, secondary: {type: loki, host: loki-2, port: 3443, ca_file: /etc/ssl/no-such.pem}, says: /etc/ssl/no-such.pem}
       - {name: an invalid label, secondary: {type: loki, host: loki-2, port: 3443, labels: {no-label: x}}, says: "label 'no-label'"}
-      - {name: the push path of Loki, secondary: {type: http, host: loki-2, port: 3443, uri: /loki/api/v1/push}, says: Use the type loki}
+      - {name: the push path of Loki, secondary: {type: http, host: loki-2, port: 3443, uri: /loki/api/v1/push}, says: Use the loki type}
   tasks:
     - name: Read the state before the refused deployments
       ansible.builtin.include_tasks: ../tasks/state.yml
@@ -59,7 +59,7 @@
         - name: Check that the error names the cause and that the files were restored
           ansible.builtin.assert:
             that:
-              - "'does not serve metrics of both outputs' in ansible_failed_result.msg"
+              - "'does not serve metrics for both outputs' in ansible_failed_result.msg"
               - "'The previous files were restored' in ansible_failed_result.msg"
             fail_msg: "{{ ansible_failed_result.msg | default(ansible_failed_result) }}"
             quiet: true

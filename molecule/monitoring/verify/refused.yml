@@ -8,7 +8,7 @@
       - {name: an invalid interval, role: monitoring_rules, config: {global: {scrape_interval: often}}, says: not a valid duration}
       - {name: an invalid label, role: monitoring_rules, labels: {no-label: x}, says: no-label}
       - {name: a peer without a port, role: alertmanager_routes, peers: [mon-1], says: "has invalid peers: mon-1"}
-      - {name: an unknown receiver, role: alertmanager_routes, critical: [unknown], says: "names the receiver unknown, which does not exist"}
+      - {name: an unknown receiver, role: alertmanager_routes, critical: [unknown], says: "refers to the receiver unknown, which does not exist"}
   tasks:
     - name: Read the processes and the configuration before the refused deployments
       ansible.builtin.raw: pidof prometheus prometheus-alertmanager; find /etc/prometheus -type f -exec sha256sum {} +

@@ -8,9 +8,9 @@
     outdated: {checked_at: "2020-01-01T00:00:00+00:00"}
     new_census: "{{ census.certificates | selectattr('anchor.subject', 'search', 'new') }}"
     cases:
-      - {name: no census, roots: "{{ without_old }}", message: without a census}
-      - {name: the old root is needed, roots: "{{ without_old }}", census: "{{ census.certificates }}", message: still leads to lab-old}
-      - {name: an old census, roots: "{{ without_old }}", census: "{{ new_census | map('combine', outdated) }}", message: more than census_max_age}
+      - {name: no census, roots: "{{ without_old }}", message: without an endpoint scan}
+      - {name: the old root is needed, roots: "{{ without_old }}", census: "{{ census.certificates }}", message: still chains to lab-old}
+      - {name: an old census, roots: "{{ without_old }}", census: "{{ new_census | map('combine', outdated) }}", message: exceeds census_max_age}
       - {name: unlisted root, roots: ["{{ root_new }}"], message: would be removed but is not listed in roots}
       - {name: not a root, roots: [{name: leaf, content: "{{ lookup('ansible.builtin.file', lab_old_cert_file) }}"}], message: is not a CA certificate}
   tasks:

@@ -79,11 +79,11 @@ def _credential(folder: str, option: str, name: Any) -> str:
     except (OSError, UnicodeDecodeError) as error:
         reason = explain(error) if isinstance(error, OSError) else "it is not text"
         raise ConfigError(
-            f"Cannot read {path}, which {option} names: {reason}. The service loads it with LoadCredential= "
-            "in its unit. For a manual run, use root."
+            f"Cannot read {path} (set by {option}): {reason}. The service loads it with LoadCredential= in its unit. "
+            "For a manual run, use root."
         ) from error
     if not value:
-        raise ConfigError(f"{path}, which {option} names, is empty. Write the secret into it.")
+        raise ConfigError(f"{path} (set by {option}) is empty. Write the secret to this file.")
     return value
 
 

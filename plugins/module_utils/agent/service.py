@@ -153,7 +153,7 @@ class Service:
     def _preflight(self) -> None:
         self.wanted.check()
         if not self.host.path("/run/systemd/system").is_dir():
-            raise ServiceError("systemd does not run on this host, but the agent needs it. Nothing was changed.")
+            raise ServiceError("systemd is not running on this host, but the agent needs it. Nothing was changed.")
         if self.host.root == "/" and os.geteuid() != 0:
             raise ServiceError("This task needs root. Set `become: true`. Nothing was changed.")
 

@@ -59,7 +59,7 @@ class Snapshot:
         if HVAC_IMPORT_ERROR is not None:
             raise ConfigError(
                 f"{sys.executable} cannot import the packages for snapshots: {HVAC_IMPORT_ERROR}. Install hvac, boto3 "
-                "and requests there, or run the role vault_snapshot again."
+                "and requests there, or run the vault_snapshot role again."
             )
         config = read_config(options.config, environ)
         if not options.once:

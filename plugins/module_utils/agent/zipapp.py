@@ -113,7 +113,9 @@ def build(interpreter: str, read: Read = read_package_file, *, compiled: bool = 
     Raises FileError for a path that the kernel would not accept.
     """
     if not interpreter.startswith("/") or len(interpreter.split()) != 1:
-        raise FileError(f"'{interpreter}' cannot start the agent. Use the absolute path of a Python, without spaces.")
+        raise FileError(
+            f"'{interpreter}' cannot start the agent. Use the absolute path of a Python interpreter, without spaces."
+        )
     buffer = io.BytesIO()
     buffer.write(f"#!{interpreter} -IS\n".encode())
     # Stored without compression, because other versions of zlib would create different bytes.

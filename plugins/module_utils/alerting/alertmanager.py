@@ -94,7 +94,7 @@ def configuration(options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any
         _check_part(part, options[part], options["receivers"])
     if not options["critical"]:
         raise AlertingError(
-            "No receiver gets critical alerts. Name at least one receiver in 'critical', preferably two."
+            "No receiver gets critical alerts. List at least one receiver in 'critical', preferably two."
         )
     smtp = _smtp(options.get("smtp") or {}, secrets)
     mails = [name for name, settings in options["receivers"].items() if settings["type"] == "email"]
@@ -125,22 +125,21 @@ def _check_part(part: str, names: Sequence[str], receivers: Mapping[str, Any]) -
         if name not in receivers:
             known = ", ".join(receivers) or "none"
             raise AlertingError(
-                f"'{part}' names the receiver {name}, which does not exist. Defined receivers: {known}."
+                f"'{part}' refers to the receiver {name}, which does not exist. Defined receivers: {known}."
             )
         kind = receivers[name]["type"]
         if part == "watchdog" and kind not in ("heartbeat", "webhook"):
             raise AlertingError(
-                f"'watchdog' names the receiver {name} of the type {kind}, which would notify on-call every minute. "
-                "Use a "
-                "receiver of the type heartbeat or webhook."
+                f"'watchdog' refers to the receiver {name} of type {kind}, which would notify on-call every minute. "
+                "Use a receiver of type heartbeat or webhook."
             )
         if part != "watchdog" and kind == "heartbeat":
             raise AlertingError(
-                f"'{part}' names the receiver {name} of the type heartbeat, which does not notify on-call."
+                f"'{part}' refers to the receiver {name} of type heartbeat, which does not notify on-call."
             )
     duplicate = next((name for name in names if list(names).count(name) > 1), None)
     if duplicate:
-        raise AlertingError(f"'{part}' names the receiver {duplicate} twice, which is not a second path.")
+        raise AlertingError(f"'{part}' lists the receiver {duplicate} twice, which adds no redundancy.")
 
 
 def _waits(severity: str) -> dict[str, Any]:
@@ -261,7 +260,7 @@ def _jsm(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, 
 
 def _email(owner: str, options: Mapping[str, Any], _secrets: Secrets) -> dict[str, Any]:
     if not isinstance(options["to"], str) or "@" not in options["to"]:
-        raise AlertingError(f"{owner}: 'to' is not a mail address.")
+        raise AlertingError(f"{owner}: 'to' is not an email address.")
     return {"to": options["to"], "send_resolved": True}
 
 

@@ -85,7 +85,7 @@ class Running:
                     raise AlertingError(f"{error} With 'reload: false' the module does not contact it.") from error
             self._sleep(PAUSE)
         if status != 200:
-            raise AlertingError(f"Alertmanager at {self.url} answers {status} to {path}: {body[:1000].strip()}.")
+            raise AlertingError(f"Alertmanager at {self.url} returned HTTP {status} for {path}: {body[:1000].strip()}.")
         return body
 
 
@@ -142,7 +142,7 @@ class ConfigFiles:
             self._gid = grp.getgrnam(group).gr_gid
         except KeyError:
             raise AlertingError(
-                f"The group {group} does not exist. Name the group that Alertmanager runs as."
+                f"The group {group} does not exist. Specify the group that Alertmanager runs as."
             ) from None
 
     def wanted(self, config: bytes, secrets: Mapping[str, str]) -> list[Change]:
@@ -242,7 +242,7 @@ class ConfigFiles:
         if current is not None and self._running.config_hash() != hash_of(current.data):
             raise AlertingError(
                 f"Alertmanager at {self._running.url} was reloaded, but does not use {self.dest}: its --config.file "
-                "names another file, or the address is that of another Alertmanager."
+                "points to another file, or the address belongs to another Alertmanager."
             )
 
     def _make_folder(self, changes: Sequence[Change]) -> None:

@@ -53,7 +53,7 @@ class Alertmanager:
         found = _json(body)
         if status != 200 or not isinstance(found, list):
             raise AlertingError(
-                f"{self._url}/api/v2/alerts answers {status} without a list of alerts: {body.strip()[:200]!r}."
+                f"{self._url}/api/v2/alerts returned HTTP {status} without a list of alerts: {body.strip()[:200]!r}."
             )
         return [{key: alert.get(key) for key in ("labels", "annotations", "startsAt")} for alert in found]
 
@@ -105,13 +105,15 @@ class Receiver:
         """
         status, body = self._send("GET", self._path(since))
         if status != 200:
-            raise AlertingError(f"{self._where} answers {status}: {body.strip()[:200]!r}. Check its token and address.")
+            raise AlertingError(
+                f"{self._where} returned HTTP {status}: {body.strip()[:200]!r}. Check its token and address."
+            )
         if self._kind == "webhook":
             return {"id": marker, "acknowledged": None} if marker in body else None
         response = _json(body)
         key = {"pagerduty": "incidents", "opsgenie": "data", "jsm": "values"}[self._kind]
         if not isinstance(response, Mapping) or not isinstance(response.get(key), list):
-            raise AlertingError(f"{self._where} answers without a list of {key}: {body.strip()[:200]!r}.")
+            raise AlertingError(f"{self._where} did not return a list of {key}: {body.strip()[:200]!r}.")
         for alert in response[key]:
             if marker in json.dumps(alert):
                 acknowledged = alert.get("status") == "acknowledged" or bool(alert.get("acknowledged"))

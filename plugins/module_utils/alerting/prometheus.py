@@ -51,7 +51,9 @@ class Http:
         headers: Mapping[str, str] | None = None,
     ) -> None:
         if not url.startswith(("http://", "https://")):
-            raise AlertingError(f"{url!r} is not a valid address of {what}: use http://HOST:PORT or https://HOST:PORT.")
+            raise AlertingError(
+                f"{url!r} is not a valid address for {what}: use http://HOST:PORT or https://HOST:PORT."
+            )
         self.url = url.rstrip("/")
         self._timeout = timeout
         self._what = what
@@ -83,7 +85,7 @@ class Http:
             # The query may contain a secret.
             where = self.url.partition("?")[0]
             raise AlertingError(
-                f"{self._what} does not answer on {where}: {reason}. Is it running, and is this its address?"
+                f"{self._what} is not responding at {where}: {reason}. Is it running, and is this its address?"
             ) from error
 
 
@@ -150,8 +152,8 @@ class Prometheus:
         if "not enabled" in body:
             raise AlertingError(no_lifecycle(self._url))
         raise AlertingError(
-            f"{self._url}/-/reload answers {status}: {body.strip()[:500]}. Prometheus keeps running with its previous "
-            "configuration, but its next restart will fail. See its log: journalctl -u prometheus -n 20."
+            f"{self._url}/-/reload returned HTTP {status}: {body.strip()[:500]}. Prometheus keeps running with its "
+            "previous configuration, but its next restart will fail. See its log: journalctl -u prometheus -n 20."
         )
 
     def _get(self, path: str) -> Mapping[str, Any]:
@@ -161,9 +163,9 @@ class Prometheus:
         except (ValueError, KeyError, TypeError):
             data = None
         if not isinstance(data, dict):
-            hint = " Give its user name and password." if status == 401 else ""
+            hint = " Set the user name and password." if status == 401 else ""
             raise AlertingError(
-                f"{self._url}{path.partition('?')[0]} answers {status}, which is not an answer of Prometheus: "
+                f"{self._url}{path.partition('?')[0]} returned HTTP {status}, which is not a Prometheus API response: "
                 f"{body.strip()[:200]!r}.{hint}"
             )
         return data
@@ -172,9 +174,8 @@ class Prometheus:
 def no_lifecycle(url: str) -> str:
     """Return the error message for a Prometheus that does not accept reload requests over HTTP."""
     return (
-        f"Prometheus at {url} does not accept reload requests by HTTP. Start it with --web.enable-lifecycle, or use "
-        "the "
-        "method service, which sends a signal."
+        f"Prometheus at {url} does not accept reload requests over HTTP. Start it with --web.enable-lifecycle, or use "
+        "the service method, which sends a signal."
     )
 
 

@@ -91,7 +91,7 @@ class Reload:
         if loaded.at is not None and loaded.at < math.floor(began):
             raise AlertingError(
                 f"Prometheus has not reloaded within {wait:g} s. Check that the service's reload sends SIGHUP to this "
-                "Prometheus, and that the address is that of the same server."
+                "Prometheus, and that the address belongs to the same server."
             )
         for path, names in self._expected.items():
             if loaded.alerts.get(path, []) != list(names):
@@ -107,8 +107,8 @@ class Reload:
     @staticmethod
     def _unknown(path: str, names: Sequence[str]) -> str:
         if not names:
-            return f"Prometheus has loaded its configuration, but still has the rules of {path}, which was removed."
+            return f"Prometheus has loaded its configuration, but still has the rules from {path}, which was removed."
         return (
-            f"Prometheus has loaded its configuration, but not the rules of {path}. Add this to its rule_files: "
+            f"Prometheus has loaded its configuration, but not the rules from {path}. Add this to its rule_files: "
             f"{os.path.dirname(path)}/*.yml."
         )

@@ -25,7 +25,7 @@ def parse_certificate(pem: str, title: str) -> x509.Certificate:
     try:
         return x509.load_pem_x509_certificate(pem.encode())
     except (ValueError, AttributeError) as error:
-        raise CaError(f"{title} returned an invalid certificate in PEM: {error}.") from error
+        raise CaError(f"{title} returned an invalid PEM certificate: {error}.") from error
 
 
 def to_pem(der: bytes, title: str) -> str:
@@ -33,7 +33,7 @@ def to_pem(der: bytes, title: str) -> str:
     try:
         return x509.load_der_x509_certificate(der).public_bytes(serialization.Encoding.PEM).decode()
     except ValueError as error:
-        raise CaError(f"{title} returned an invalid certificate in DER: {error}.") from error
+        raise CaError(f"{title} returned an invalid DER certificate: {error}.") from error
 
 
 def describe_certificate(pem: str, title: str) -> dict[str, Any]:

@@ -31,7 +31,7 @@ else:
 
 _ALGORITHM = "PBES2-HS256+A128KW"
 _CONTENTS = ("A128GCM", "A192GCM", "A256GCM")
-_SUPPORTED = f"Only {_ALGORITHM} with AES-GCM is supported, the default of step."
+_SUPPORTED = f"Only {_ALGORITHM} with AES-GCM (the step default) is supported."
 _CURVES = {"P-256": "ES256", "P-384": "ES384", "P-521": "ES512"}
 MOST_ITERATIONS = 10_000_000
 """Upper limit on the PBKDF2 iteration count, which the server controls. The step CLI default is 600,000."""
@@ -47,7 +47,7 @@ def decrypt_key(encrypted: str, password: str) -> dict[str, Any]:
         jwk = json.loads(_decrypt(encrypted, password))
     except (InvalidUnwrap, InvalidTag) as error:
         raise CaError(
-            "The provisioner's key cannot be decrypted with this password. Give the password of this provisioner."
+            "The provisioner's key cannot be decrypted with this password. Check the provisioner password."
         ) from error
     except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise CaError(f"The provisioner's encrypted key is damaged. {_SUPPORTED}") from error

@@ -101,7 +101,7 @@ class Spire:
         if not _is_in(slots, "prepared", authority):
             raise CaError(
                 f"SPIRE's authority {authority} is not the prepared one ({_format_slots(slots)}), so it was not "
-                "activated. Prepare one, and give its ID as name."
+                "activated. Prepare one, and pass its ID as name."
             )
         if dry:
             return True

@@ -53,7 +53,7 @@ class StepCa:
     ) -> None:
         self.url = url.rstrip("/")
         if not self.url.startswith("https://"):
-            raise CaError(f"'{url}' is not a valid URL of step-ca. Set url to https://HOST:PORT.")
+            raise CaError(f"'{url}' is not a valid step-ca URL. Set url to https://HOST:PORT.")
         if session is None and REQUESTS_IMPORT_ERROR is not None:
             raise CaError(
                 f"Cannot import the Python library requests, which step-ca needs: {REQUESTS_IMPORT_ERROR}. Install it."
@@ -138,7 +138,7 @@ class StepCa:
         ]
         if not found:
             names = ", ".join(f"{one.get('name')} ({one.get('type')})" for one in provisioners) or "none"
-            raise CaError(f"{self.url} has no JWK provisioner '{provisioner}'. It has: {names}.")
+            raise CaError(f"{self.url} has no JWK provisioner '{provisioner}'. Available provisioners: {names}.")
         encrypted = found[0].get("encryptedKey")
         if not encrypted:
             raise CaError(
@@ -175,7 +175,7 @@ class StepCa:
             )
         except (requests.RequestException, OSError) as error:
             rejected = "CERTIFICATE_VERIFY_FAILED" in str(error)
-            hint = "Check that ca_cert is its root." if rejected else "Check that step-ca runs."
+            hint = "Check that ca_cert is its root." if rejected else "Check that step-ca is running."
             # Only the type of the error is shown, as its text may contain parts of the request.
             raise CaError(f"{method} {where} failed ({type(error).__name__}). {hint}") from error
         try:
@@ -192,7 +192,7 @@ class StepCa:
             )
         if not isinstance(data, dict):
             raise CaError(
-                f"{method} {where} returned an answer that is not JSON. Check that url is the address of step-ca."
+                f"{method} {where} returned a response that is not JSON. Check that url is the address of step-ca."
             )
         return data
 

@@ -115,8 +115,9 @@ class VaultPki:
         if lifetime < requested:
             raise CaError(
                 f"The root {root.name} of {self.mount} is valid for {lifetime / 86400:.0f} days, not for {root.ttl}: "
-                "Vault limits it to the mount's max_lease_ttl without a warning. It does not sign. Raise the maximum "
-                f"(vault secrets tune -max-lease-ttl={root.ttl} {self.mount}), and give another name or a shorter ttl."
+                "Vault limits it to the mount's max_lease_ttl without a warning. This root is not used for signing. "
+                f"Raise the maximum (vault secrets tune -max-lease-ttl={root.ttl} {self.mount}), and use another name "
+                "or a shorter ttl."
             )
         return made.id, new
 
@@ -139,8 +140,8 @@ class VaultPki:
         if not wanted.key_id or wanted.revoked:
             fault = "is revoked" if wanted.revoked else "has no key in this mount"
             raise CaError(
-                f"Issuer {reference} of {self.mount} {fault}, so it cannot sign and was not made the default. "
-                "Give another issuer, or prepare a new one."
+                f"Issuer {reference} of {self.mount} {fault}, so it cannot sign and was not made the default. Specify "
+                "another issuer, or prepare a new one."
             )
         if self.default() == wanted.id:
             return False
@@ -231,7 +232,7 @@ class VaultPki:
     def _field(self, data: Mapping[str, Any], key: str, path: str) -> str:
         value = data.get(key)
         if not isinstance(value, str) or not value:
-            raise CaError(f"Vault's answer to {self.mount}/{path} has no {key}. Vault 1.11 or newer is required.")
+            raise CaError(f"Vault's response to {self.mount}/{path} has no {key}. Vault 1.11 or newer is required.")
         return value
 
 
@@ -244,5 +245,5 @@ def seconds(ttl: str) -> int:
     """Convert a Vault duration (``87600h``, ``3650d`` or a number of seconds) to seconds. Raises CaError."""
     found = re.fullmatch(r"([0-9]{1,12})([smhd]?)", ttl.strip())
     if not found:
-        raise CaError(f"'{ttl}' is not a valid duration. Give ttl as a number and one of s, m, h, d, such as 87600h.")
+        raise CaError(f"'{ttl}' is not a valid duration. Set ttl to a number followed by s, m, h or d, such as 87600h.")
     return int(found[1]) * {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400}[found[2]]

@@ -36,7 +36,7 @@ def read(
     Returns the entries that apply today, and a finding for each expired entry. Raises ConfigError.
     """
     if not isinstance(entries, (list, type(None))):
-        raise ConfigError(f"The configuration's {where} must be a list, and is {entries!r:.80}.")
+        raise ConfigError(f"The configuration's {where} must be a list, not {entries!r:.80}.")
     live, expired = [], []
     for number, given in enumerate(entries or [], start=1):
         name = f"{where}, entry {number}"
@@ -71,7 +71,9 @@ def general(entries: Any, today: str) -> tuple[list[dict[str, Any]], list[Findin
     live, expired = read(entries, "allow", ENTRY, today)
     for entry in live:
         if not entry["rule"].strip("*") and not entry["subject"].strip("*"):
-            raise ConfigError("An entry of the configuration's allow matches every finding. Set a rule or a subject.")
+            raise ConfigError(
+                "An entry in the configuration's allow list matches every finding. Set a rule or a subject."
+            )
     return live, expired
 
 

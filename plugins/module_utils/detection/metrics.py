@@ -15,7 +15,7 @@ from .rules import SEVERITIES
 PREFIX = "host_detection_"
 
 _DELIVERY = {
-    "waiting": "Number of events that wait for delivery to a webhook.",
+    "waiting": "Number of events waiting for delivery to a webhook.",
     "rejected": "Number of events that a webhook refused in the last run.",
     "dropped": "Number of events that the last run dropped because the queue was full.",
 }
@@ -35,7 +35,7 @@ def render(report: Mapping[str, Any], ended: float) -> str:
         ("last_run_duration_seconds", "Duration of the last run.", [({}, report.get("duration"))]),
         ("last_run_success", "1 if the last run succeeded, else 0.", [({}, _success(report))]),
         ("findings", "Number of open findings.", _findings(report)),
-        ("blind", "Number of places that the last run could not scan.", [({}, _length(report.get("blind")))]),
+        ("blind", "Number of locations that the last run could not scan.", [({}, _length(report.get("blind")))]),
         (
             "baseline_timestamp_seconds",
             "Time at which the baseline was written.",

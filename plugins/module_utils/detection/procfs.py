@@ -282,7 +282,7 @@ class Proc:
         return bool(re.search(rb"^%s: inuse 0\b" % protocol.upper().encode(), counts, re.MULTILINE))
 
     def _problem(self, name: str, error: Union[OSError, ValueError]) -> str:
-        reason = error.strerror if isinstance(error, OSError) else "it is not in the known format"
+        reason = error.strerror if isinstance(error, OSError) else "it is not in the expected format"
         return f"{self.root}/{name} cannot be read: {reason}."
 
     def owners(self, inodes: Iterable[int]) -> Owners:

@@ -36,7 +36,7 @@ def canonical(record: Record) -> bytes:
         return text.encode()
     except (ValueError, TypeError) as error:
         raise DrillError(
-            f"Cannot hash the record of a drill: it has a value that is not valid JSON: {error}."
+            f"Cannot hash the drill record: it contains a value that is not valid JSON: {error}."
         ) from error
 
 
@@ -95,7 +95,7 @@ def _problems_of_record(name: str, record: Record, before: Optional[tuple[str, R
     elif not isinstance(previous, Mapping):
         found.append(f"{name} has no previous record, but {expected['file']} is older.")
     elif previous.get("file") == expected["file"]:
-        found.append(f"{name} has another hash of {expected['file']} than that record itself.")
+        found.append(f"{name} contains a hash for {expected['file']} that does not match that record.")
     else:
         found.append(
             f"The previous record of {name} is {_file_of(previous)}, but the folder has {expected['file']} in its "

@@ -173,7 +173,7 @@ class Injector:
         if known is not None:
             if known["rollback"] != list(fault.rollback):
                 raise DrillError(
-                    f"Nothing was injected: another fault named {fault.name} is in force on this host: "
+                    f"Nothing was injected: another fault named {fault.name} is active on this host: "
                     f"{known['description']}. Roll it back first, with state: rolled_back."
                 )
             if self.in_force(fault) and not self._timer_file(fault.name).exists():
@@ -235,7 +235,7 @@ class Injector:
         # Many rollback commands fail if there is nothing to roll back.
         if status != 0 and self.in_force(fault):
             raise DrillError(
-                f"Cannot roll back the fault: {_failure(state['rollback'], status, output)} It is still in force. The "
+                f"Cannot roll back the fault: {_failure(state['rollback'], status, output)} It is still active. The "
                 f"rollback timer on this host tries again. To roll back manually: {' '.join(state['rollback'])}"
             )
         if timer_file.exists():

@@ -38,7 +38,7 @@ def skip_reason(window_end: Optional[str], firing: Mapping[str, Any], now: datet
     if "alerts" not in firing:
         return str(firing.get("msg") or "Alertmanager was not queried")
     names = dict.fromkeys(alert["labels"].get("alertname", "unnamed") for alert in firing["alerts"])
-    return f"a real alert fires: {', '.join(names)}" if names else ""
+    return f"a real alert is firing: {', '.join(names)}" if names else ""
 
 
 def merge(result: Result, more: Mapping[str, Any]) -> Result:

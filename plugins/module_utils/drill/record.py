@@ -86,7 +86,7 @@ class Drill:
         findings = _open_findings(records, closed, now)
         if records and f"drill-{now.astimezone(timezone.utc):%Y%m%dT%H%M%SZ}.json" <= records[-1][0]:
             raise DrillError(
-                f"Cannot start a drill: the clock of this machine says {stamp(now)}, but the newest record, "
+                f"Cannot start a drill: this machine's clock reads {stamp(now)}, but the newest record, "
                 f"{records[-1][0]}, is not older. Correct the clock."
             )
         drill = {

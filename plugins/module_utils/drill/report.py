@@ -76,7 +76,7 @@ def _in_force(part: Record, started: float) -> Optional[tuple[float, float, str]
     if not fault or not fault.get("injected_at"):
         return None
     begin, end = seconds(fault["injected_at"]), seconds(fault["rolled_back_at"] or part["finished_at"])
-    return begin - started, end - started, f"{fault['description']}: in force for {duration(end - begin)}"
+    return begin - started, end - started, f"{fault['description']}: active for {duration(end - begin)}"
 
 
 def markdown(records: Records, problems: Sequence[str], today: str) -> str:

@@ -32,7 +32,7 @@ def vault(record: Mapping[str, Any], file: str, tries: int) -> Result:
         "measurements": measured,
         "evidence": [
             f"snapshot {os.path.basename(snapshot['path'])} of {snapshot['taken_at']}, SHA-256 {snapshot['sha256']}",
-            f"{readable} of {len(canaries)} reads of canaries succeeded",
+            f"{readable} of {len(canaries)} canary reads succeeded",
             f"{tries} connection attempts from the DR cluster to production, all failed as required",
             f"recovery record {os.path.basename(file)}",
         ],

@@ -70,7 +70,7 @@ class Ssh:
         if not self._signers:
             raise DrillError("Cannot verify an SSH signature without allowed_signers. Set this option.")
         if not os.path.exists(self._signers):
-            raise DrillError(f"Cannot verify an SSH signature: the file of allowed signers {self._signers} is missing.")
+            raise DrillError(f"Cannot verify an SSH signature: the allowed signers file {self._signers} is missing.")
         with tempfile.NamedTemporaryFile("w", suffix=".sig") as file:
             file.write(signature)
             file.flush()

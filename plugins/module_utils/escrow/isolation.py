@@ -43,7 +43,7 @@ def refuse_when_reachable(
     found = [target for target, reachable in zip(targets, accepting(addresses, timeout, connect)) if reachable]
     if found:
         raise EscrowError(
-            f"This host reaches {', '.join(found)}: a restored copy of Vault would revoke leases there that are in "
+            f"This host can reach {', '.join(found)}: a restored copy of Vault would revoke leases there that are in "
             "use. Nothing was started. Isolate this host, so that it reaches only the KMS and the stores, or use "
             "another host."
         )

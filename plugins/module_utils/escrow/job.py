@@ -93,7 +93,7 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
     if seal_type not in (None, *request.seal):
         raise EscrowError(
             f"{request.source} was sealed with '{seal_type}', but seal_type is '{next(iter(request.seal))}'. Nothing "
-            "was started. Set seal_type to the seal of the snapshot's origin."
+            "was started. Set seal_type to the seal type of the origin cluster."
         )
     isolation.refuse_when_reachable(request.must_not_reach, 3.0)
     result: dict[str, Any] = {"not_checked": isolation.not_checked(request.must_not_reach, source["key_counts"])}

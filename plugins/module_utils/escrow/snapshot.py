@@ -146,7 +146,7 @@ def _unseal(node: ScratchNode, shares: Sequence[str], migrates: bool) -> None:
     status = operator.unseal(node.client(), shares, migrate=migrates)
     if status.get("sealed") and status.get("progress"):
         raise EscrowError(
-            f"{len(shares)} key shares were given, but {status.get('t')} are needed. Use the recovery key shares of "
-            "the snapshot's origin, as many as its threshold."
+            f"{len(shares)} key shares were given, but {status.get('t')} are needed. Provide enough of the origin "
+            "cluster's recovery key shares to meet its threshold."
         )
     node.wait_active()

@@ -61,7 +61,7 @@ def new_file(dest: Name, *, sync: bool = True) -> Iterator[IO[bytes]]:
         handle = os.open(partial, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
     except OSError as error:
         raise FileError(
-            f"Cannot write in {folder}: {explain(error)}. Create the folder, or choose one that this user may write."
+            f"Cannot write to {folder}: {explain(error)}. Create the folder, or choose one that this user can write to."
         ) from error
     try:
         with os.fdopen(handle, "wb") as file:
@@ -119,13 +119,15 @@ def check_unused(dest: Path) -> None:
     try:
         used = dest.exists() and dest.read_bytes().strip()
     except OSError as error:
-        raise FileError(f"Cannot write {dest}: {explain(error)}. Choose a folder that this user may write.") from error
+        raise FileError(
+            f"Cannot write {dest}: {explain(error)}. Choose a folder that this user can write to."
+        ) from error
     if used:
         raise _exists_error(dest)
 
 
 def _exists_error(dest: Path) -> FileError:
-    return FileError(f"{dest} exists and is not overwritten: it may hold keys. Rename it or choose another file.")
+    return FileError(f"{dest} exists and was not overwritten: it may hold keys. Rename it or choose another file.")
 
 
 @contextmanager
@@ -142,7 +144,9 @@ def reserved_json(dest: Path) -> Iterator[Callable[[Mapping[str, Any]], None]]:
     try:
         handle = _open_for_keys(dest)
     except OSError as error:
-        raise FileError(f"Cannot write {dest}: {explain(error)}. Choose a folder that this user may write.") from error
+        raise FileError(
+            f"Cannot write {dest}: {explain(error)}. Choose a folder that this user can write to."
+        ) from error
     with os.fdopen(handle, "r+b") as file:
         if file.read().strip():
             raise _exists_error(dest)
@@ -180,8 +184,8 @@ def _open_for_keys(dest: Path) -> int:
     # In a folder that other users can write to, an attacker could prepare a file or a link, and would then receive the
     # keys.
     refused = FileError(
-        f"Cannot write keys to {dest}: it exists, and is not a file that only this user can open. Nothing was changed. "
-        "Find out who created it, rename it, and choose a folder that only this user may write."
+        f"Cannot write keys to {dest}: it exists, and is not a file that only this user can open. Nothing was "
+        "changed. Find out who created it, rename it, and choose a folder that only this user can write to."
     )
     try:
         handle = os.open(dest, flags)
@@ -238,7 +242,7 @@ def parse_json(data: bytes, where: Name) -> dict[str, Any]:
     except RecursionError:
         raise damaged(where, "it is nested too deeply") from None
     if not isinstance(value, dict):
-        raise damaged(where, "it holds no JSON object")
+        raise damaged(where, "it does not contain a JSON object")
     return value
 
 

@@ -29,13 +29,13 @@ def read(config: Any, where: str, spec: Mapping[str, tuple[Kind, Any]]) -> dict[
     given = {name: value for name, value in (config or {}).items() if value is not None}
     unknown = sorted(set(given) - set(spec))
     if unknown:
-        raise ConfigError(f"The configuration's {where} has no option {unknown[0]}. Valid: {', '.join(spec)}.")
+        raise ConfigError(f"The configuration's {where} has no option {unknown[0]}. Valid options: {', '.join(spec)}.")
     result: dict[str, Any] = {}
     for name, (kind, default) in spec.items():
         if name in given:
             result[name] = _checked(given[name], f"{where}.{name}", kind)
         elif default is ...:
-            raise ConfigError(f"The configuration's {where} lacks {name}.")
+            raise ConfigError(f"The configuration's {where} is missing {name}.")
         else:
             result[name] = default
     return result

@@ -199,7 +199,7 @@ def _open(path: Path, what: str) -> IO[str]:
     try:
         return os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600), "r+", encoding="utf-8")
     except OSError as error:
-        hint, others = "Choose a folder that this user may write.", False
+        hint, others = "Choose a folder that this user can write to.", False
         with suppress(OSError):
             others = path.parent.stat().st_uid not in (os.geteuid(), 0)
         if isinstance(error, PermissionError) and (others or os.path.lexists(path)):

@@ -37,7 +37,7 @@ def locked(directory: Name, who: str) -> Iterator[None]:
         handle = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
     except OSError as error:
         raise FileError(
-            f"Cannot write {path}: {explain(error)}. Set state_directory to a folder that this user may write."
+            f"Cannot write {path}: {explain(error)}. Set state_directory to a folder that this user can write to."
         ) from error
     with os.fdopen(handle, "r+b", buffering=0) as file:
         try:
@@ -45,8 +45,8 @@ def locked(directory: Name, who: str) -> Iterator[None]:
         except BlockingIOError:
             pid = file.read(32).decode("ascii", "replace").strip() or "unknown"
             raise BusyError(
-                f"Another {who} is under way, process id {pid} ({path}). Wait until it ends, or stop it if it hangs: "
-                "the next run cleans up after it."
+                f"Another {who} is in progress, process id {pid} ({path}). Wait until it ends, or stop it if it "
+                "hangs: the next run cleans up after it."
             ) from None
         # The process ID is only for the message; the kernel's lock is what counts.
         with suppress(OSError):

@@ -75,7 +75,7 @@ def check(backends: Sequence[Backend], marker: str) -> None:
     if not MARKER.fullmatch(marker):
         raise LogsError(f"{marker!r:.60} is not a valid marker: use 8 to 128 letters, digits, '_', '.' and '-'.")
     if not backends:
-        raise LogsError("backends is empty. Name the backends that have to receive the line.")
+        raise LogsError("backends is empty. List the backends that must receive the line.")
     names = [backend.name for backend in backends]
     for name in names:
         if names.count(name) > 1:
@@ -191,7 +191,7 @@ def _loki(backend: Backend, marker: str, since: float) -> bool:
     response = _json(backend, f"{backend.url.rstrip('/')}/loki/api/v1/query_range?{urllib.parse.urlencode(parameters)}")
     with suppress(KeyError, TypeError):
         return bool(response["data"]["result"])
-    raise LogsError(f"{_where(backend)} does not answer like Loki. Check url.")
+    raise LogsError(f"{_where(backend)} does not respond like Loki. Check url.")
 
 
 def _search(backend: Backend, marker: str, _since: float) -> bool:
@@ -201,7 +201,7 @@ def _search(backend: Backend, marker: str, _since: float) -> bool:
     with suppress(KeyError, TypeError, ValueError):
         total = response["hits"]["total"]
         return int(total["value"] if isinstance(total, dict) else total) > 0
-    raise LogsError(f"{_where(backend)} does not answer like Elasticsearch or OpenSearch. Check url.")
+    raise LogsError(f"{_where(backend)} does not respond like Elasticsearch or OpenSearch. Check url.")
 
 
 def _http(backend: Backend, marker: str, since: float) -> bool:
@@ -270,7 +270,7 @@ def _json(backend: Backend, address: str, body: Any = None) -> Any:
     try:
         return json.loads(_answer(backend, address, body))
     except ValueError as error:
-        raise LogsError(f"{_where(backend)} does not answer with JSON. Check url.") from error
+        raise LogsError(f"{_where(backend)} did not return JSON. Check url.") from error
 
 
 def _answer(backend: Backend, address: str, body: Any = None) -> bytes:
@@ -294,11 +294,11 @@ def _answer(backend: Backend, address: str, body: Any = None) -> bytes:
     except urllib.error.HTTPError as error:
         hint = "Check its credentials." if error.code in (401, 403) else "Check url."
         if error.code == 429 or error.code >= 500:
-            hint = "It is reachable, but cannot answer now."
-        raise LogsError(f"{_where(backend)} answers {error.code}. {hint}") from error
+            hint = "It is reachable, but temporarily unavailable."
+        raise LogsError(f"{_where(backend)} returned HTTP {error.code}. {hint}") from error
     except (OSError, http.client.HTTPException, UnicodeError) as error:
         reason = getattr(error, "reason", None) or str(error) or error.__class__.__name__
-        raise LogsError(f"{_where(backend)} does not answer: {reason}.") from error
+        raise LogsError(f"{_where(backend)} is not responding: {reason}.") from error
 
 
 class _NoRedirect(urllib.request.HTTPRedirectHandler):

@@ -149,7 +149,7 @@ def _queue(alias: str, limit: int) -> Section:
 def _inputs(options: Mapping[str, Any]) -> list[Section]:
     every = [_input(number, given, options) for number, given in enumerate(options["inputs"])]
     if not every:
-        raise LogsError("inputs is empty. Add at least one input of the type containers, journal or files.")
+        raise LogsError("inputs is empty. Add at least one input of type containers, journal or files.")
     databases = [one["db"] for one in every]
     for number, database in enumerate(databases):
         if database in databases[:number]:
@@ -172,7 +172,7 @@ def _input(number: int, given: Mapping[str, Any], options: Mapping[str, Any]) ->
         raise LogsError(f"Input {number} has the unknown type {kind!r:.40}. Valid types: containers, journal, files.")
     path = given.get("path") or (CONTAINERS if kind == "containers" else "")
     if not path:
-        raise LogsError(f"Input {number} of the type files does not set path.")
+        raise LogsError(f"Input {number} has type files, which requires path.")
     # Named after the path, because the number changes when an input is added before this one.
     name = hashlib.sha256(str(path).encode()).hexdigest()[:12]
     # Do not ship Fluent Bit's own messages: in an outage, they would fill the queue.
@@ -348,7 +348,7 @@ def _scalar(value: Any) -> str:
         return str(value)
     text = str(value)
     if "\n" in text or "\0" in text:
-        raise LogsError(f"An option of the log pipeline has more than one line: {text!r:.60}.")
+        raise LogsError(f"A log pipeline option has more than one line: {text!r:.60}.")
     return "'" + text.replace("'", "''") + "'"
 
 

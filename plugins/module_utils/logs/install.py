@@ -211,10 +211,10 @@ class Installation:
         if enabled and self._unit_is_among(changes):
             self._try("reenable")
         if not ran:
-            return "the service, which did not run before, was stopped" + ("" if enabled else " and disabled")
+            return "the service, which was not running before, was stopped" + ("" if enabled else " and disabled")
         failed = self._try("restart")
         if failed:
-            return f"the service, which ran before, does not start with them either. Repair it: {failed}"
+            return f"the service, which was running before, does not start with them either. Repair it: {failed}"
         return "the service was restarted with them"
 
     def _try(self, verb: str) -> str:
@@ -259,7 +259,7 @@ class Installation:
             self._sleep(PAUSE)
         _code, output = self._run(["journalctl", "--no-pager", "-o", "cat", "-n", "20", "-u", self._service], {})
         raise LogsError(
-            f"{self._service} was restarted, but does not serve metrics of both outputs after {PATIENCE:g} seconds. "
+            f"{self._service} was restarted, but does not serve metrics for both outputs after {PATIENCE:g} seconds. "
             f"Its journal ends with: {output.strip()[-1000:]}"
         )
 

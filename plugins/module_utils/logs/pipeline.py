@@ -95,7 +95,7 @@ def _typed_input(number: int, given: Mapping[str, Any]) -> dict[str, Any]:
     typed = dict(given)
     if typed.get("read_from_tail") is not None:
         if typed.get("type") != "journal":
-            raise LogsError(f"Input {number} sets read_from_tail, which only the type journal supports.")
+            raise LogsError(f"Input {number} sets read_from_tail, which only the journal type supports.")
         typed["read_from_tail"] = _boolean(f"Input {number}'s read_from_tail", typed["read_from_tail"])
     return typed
 

@@ -70,9 +70,9 @@ def problems(
 def warnings(outputs: Mapping[str, Mapping[str, Any]]) -> list[str]:
     """Return warnings about accepted options that can lose lines. `outputs` is as for fluent_bit.model()."""
     return [
-        f"The {alias} output has the type es, which loses single lines without an error: those that the server rejects "
-        "because of a field's type, or because it is overloaded. The type opensearch sends such lines again. It also "
-        "supports Elasticsearch, with a user and password."
+        f"The {alias} output has the type es, which drops individual lines without an error: those that the server "
+        "rejects because of a field's type, or because it is overloaded. The opensearch type retries these lines. It "
+        "also supports Elasticsearch, with a user and password."
         for alias, given in outputs.items()
         if given.get("type") == "es"
     ]
@@ -99,8 +99,8 @@ def _output(alias: str, given: Mapping[str, Any], resolve: Resolve) -> Iterator[
         yield f"The {alias} output's port is {given['port']}. Set a port from 1 to 65535."
     if given["type"] == "http" and re.search(r"/loki/api/v\d+/push\b", str(given.get("uri", ""))):
         yield (
-            f"The {alias} output has the type http, but its uri is Loki's push path. Loki would answer 400, and Fluent "
-            "Bit would drop every line. Use the type loki."
+            f"The {alias} output has the type http, but its uri is Loki's push path. Loki would return 400, and "
+            "Fluent Bit would drop every line. Use the loki type."
         )
     if not given.get("tls", True):
         known = [_address(one) for one in (host, *resolve(host))]
@@ -108,7 +108,7 @@ def _output(alias: str, given: Mapping[str, Any], resolve: Resolve) -> Iterator[
             yield f"The {alias} output sends to {host}, a public address, without TLS. Set tls to true."
         elif not any(known) and not _PRIVATE_NAME.fullmatch(host.rstrip(".")):
             yield (
-                f"The {alias} output sends to {host} without TLS. This name is not resolved here, so it may be a "
+                f"The {alias} output sends to {host} without TLS. This name does not resolve here, so it may be a "
                 "public address. Set tls to true, or correct the name."
             )
     for name in given.get("labels") or {}:
@@ -159,9 +159,10 @@ def _waiting(options: Mapping[str, Any]) -> Iterator[str]:
     waiting = fluent_bit.waiting_chunks(options, fluent_bit.MAX_FLUSH)
     if waiting >= fluent_bit.MAX_WAITING_CHUNKS:
         yield (
-            f"After an outage of {options['outage_seconds']} s, {waiting} chunks would wait. Fluent Bit has room for "
-            f"{fluent_bit.MAX_WAITING_CHUNKS} for all outputs together, and would then send nothing to any output. Use "
-            "fewer inputs (the type files takes several paths, separated by commas), or a shorter outage_seconds."
+            f"After an outage of {options['outage_seconds']} s, {waiting} chunks would be queued. Fluent Bit has room "
+            f"for {fluent_bit.MAX_WAITING_CHUNKS} for all outputs together, and would then send nothing to any "
+            "output. Use fewer inputs (the files type accepts several paths, separated by commas), or a shorter "
+            "outage_seconds."
         )
 
 
@@ -178,7 +179,7 @@ def _variables(sections: Mapping[str, Any], environment: Optional[Mapping[str, s
                 "an empty value. Add it to the secrets."
             )
         elif not value.isprintable() or value != value.strip():
-            yield f"The secret {name} has a line break, or a space at its start or end. Remove that character."
+            yield f"The secret {name} has a line break, or leading or trailing whitespace. Remove that character."
 
 
 def _ca_file(alias: str, given: Mapping[str, Any], root: str) -> Iterator[str]:

@@ -69,7 +69,7 @@ class Options(NamedTuple):
         names = [destination.name for destination in options["destinations"]]
         for name in names:
             if names.count(name) > 1:
-                raise ConfigError(f"The configuration's delivery names the destination {name!r:.100} twice.")
+                raise ConfigError(f"The configuration's delivery lists the destination {name!r:.100} twice.")
         return cls(version=version, **options)
 
 
@@ -222,14 +222,14 @@ class _Sender:
             if 200 <= status < 300:
                 state.update(failures=0, not_before=0.0, problem=None)
                 return status
-            state["problem"] = f"It answered {status}."
+            state["problem"] = f"It returned HTTP {status}."
             if 400 <= status < 500 and status not in (408, 429):
                 return status
             left = self._end - self._monotonic()
             if response.retry_after is None or wait > min(PATIENCE, left - 1) or pauses == PAUSES:
                 break
             self._sleep(wait)
-        self._back_off(state, f"It answered {status}.", wait)
+        self._back_off(state, f"It returned HTTP {status}.", wait)
         return None
 
     def _back_off(self, state: dict[str, Any], problem: str, retry_after: float) -> None:

@@ -96,14 +96,14 @@ def read_destination(config: Any, where: str) -> Destination:
         raise ConfigError(f"The configuration's {where}.type is {kind!r:.40}, but must be one of {', '.join(_URLS)}.")
     options["url"] = options["url"] or _URLS[kind]
     if not options["url"]:
-        raise ConfigError(f"The configuration's {where} lacks url.")
+        raise ConfigError(f"The configuration's {where} is missing url.")
     url = parse_url(options["url"], f"{where}.url")
     if url.scheme != "https" and url.host not in ("localhost", "127.0.0.1", "::1"):
         raise ConfigError(f"The configuration's {where}.url must begin with https://, because alerts are confidential.")
     if options["proxy"] and (parse_url(options["proxy"], f"{where}.proxy").scheme, url.scheme) != ("http", "https"):
         raise ConfigError(f"The configuration's {where}.proxy must begin with http://, and the url with https://.")
     if kind in _NEED_TOKEN and not options["token"]:
-        raise ConfigError(f"The configuration's {where} lacks token or token_credential.")
+        raise ConfigError(f"The configuration's {where} is missing token or token_credential.")
     token = options["token"] or ""
     if not token.isascii() or not token.isprintable() or " " in token:
         raise ConfigError(f"The configuration's {where}.token contains an invalid character, such as a space.")

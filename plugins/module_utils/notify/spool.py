@@ -221,7 +221,7 @@ def problems(value: Mapping[str, Any]) -> list[Problem]:
     for name, state in value.get("destinations", {}).items():
         count, status = state["refused"], state["refused_status"]
         if count:
-            summary = f"The webhook {name} refused {count} alert{'s' if count > 1 else ''} (it answered {status})."
+            summary = f"The webhook {name} refused {count} alert{'s' if count > 1 else ''} (HTTP {status})."
             evidence = {"destination": name, "status": status, "refused": count}
             result.append(Problem("delivery.rejected", name, summary, evidence))
     count = value.get("dropped", 0)

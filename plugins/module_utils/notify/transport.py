@@ -156,11 +156,11 @@ def _exchange(
             sock = _secured(sock, context, where, where.host, deadline)
         return talk(_Timed(sock, deadline), where)
     except socket.timeout as error:
-        raise HttpError("timeout", f"{where.address} gave no complete answer within {timeout:g} seconds.") from error
+        raise HttpError("timeout", f"{where.address} sent no full response within {timeout:g} seconds.") from error
     except (OSError, ValueError) as error:
         # The text of the error may contain data from the server.
         reason = error.strerror if isinstance(error, OSError) and error.strerror else type(error).__name__
-        text = f"{where.address} closed the connection or gave no valid HTTP answer ({reason})."
+        text = f"{where.address} closed the connection or sent an invalid HTTP response ({reason})."
         raise HttpError("protocol", text) from None
     finally:
         sock.close()
@@ -347,7 +347,9 @@ def _through(proxy: str, where: Url, deadline: float) -> socket.socket:
         raise HttpError(kind, f"The proxy {via.address} did not answer CONNECT {where.address}.") from None
     if response.status != 200:
         sock.close()
-        raise HttpError("refused", f"The proxy {via.address} answered {response.status} to CONNECT {where.address}.")
+        raise HttpError(
+            "refused", f"The proxy {via.address} returned HTTP {response.status} for CONNECT {where.address}."
+        )
     return sock
 
 

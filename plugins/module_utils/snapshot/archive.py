@@ -242,7 +242,7 @@ class SnapshotReader:
         if name in self._seen:
             raise SnapshotCorruptError(f"it contains {name} twice")
         if name != wanted:
-            raise SnapshotCorruptError(f"{name} is in the place of {wanted}: files are missing or out of order")
+            raise SnapshotCorruptError(f"{name} was found instead of {wanted}: files are missing or out of order")
         if header.type not in (tarfile.REGTYPE, tarfile.AREGTYPE):
             raise SnapshotCorruptError(f"{name} is not a regular file: its tar type is {header.type!r}")
         self._seen.append(name)

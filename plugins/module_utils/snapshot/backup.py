@@ -117,7 +117,7 @@ class Leg:
             if clean:
                 self.store.clean(ABANDONED)
         except FileError as error:
-            self.warnings.append(f"Cannot remove incomplete files of killed runs from {self.label}: {error}")
+            self.warnings.append(f"Cannot remove incomplete files left by killed runs from {self.label}: {error}")
         self.kept = len(self.entries)
         future = dated_in_future(self.entries, now)
         if future:

@@ -243,7 +243,7 @@ class _Run:
         if lost or not done:
             self.report.error_type = StoreError.__name__
             held = ", ".join(leg.label for leg in done) or "none"
-            what = "with a verified copy of the new snapshot" if taken else "that answered"
+            what = "with a verified copy of the new snapshot" if taken else "that responded"
             problems.append(
                 f"The run failed, because {len(lost) or len(self.legs)} of {len(self.legs)} destinations failed: "
                 f"{backup.problems(lost or self.legs)} No old snapshot was deleted. Destinations {what}: {held}."

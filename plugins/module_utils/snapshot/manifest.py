@@ -150,7 +150,7 @@ def check_fields(manifest: dict[str, Any], where: str | Path) -> dict[str, Any]:
     try:
         json.dumps(manifest, ensure_ascii=False, allow_nan=False).encode()
     except ValueError as error:
-        raise damaged(where, f"it has a value that JSON or UTF-8 does not have: {error}") from error
+        raise damaged(where, f"it contains a value that cannot be encoded as JSON or UTF-8: {error}") from error
     return manifest
 
 
@@ -191,15 +191,15 @@ def _shown(value: object) -> str:
 
 
 _TEXT = (_is_text, f"a line of at most {_LONGEST_TEXT} characters")
-_NUMBER = (_is_number, "a whole number of 64 bits")
+_NUMBER = (_is_number, "a 64-bit integer")
 _FIELDS: Mapping[str, tuple[Callable[[object], bool], str]] = {
     **dict.fromkeys(("format", "index", "term", "size"), _NUMBER),
     **dict.fromkeys(("name", "cluster_name", "cluster_id", "vault_version", "seal_type", "seal_key_id"), _TEXT),
     **dict.fromkeys(("node", "sha256", "product"), _TEXT),
-    "taken_at": (_is_time, "a time in ISO 8601 with its time zone"),
-    "taken_by": (_is_taken_by, "an object of strings"),
-    "key_counts": (_is_counts, "an object of whole numbers"),
-    "flagged": (lambda value: isinstance(value, str), "a text"),
+    "taken_at": (_is_time, "an ISO 8601 timestamp with a time zone"),
+    "taken_by": (_is_taken_by, "an object with string values"),
+    "key_counts": (_is_counts, "an object with integer values"),
+    "flagged": (lambda value: isinstance(value, str), "a string"),
     "escrow_of": (lambda value: isinstance(value, dict), "an object"),
 }
 

@@ -131,7 +131,7 @@ def restore(
         raise VaultUnreachableError(
             f"The upload of {path} ({info.size / 1e6:.0f} MB) to {leader.connection.url} ended after "
             f"{monotonic() - moments[1]:.1f} s: {error} Vault aborts a request that takes longer than the listener's "
-            "http_read_timeout. Vault's default is 30 s. The role vault_server uses vault_server_http_read_timeout. "
+            "http_read_timeout. Vault's default is 30 s. The vault_server role uses vault_server_http_read_timeout. "
             "If the upload ended after about that timeout, increase it and restart Vault. It is unknown whether the "
             "snapshot was restored: wait for a leader, read a secret that exists only in the snapshot, and restore "
             "again if it is missing."
@@ -164,7 +164,7 @@ def _wait_reloaded(
     """
     deadline = monotonic() + timeout
     moved_to: str | None = None
-    problem = "it did not answer"
+    problem = "it did not respond"
     while True:
         now = read_health(leader)
         moved_to = None

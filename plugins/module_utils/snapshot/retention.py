@@ -48,7 +48,9 @@ class Retention:
             value = getattr(self, name)
             whole = name == "max_age_days" or isinstance(value, int)
             if isinstance(value, bool) or not isinstance(value, (int, float)) or not whole or not value >= least:
-                raise ConfigError(f"retention: {name} is {value!r} and has to be a number of {least} or more.")
+                raise ConfigError(
+                    f"retention: {name} is {value!r} but must be a number greater than or equal to {least}."
+                )
 
     @classmethod
     def from_options(cls, options: Mapping[str, Any]) -> Retention:
@@ -58,8 +60,8 @@ class Retention:
         lacking = sorted({"max_age_days", "min_count"} - set(given))
         if unknown or lacking:
             raise ConfigError(
-                f"retention {f'has no {unknown[0]}' if unknown else f'needs {lacking[0]}'}: it takes max_age_days and "
-                "min_count, and daily, weekly and monthly if wanted."
+                f"retention {f'has no option {unknown[0]}' if unknown else f'needs {lacking[0]}'}. Required options: "
+                "max_age_days, min_count. Optional: daily, weekly, monthly."
             )
         return cls(**given)
 

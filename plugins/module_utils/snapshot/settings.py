@@ -74,12 +74,14 @@ class Settings:
         """Validate a configuration. Raises ConfigError, StoreError or VaultConfigError."""
         unknown = sorted(set(config) - _KNOWN)
         if unknown:
-            raise ConfigError(f"The config has no option {unknown[0]}: it takes {', '.join(sorted(_KNOWN))}.")
+            raise ConfigError(
+                f"The configuration has no option {unknown[0]}. Valid options: {', '.join(sorted(_KNOWN))}."
+            )
         for name in ("only_on_leader", "accept_flagged"):
             if not isinstance(config.get(name), (bool, type(None))):
-                raise ConfigError(f"The config's {name} is {config[name]!r} and has to be true or false.")
+                raise ConfigError(f"The configuration's {name} is {config[name]!r} but must be true or false.")
         if not config.get("state_directory"):
-            raise ConfigError("The config needs state_directory, a folder for the lock and the state.")
+            raise ConfigError("The configuration needs state_directory, a folder for the lock and the state.")
         vault = dict(config.get("vault") or {})
         for name, variable in _FROM_ENVIRONMENT.items():
             # An empty namespace is the root namespace. No empty option falls back to the environment.
@@ -107,13 +109,15 @@ def _number(config: Mapping[str, Any], name: str) -> Any:
     default, least = _NUMBERS[name]
     value = default if config.get(name) is None else config[name]
     if isinstance(value, bool) or not isinstance(value, (int, type(default))) or not value >= least:
-        raise ConfigError(f"The config's {name} is {value!r} and has to be a number of {least:g} or more.")
+        raise ConfigError(
+            f"The configuration's {name} is {value!r} but must be a number greater than or equal to {least:g}."
+        )
     return value
 
 
 def _destinations(given: Any) -> list[Destination]:
     if not given:
-        raise ConfigError("The config has no destination. Add one or more to destinations, each with its type.")
+        raise ConfigError("The configuration has no destination. Add one or more to destinations, each with its type.")
     found = []
     for options in given:
         rule = options.get("retention")
@@ -127,5 +131,5 @@ def _destinations(given: Any) -> list[Destination]:
     labels = [destination.store.label for destination in found]
     twice = sorted({label for label in labels if labels.count(label) > 1})
     if twice:
-        raise ConfigError(f"The config has the destination {twice[0]} twice. Remove one of them.")
+        raise ConfigError(f"The configuration lists the destination {twice[0]} twice. Remove one of them.")
     return found

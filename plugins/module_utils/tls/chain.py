@@ -97,7 +97,7 @@ class Bundle:
         self.title = title
         self.certificates = parse(pem, title)
         if not self.certificates:
-            raise TlsError(f"{title} has no certificate in PEM. Give the bundle of root CAs that clients trust.")
+            raise TlsError(f"{title} contains no PEM certificate. Provide the bundle of root CAs that clients trust.")
 
     def store(self, at: datetime) -> crypto.X509Store:
         """Return an OpenSSL store that verifies chains at the given time."""
@@ -212,7 +212,7 @@ def _explain(
         return f"It is self-signed and not in {bundle.title}."
     if code == _SELF_SIGNED_IN_CHAIN:
         return (
-            f"It leads to the root {subject}, which is not in {bundle.title}. Distribute that root, or reissue the "
+            f"It chains to the root {subject}, which is not in {bundle.title}. Distribute that root, or reissue the "
             "certificate."
         )
     if code in _UNABLE_TO_GET_ISSUER or code == _NO_ISSUER_CERT:

@@ -128,7 +128,7 @@ def _endpoint(endpoint: Endpoint, bundle: Bundle, timeout: float, fetch_chain: F
     try:
         chain = fetch_chain(endpoint, timeout)
     except TimeoutError:
-        return EndpointResult(endpoint.title, None, f"{endpoint.title} does not answer within {timeout:g} s.")
+        return EndpointResult(endpoint.title, None, f"{endpoint.title} did not respond within {timeout:g} s.")
     except SSL.Error as error:
         return EndpointResult(
             endpoint.title, None, f"{endpoint.title} does not complete a TLS handshake: {_error_text(error)}."
@@ -150,7 +150,7 @@ def _file(path: str, bundle: Bundle) -> EndpointResult:
     except TlsError as error:
         return EndpointResult(path, None, str(error))
     if not chain:
-        return EndpointResult(path, None, f"{path} has no certificate in PEM.")
+        return EndpointResult(path, None, f"{path} contains no PEM certificate.")
     return EndpointResult(path, verify_chain(chain, bundle))
 
 

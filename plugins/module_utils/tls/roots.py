@@ -90,14 +90,14 @@ def _root(name: str, content: str, present: bool, now: datetime) -> Root:
     pem = content.encode()
     if b"PRIVATE KEY-----" in pem:
         raise TlsError(
-            f"The content of {name} has a private key in it. Give only the certificate, and keep the key secret."
+            f"The content of {name} includes a private key. Provide only the certificate, and keep the key secret."
         )
     count = pem.count(b"-----BEGIN ")
     found = certificates(pem, f"the content of {name}")
     if count != 1 or len(found) != 1:
         raise TlsError(
-            f"The content of {name} has to be one certificate in PEM, and has {count}. Give each certificate its own "
-            "name."
+            f"The content of {name} must be exactly one PEM certificate, but contains {count}. Give each certificate "
+            "its own name."
         )
     fingerprint, root_pem = next(iter(found.items()))
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -107,12 +107,14 @@ def _root(name: str, content: str, present: bool, now: datetime) -> Root:
         raise TlsError(f"The certificate of {name} is damaged: {getattr(error, 'reason', None) or error}.") from error
     authorities = context.get_ca_certs()
     if not authorities:
-        raise TlsError(f"The certificate of {name} is not a CA certificate. Give the root of the server certificates.")
+        raise TlsError(
+            f"The certificate of {name} is not a CA certificate. Provide the root CA of the server certificates."
+        )
     details: Mapping[str, Any] = authorities[0]
     subject, issuer = _format_name(details["subject"]), _format_name(details["issuer"])
     if details["subject"] != details["issuer"]:
         raise TlsError(
-            f"{name}, {subject}, is not a root: {issuer} signed it. Give the self-signed root of that chain."
+            f"{name}, {subject}, is not a root: {issuer} signed it. Provide the self-signed root of that chain."
         )
     begins, ends = _time(details["notBefore"]), _time(details["notAfter"])
     if present and begins > now:
@@ -143,7 +145,8 @@ def check_census(leaving: Iterable[Root], census: Sequence[Mapping[str, Any]], m
     )
     if not census:
         raise TlsError(
-            f"Cannot remove {which} without a census which proves that no server certificate leads to it. {advice}"
+            f"Cannot remove {which} without an endpoint scan (census) showing that no server certificate chains to "
+            f"it. {advice}"
         )
     for one in census:
         try:
@@ -152,22 +155,22 @@ def check_census(leaving: Iterable[Root], census: Sequence[Mapping[str, Any]], m
             leads_to = anchor["fingerprint_sha256"] if anchor else None
         except (KeyError, TypeError, ValueError) as error:
             raise TlsError(
-                f"The census is not a result of tls_endpoint_info: {type(error).__name__}, {error}. {advice}"
+                f"The census option is not a tls_endpoint_info result: {type(error).__name__}, {error}. {advice}"
             ) from error
         if age > max_age:
             raise TlsError(
-                f"The census checked {name} on {checked:%Y-%m-%d %H:%M} UTC, {age:.0f} s from the time of this host. "
-                f"This is more than census_max_age, {max_age:.0f} s. {advice}"
+                f"{name} was scanned at {checked:%Y-%m-%d %H:%M} UTC, which differs from this host's clock by "
+                f"{age:.0f} s. This exceeds census_max_age ({max_age:.0f} s). {advice}"
             )
         if leads_to is None:
             raise TlsError(
-                f"The census does not show which root {name} leads to: {one.get('reason') or 'no reason was given.'} "
-                f"{which} stays trusted. Fix this endpoint, or remove it from the census if no client uses it."
+                f"The scan does not show which root {name} chains to: {one.get('reason') or 'no reason was given.'} "
+                f"{which} stays trusted. Fix this endpoint, or remove it from the scan if no client uses it."
             )
         if leads_to in names:
             raise TlsError(
-                f"{name} still leads to {names[leads_to]}, which stays trusted. Reissue its certificate from the "
-                "new root first."
+                f"{name} still chains to {names[leads_to]}, which stays trusted. Reissue its certificate from the new "
+                "root first."
             )
 
 

@@ -45,7 +45,7 @@ class BundleFile(NamedTuple):
             gid = None if group is None else grp.getgrnam(group).gr_gid
         except ValueError as error:
             raise TlsError(
-                f"The mode {mode!r:.40} of {path} is not an octal number. Give a mode such as '0644'."
+                f"The mode {mode!r:.40} of {path} is not an octal number. Use a mode such as '0644'."
             ) from error
         except KeyError as error:
             raise TlsError(f"The owner or group of {path} does not exist on this host: {error.args[0]}.") from error

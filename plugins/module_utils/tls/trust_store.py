@@ -215,8 +215,8 @@ class TrustStore:
         if file.system:
             if self._system is None:
                 raise TlsError(
-                    f"{file.path} needs the roots of the system, but this host has no system trust store. Set 'system' "
-                    "of this bundle to false."
+                    f"{file.path} needs the system roots, but this host has no system trust store. Set 'system' of "
+                    "this bundle to false."
                 )
             system = {key: pem for key, pem in self._system_roots().items() if key not in self._listed}
         if not (before and file.system and before.data.startswith(HEADER)):
@@ -299,7 +299,7 @@ class TrustStore:
                 + (
                     f"{', '.join(others)} also contains it. Remove that file."
                     if others
-                    else "the distribution ships it. Disable it with the tools of the distribution."
+                    else "the distribution ships it. Disable it with the distribution's tools."
                 )
             )
 
@@ -339,7 +339,7 @@ def _reject_expired(roots: Iterable[Root], existing: Iterable[str], where: str) 
         if one.present and one.expired and one.fingerprint not in existing:
             raise TlsError(
                 f"The root {one.name} expired on {one.not_after:%Y-%m-%d %H:%M} UTC, so it is not added to {where}. "
-                "Nothing was changed. Give the new root."
+                "Nothing was changed. Provide the new root."
             )
 
 

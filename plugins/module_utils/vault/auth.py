@@ -27,7 +27,7 @@ def _approle(client: VaultClient, options: Options) -> None:
 
 
 def _kubernetes(client: VaultClient, options: Options) -> None:
-    jwt = options.get("jwt") or _read_secret(KUBERNETES_JWT, "the service account token of this pod (or give jwt)")
+    jwt = options.get("jwt") or _read_secret(KUBERNETES_JWT, "the service account token of this pod (or set jwt)")
     client.hvac.auth.kubernetes.login(role=options["role_id"], jwt=jwt, **_mount(options))
 
 

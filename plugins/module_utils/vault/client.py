@@ -126,8 +126,8 @@ def _shown_proxy(connection: Connection, proxies: Mapping[str, str]) -> str:
     scheme = urlsplit(connection.url).scheme
     names = [name for plain in (f"{scheme}_proxy", "all_proxy") for name in (plain, plain.upper())]
     variable = next((name for name in names if os.environ.get(name)), "the environment")
-    origin = variable if connection.proxies is None else "the option proxies"
-    return f" through the proxy {_CREDENTIALS.sub('', proxy)} (of {origin})"
+    origin = variable if connection.proxies is None else "the proxies option"
+    return f" through the proxy {_CREDENTIALS.sub('', proxy)} (from {origin})"
 
 
 class _Transport(JSONAdapter):  # type: ignore[misc]
@@ -314,7 +314,7 @@ class VaultClient:
         if not address:
             raise VaultUnreachableError(
                 f"{self.connection.url} reports no leader: an election is in progress, or the cluster has lost its "
-                "quorum. If this lasts, check how many nodes are running, and read their logs."
+                "quorum. If this persists, check how many nodes are running, and read their logs."
             )
         if urlsplit(self.connection.url).scheme == "https" and urlsplit(address).scheme != "https":
             raise VaultConfigError(

@@ -92,7 +92,7 @@ def read_cluster(clients: Sequence[VaultClient], goal: Optional[str] = None) -> 
 
 def missing_for(state: ClusterState, goal: str) -> list[str]:
     """Return the reasons why the cluster has not reached the goal (one of GOALS). Empty if it has."""
-    missing = [node.problem or f"{node.url} does not answer" for node in state.nodes if not node.reachable]
+    missing = [node.problem or f"{node.url} is not responding" for node in state.nodes if not node.reachable]
     if goal == "reachable" or missing:
         return missing
     missing = [f"{node.url} is {node.state}" for node in state.nodes if node.sealed or not node.initialized]
@@ -112,7 +112,7 @@ def missing_for(state: ClusterState, goal: str) -> list[str]:
         return missing
     if state.autopilot is None:
         return [
-            "the state of autopilot cannot be read (this needs a token that can read sys/storage/raft/autopilot/state)"
+            "the autopilot state cannot be read (this needs a token that can read sys/storage/raft/autopilot/state)"
         ]
     healthy, tolerance = state.autopilot["healthy"], state.autopilot["failure_tolerance"] or 0
     voters = len(state.autopilot["voters"])

@@ -111,13 +111,13 @@ def from_exception(
     # The connection timeout applies to the TLS handshake, although requests reports a read timeout.
     if "handshake operation timed out" in texts:
         return VaultUnreachableError(
-            f"{where}: connected, but no TLS handshake within {connect:g} s. The server hangs, or does not use TLS on "
-            "this port."
+            f"{where}: connected, but no TLS handshake within {connect:g} s. The server is hung, or does not use TLS "
+            "on this port."
         ), True
     if any(_is_timeout(cause) for cause in causes):
         return VaultUnreachableError(
-            f"{where}: connected, but no response within {read:g} s. The server hangs or is overloaded. If it is only "
-            "slow, increase timeout."
+            f"{where}: connected, but no response within {read:g} s. The server is hung or is overloaded. If it is "
+            "only slow, increase timeout."
         ), False
     return VaultUnreachableError(
         f"{where}: the connection was lost ({_innermost(causes)}). Read the server's log for this time."

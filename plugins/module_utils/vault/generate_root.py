@@ -27,7 +27,7 @@ REMEDY = (
 )
 
 TARGET_REMEDY = (
-    "Set vault_recovery_target_token to a token of the cluster that is replaced. It needs permission to take "
+    "Set vault_recovery_target_token to a token for the cluster being replaced. It needs permission to take "
     "snapshots, to force a restore, and to read the Raft configuration."
 )
 
@@ -127,5 +127,5 @@ def _decode(encoded: str, otp: str) -> str:
     """Decode the token. It is XORed with the one-time password, in base64 without padding (vault/generate_root.go)."""
     raw = base64.b64decode(encoded + "=" * (-len(encoded) % 4))
     if len(raw) != len(otp):
-        raise VaultConfigError("Vault's encoded root token does not have the length of its one-time password.")
+        raise VaultConfigError("Vault's encoded root token is not the same length as its one-time password.")
     return bytes(one ^ two for one, two in zip(raw, otp.encode())).decode()

@@ -106,7 +106,7 @@ def read_health(client: VaultClient) -> NodeHealth:
                 reachable=False,
                 http_status=status,
                 problem=(
-                    f"sys/health at {url} returned HTTP {status}, which is not a status code of Vault. Check that the "
+                    f"sys/health at {url} returned HTTP {status}, which is not a Vault status code. Check that the "
                     "address is that of a Vault server, and not of a proxy or load balancer."
                 ),
             )

@@ -106,9 +106,9 @@ class Settings(NamedTuple):
         keys = [target.key for target in targets]
         duplicate = next((key for key in keys if keys.count(key) > 1), None)
         if duplicate:
-            raise ConfigError(f"The configuration names {duplicate!r:.100} twice.")
+            raise ConfigError(f"The configuration lists {duplicate!r:.100} twice.")
         if not re.fullmatch(r"[A-Za-z_][A-Za-z0-9_]*", given["alert"]):
-            raise ConfigError("The configuration's alert must be an alert name of letters, digits and '_'.")
+            raise ConfigError("The configuration's alert must be an alert name consisting of letters, digits and '_'.")
         webhooks = delivery.Options.from_config(given["delivery"], version)
         if not webhooks.destinations:
             raise ConfigError("The configuration's delivery.destinations is empty. Add at least one webhook to notify.")
@@ -149,7 +149,7 @@ def check(target: Target, settings: Settings, now: float, fetch: Fetch = transpo
             return Health(blind=f"{title} could not be checked: {error}")
         return Health(f"{title} cannot be reached: {error}", settings.grace_period)
     if response.status != 200:
-        return Health(f"{title} is not ready (it answered {response.status}).", settings.grace_period)
+        return Health(f"{title} is not ready (HTTP {response.status}).", settings.grace_period)
     return Health() if target.kind == "prometheus" else _check_heartbeat(title, response.body, settings, now)
 
 
@@ -167,11 +167,11 @@ def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) ->
     # Without the label, the alerts of several servers cannot be distinguished.
     names: list[Optional[str]] = [one.name for one in settings.targets if labels and one.kind == "prometheus"]
     for sender in names or [None]:
-        name = f"alert {settings.alert}" + (f" of the Prometheus {sender}" if sender else "")
+        name = f"{settings.alert} alert" + (f" from Prometheus {sender}" if sender else "")
         matching = [one for one in alerts if sender in (None, one[2])]
         if not matching:
             # Alertmanager loses its alerts on restart, until Prometheus sends them again.
-            why = f"it has only the alert of {', '.join(labels)}. " if sender else ""
+            why = f"it has only the alert from {', '.join(labels)}. " if sender else ""
             trouble = f"{title} has no {name}: {why}Prometheus does not send it, or does not evaluate its rules."
             return Health(trouble, settings.heartbeat_age)
         active = [updated for state, updated, _sender in matching if state != "suppressed"]

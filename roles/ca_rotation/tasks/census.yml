@@ -26,5 +26,5 @@
 - name: Show the result of the verification
   ansible.builtin.debug:
     msg: >-
-      All {{ ca_rotation_endpoints | length }} servers lead to the new root, and clients on all
+      All {{ ca_rotation_endpoints | length }} servers chain to the new root, and clients on all
       {{ groups['ca_rotation_clients'] | length }} hosts accept their certificates.

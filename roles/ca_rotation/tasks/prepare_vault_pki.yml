@@ -15,7 +15,7 @@
   ansible.builtin.assert:
     that: __ca_rotation_old_issuer | length > 0
     fail_msg: >-
-      {{ ca_rotation_mount }} has no issuer {{ ca_rotation_old }}. It has: {{ __ca_rotation_issuer_names }}. Nothing was
+      {{ ca_rotation_mount }} has no issuer {{ ca_rotation_old }}. Available issuers: {{ __ca_rotation_issuer_names }}. Nothing was
       changed.
     quiet: true
 

@@ -26,6 +26,6 @@
       ansible.builtin.fail:
         msg: >-
           Vault was started on {{ inventory_hostname }}, but has no database open in {{ vault_quorum_data_path }} after 30 s. It was stopped again,
-          because old data in another folder could create a second cluster. The survivors serve. Read the log of Vault on this host, and
+          because old data in another folder could create a second cluster. The survivors are serving requests. Read the log of Vault on this host, and
           compare 'path' of the storage stanza in its configuration with vault_quorum_data_path. Then run this again.
       when: not __vault_quorum_joins.in_use | default(false)

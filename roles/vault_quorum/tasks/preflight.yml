@@ -22,7 +22,7 @@
   ansible.builtin.debug:
     msg: "{{ {'nothing': __vault_quorum_none, 'rejoin': __vault_quorum_joins, 'recover': __vault_quorum_all}[__vault_quorum_plan.action] }}"
   vars:
-    __vault_quorum_none: [Every node serves. There is nothing to recover.]
+    __vault_quorum_none: [Every node is serving requests. There is nothing to recover.]
     __vault_quorum_joins: >-
       {{ __vault_quorum_plan.remarks + ['Let these lost nodes join: ' ~ (__vault_quorum_plan.rejoin | join(', ') or 'none, their hosts are unreachable')] }}
     __vault_quorum_all: >-

@@ -15,7 +15,7 @@
     msg: >-
       Cannot install Vault in {{ vault_server_releases_directory }}: users other than root have write access
       ({{ __vault_server_release_writable | join(', ') }}), but root runs the program. Nothing was changed. Set
-      vault_server_releases_directory to a folder to which only root has write access, also to its parent folders, such
+      vault_server_releases_directory to a folder that only root can write to (including its parent folders), such
       as /usr/local/lib/vault-releases.
   when: __vault_server_release_writable | length > 0
 

@@ -113,7 +113,7 @@ def test_configuration_is_validated_without_a_run(agent: Agent) -> None:
     agent.write(vault={"url": "https://vault-1:8200"}, destinations=[], state_directory="/x")
     code, out, err = agent("--check-config")
     assert (code, out) == (2, "")
-    assert err.startswith(f"custodes snapshot: {agent.file}: The config has no destination")
+    assert err.startswith(f"custodes snapshot: {agent.file}: The configuration has no destination")
     assert agent.given == []
 
 

@@ -74,8 +74,8 @@ def test_file_with_a_secret_must_not_be_world_readable(tmp_path: Path, name: str
     [
         (None, "snapshot.json does not exist. Set the path of the configuration with --config"),
         ("{", "is damaged"),
-        ("[]", "holds no JSON object"),
-        ('{"vault": {"token_credential": "missing"}}', "missing, which token_credential names: No such file"),
+        ("[]", "does not contain a JSON object"),
+        ('{"vault": {"token_credential": "missing"}}', r"missing \(set by token_credential\): No such file"),
         ('{"vault": {"token_credential": "empty"}}', "is empty"),
         ('{"vault": {"token_credential": "binary"}}', "it is not text"),
         ('{"vault": {"token_credential": "../etc/shadow"}}', "not a path and not the secret itself"),

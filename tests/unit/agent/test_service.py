@@ -169,7 +169,7 @@ class TestPresent:
 
 class TestVerify:
     def test_failed_first_run_is_reported_with_the_journal(self, host: FakeHost) -> None:
-        host.problem = "Cannot write in /var/log/security."
+        host.problem = "Cannot write to /var/log/security."
         with pytest.raises(
             ServiceError, match=r"first run failed: Cannot write.*\nEnd of the journal:\nline of the journal"
         ) as caught:
@@ -231,7 +231,7 @@ class TestRefusals:
 
     def test_host_without_systemd(self, host: FakeHost) -> None:
         host.file("/run/systemd/system").rmdir()
-        self.unchanged(host, "systemd does not run on this host")
+        self.unchanged(host, "systemd is not running on this host")
 
     def test_old_python(self, host: FakeHost) -> None:
         host.refuses["sys.version_info"] = "SyntaxError"
@@ -244,8 +244,8 @@ class TestRefusals:
     def test_missing_credential_is_reported_with_its_final_path(self, host: FakeHost) -> None:
         """The error must not show the path in the temporary folder, which no longer exists."""
         missing = f"{host.root}/run/custodes-detect.new/credentials/chat"
-        host.refuses["--check-config"] = f"custodes detect: Cannot read {missing}, which url_credential names"
-        self.unchanged(host, "Cannot read /etc/custodes/credentials/chat, which url_credential names")
+        host.refuses["--check-config"] = f"custodes detect: Cannot read {missing} (set by url_credential)"
+        self.unchanged(host, r"Cannot read /etc/custodes/credentials/chat \(set by url_credential\)")
 
     def test_units_that_systemd_rejects(self, host: FakeHost) -> None:
         host.refuses["systemd-analyze"] = f"{host.root}/run/custodes-detect.new/units/{TIMER}:2: Bad value"

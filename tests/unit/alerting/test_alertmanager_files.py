@@ -45,7 +45,7 @@ class Server(Running):
         self.reloads += 1
         data = self.file.read_bytes()
         if data == self.refuses:
-            raise AlertingError("Alertmanager answers 500 to /-/reload: no.")
+            raise AlertingError("Alertmanager returned HTTP 500 for /-/reload: no.")
         self.used = hash_of(data)
 
 
@@ -136,7 +136,7 @@ def test_a_configuration_that_alertmanager_rejects_is_rolled_back(site: Site, fi
         site.run(pd="key")
     before, mode = site.state(), site.dest.stat().st_mode
     site.server.refuses = OTHER
-    with pytest.raises(AlertingError, match=r"answers 500 .* The previous files were restored"):
+    with pytest.raises(AlertingError, match=r"returned HTTP 500 .* The previous files were restored"):
         site.run(OTHER, pd="new", slack="url")
     assert (site.state(), site.dest.stat().st_mode) == (before, mode)
     assert site.server.used == hash_of(before[str(site.dest)]), "Alertmanager has reloaded the previous file"
@@ -146,7 +146,9 @@ def test_an_alertmanager_with_another_config_file_is_detected(site: Site, tmp_pa
     site.dest.write_text("theirs")
     site.server.file = tmp_path / "other.yml"
     site.server.file.write_text("other")
-    with pytest.raises(AlertingError, match=r"does not use .*alertmanager.yml: its --config.file names another file"):
+    with pytest.raises(
+        AlertingError, match=r"does not use .*alertmanager.yml: its --config.file points to another file"
+    ):
         site.run()
     assert site.dest.read_text() == "theirs"
 
@@ -217,6 +219,6 @@ def test_the_module_waits_for_alertmanager_to_start_and_reports_if_it_is_down() 
         now[0] += time
 
     server = Running("http://127.0.0.1:1", patience=2.0, sleep=sleep, monotonic=lambda: now[0])
-    with pytest.raises(AlertingError, match=r"Alertmanager does not answer on http://127.0.0.1:1: .*refused"):
+    with pytest.raises(AlertingError, match=r"Alertmanager is not responding at http://127.0.0.1:1: .*refused"):
         server.config_hash()
     assert sum(slept) == 2.0

@@ -48,7 +48,7 @@ def test_active_alerts_are_listed() -> None:
 
 @pytest.mark.parametrize("body", ["<html>", "{}", "null"])
 def test_a_response_that_is_not_from_alertmanager(body: str) -> None:
-    with pytest.raises(AlertingError, match="without a list of alerts"):
+    with pytest.raises(AlertingError, match="did not return a list of alerts"):
         Alertmanager(Server(body), URL).active()
 
 
@@ -104,9 +104,9 @@ def test_an_undelivered_alert_is_not_found(kind: str, body: Any) -> None:
 
 @pytest.mark.parametrize("kind", ["pagerduty", "opsgenie", "jsm"])
 def test_a_response_that_is_not_from_the_receiver(kind: str) -> None:
-    with pytest.raises(AlertingError, match=r"answers 401: .*token"):
+    with pytest.raises(AlertingError, match=r"returned HTTP 401: .*token"):
         Receiver(kind, Server("no", 401), URL).arrived(MARKER, 0)
-    with pytest.raises(AlertingError, match="without a list"):
+    with pytest.raises(AlertingError, match="did not return a list"):
         Receiver(kind, Server({"incidents": 7}), URL).arrived(MARKER, 0)
 
 

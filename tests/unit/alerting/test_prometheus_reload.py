@@ -86,7 +86,7 @@ def test_a_reload_without_effect_is_reported() -> None:
 def test_a_missing_rule_file_is_reported_with_the_line_to_add() -> None:
     with pytest.raises(AlertingError, match=r"rule_files: /etc/prometheus/rules/\*\.yml"):
         settle(Server(Loaded(1000, True)), {PATH: ["A"]})
-    with pytest.raises(AlertingError, match=r"still has the rules of .*, which was removed"):
+    with pytest.raises(AlertingError, match=r"still has the rules from .*, which was removed"):
         settle(Server(Loaded(1000, True, {PATH: ["A"]})), {PATH: []})
 
 
@@ -152,21 +152,26 @@ def test_a_failed_http_reload(answer: tuple[int, str], message: str) -> None:
 
 @pytest.mark.parametrize("answer", [(401, ""), (200, "<html>"), (200, "[]"), (404, "not found")])
 def test_another_service_on_the_prometheus_port_is_reported(answer: tuple[int, str]) -> None:
-    with pytest.raises(AlertingError, match=f"/api/v1/status/flags answers {answer[0]}, which is not an answer of"):
+    with pytest.raises(
+        AlertingError, match=f"/api/v1/status/flags returned HTTP {answer[0]}, which is not a Prometheus API"
+    ):
         prometheus(flags=answer).lifecycle()
 
 
 def test_invalid_addresses_and_ca_certificates(tmp_path: Path) -> None:
-    with pytest.raises(AlertingError, match="is not a valid address of Prometheus"):
+    with pytest.raises(AlertingError, match="is not a valid address for Prometheus"):
         Http("file:///etc/passwd")
     with pytest.raises(AlertingError, match="Cannot use the CA certificates"):
         Http("https://p", ca_cert=str(tmp_path / "none"))
-    with pytest.raises(AlertingError, match=r"does not answer on http://127.0.0.1:9"):
+    with pytest.raises(AlertingError, match=r"is not responding at http://127.0.0.1:9"):
         Http("http://127.0.0.1:9")("GET", "/")
 
 
 def test_a_server_without_http_is_reported() -> None:
-    with serving(b"SSH-2.0-OpenSSH_9.2\r\n") as server, pytest.raises(AlertingError, match=r"does not answer.*SSH-2.0"):
+    with (
+        serving(b"SSH-2.0-OpenSSH_9.2\r\n") as server,
+        pytest.raises(AlertingError, match=r"is not responding.*SSH-2.0"),
+    ):
         Http(f"http://127.0.0.1:{server.port}")("GET", "/")
 
 

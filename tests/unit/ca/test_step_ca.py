@@ -97,10 +97,13 @@ def test_pagination_ends_even_if_a_cursor_repeats() -> None:
         ({"1.0/sign": (201, {})}, "returned no certificate"),
         ({"1.0/sign": (201, {"certChain": [1]})}, "returned no certificate"),
         ({"1.0/sign": (201, None)}, "not JSON"),
-        ({"1.0/sign": requests.ConnectionError("refused")}, "Check that step-ca runs"),
+        ({"1.0/sign": requests.ConnectionError("refused")}, "Check that step-ca is running"),
         ({"1.0/sign": requests.exceptions.SSLError("CERTIFICATE_VERIFY_FAILED")}, "Check that ca_cert is its root"),
-        ({"provisioners?limit=100": provisioners()}, "It has: none"),
-        ({"provisioners?limit=100": provisioners({**DRILL, "type": "ACME"})}, r"It has: drill \(ACME\)"),
+        ({"provisioners?limit=100": provisioners()}, "Available provisioners: none"),
+        (
+            {"provisioners?limit=100": provisioners({**DRILL, "type": "ACME"})},
+            r"Available provisioners: drill \(ACME\)",
+        ),
         ({"provisioners?limit=100": provisioners({**DRILL, "encryptedKey": ""})}, "does not publish its encrypted key"),
     ],
 )

@@ -60,9 +60,9 @@ def test_entry_applies_until_the_end_of_its_last_day() -> None:
     [
         ({}, "must be a list"),
         (["x"], "entry 1 must be an object"),
-        ([{"rule": "x"}], "entry 1 lacks reason"),
+        ([{"rule": "x"}], "entry 1 is missing reason"),
         ([{"rule": "x", "reason": " "}], "needs a reason"),
-        ([{"reason": "x"}], "lacks rule"),
+        ([{"reason": "x"}], "is missing rule"),
         ([{"rule": "x", "reason": "x"}, {"rule": "x", "reason": "x", "why": 1}], "entry 2 has no option why"),
         ([{"rule": "x", "reason": "x", "expires": "tomorrow"}], "invalid date"),
         ([{"rule": "x", "reason": "x", "expires": "2026-13-01"}], "invalid date"),

@@ -86,7 +86,10 @@ def test_control_characters_do_not_reach_the_terminal(name: str) -> None:
 
 
 def test_failing_webhook_is_reported_with_the_reason() -> None:
-    destinations = {"pager": {"problem": "It answered 500.", "retry_in": 40}, "chat": {"problem": None, "retry_in": 0}}
+    destinations = {
+        "pager": {"problem": "It returned HTTP 500.", "retry_in": 40},
+        "chat": {"problem": None, "retry_in": 0},
+    }
     delivery = {"sent": 0, "waiting": 2, "rejected": 0, "dropped": 0, "destinations": destinations}
     lines = text({"host": "web-1", "delivery": delivery}).splitlines()
-    assert lines[-2:] == ["Webhooks in that run: 2 waiting.", "  pager: It answered 500. Next attempt in 40 s."]
+    assert lines[-2:] == ["Webhooks in that run: 2 waiting.", "  pager: It returned HTTP 500. Next attempt in 40 s."]

@@ -222,7 +222,7 @@ def test_missing_or_unknown_table(tree: Tree) -> None:
     (tree.root / "net" / "udp").write_text("x\n 0: zz:0035 00000000:0000 07 0 0 0 0 0 1 1\n")
     found, problems = tree.proc().listening()
     assert found == []
-    assert ["No such file" in problems[0], "known format" in problems[1]] == [True, True]
+    assert ["No such file" in problems[0], "expected format" in problems[1]] == [True, True]
 
 
 def test_table_that_the_kernel_counts_as_empty_is_not_read(tree: Tree) -> None:

@@ -54,7 +54,9 @@ def test_modified_record_with_a_new_hash(which: int) -> None:
     rewritten = {**record, "verdict": "failed"}
     rewritten["sha256"] = chain.digest(rewritten)
     changed = [*FIVE[:which], (name, rewritten), *FIVE[which + 1 :]]
-    assert chain.problems(changed) == [f"drill-00{which + 1}.json has another hash of {name} than that record itself."]
+    assert chain.problems(changed) == [
+        f"drill-00{which + 1}.json contains a hash for {name} that does not match that record."
+    ]
 
 
 @pytest.mark.parametrize("which", range(4))

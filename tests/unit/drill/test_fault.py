@@ -125,7 +125,7 @@ def test_another_fault_with_the_same_name(host: Host, tmp_path: Path) -> None:
     host.injector(tmp_path).inject(LOKI, 600, 5)
     other = systemd_fault("logs", "elasticsearch.service")
     with pytest.raises(
-        DrillError, match=r"another fault named logs is in force on this host: systemctl stop loki\.service"
+        DrillError, match=r"another fault named logs is active on this host: systemctl stop loki\.service"
     ):
         host.injector(tmp_path).inject(other, 600, 5)
     host.ran.clear()

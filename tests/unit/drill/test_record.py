@@ -101,20 +101,20 @@ class TestVerdict:
         assert run_drill(folder, {"measured": 30.0})["verdict"] == "passed"
 
     def test_skipped_part_fails_the_drill(self, folder: Path) -> None:
-        record = run_drill(folder, {"skip_reason": "a real alert fires"})
+        record = run_drill(folder, {"skip_reason": "a real alert is firing"})
         assert (record["verdict"], record["parts"][0]["verdict"]) == ("failed", "skipped")
-        assert record["parts"][0]["deviations"] == ["Skipped: a real alert fires"]
+        assert record["parts"][0]["deviations"] == ["Skipped: a real alert is firing"]
         assert record["findings"] == []
 
     def test_missing_part_fails_the_drill(self, folder: Path) -> None:
         assert run_drill(folder, {"measured": 1.0}, scope=["logs", "alerting"])["verdict"] == "failed"
 
     def test_aborted_drill_fails(self, folder: Path) -> None:
-        record = run_drill(folder, {"measured": 1.0}, abort_reason="A real alert fires.")
+        record = run_drill(folder, {"measured": 1.0}, abort_reason="A real alert is firing.")
         assert (record["outcome"], record["verdict"], record["abort_reason"]) == (
             "aborted",
             "failed",
-            "A real alert fires.",
+            "A real alert is firing.",
         )
 
     def test_drill_without_parts_fails(self, folder: Path) -> None:

@@ -67,10 +67,10 @@ def test_newest_drill_comes_first() -> None:
 
 
 def test_aborted_drill_shows_its_reason() -> None:
-    values = {"outcome": "aborted", "verdict": "failed", "abort_reason": "a real alert fires: VaultDown"}
+    values = {"outcome": "aborted", "verdict": "failed", "abort_reason": "a real alert is firing: VaultDown"}
     page = words(Page(html(changed_record(FOUR[-1][1], **values), [], TODAY)).text)
     assert "FAILED Aborted:" in page
-    assert "Reason: a real alert fires: VaultDown" in page
+    assert "Reason: a real alert is firing: VaultDown" in page
 
 
 @pytest.mark.parametrize(("today", "late"), [("2026-12-27", False), ("2026-12-28", True)])

@@ -26,7 +26,7 @@ def test_vault_recovery_result() -> None:
     assert result["measurements"] == {"rto_seconds": 14.2, "rpo_seconds": 3600.0}
     assert result["evidence"][:2] == [
         "snapshot prod-b.snap of 2026-11-27T08:00:00+00:00, SHA-256 ab",
-        "1 of 2 reads of canaries succeeded",
+        "1 of 2 canary reads succeeded",
     ]
     assert result["findings"] == ["Snapshot prod-c.snap cannot be used: SHA256SUMS do not match."]
 

@@ -80,7 +80,7 @@ class TestSsh:
 def test_missing_allowed_signers(tmp_path: Path) -> None:
     with pytest.raises(DrillError, match="without allowed_signers"):
         Ssh("drill").verify("a", "b")
-    with pytest.raises(DrillError, match=r"the file of allowed signers .*none is missing"):
+    with pytest.raises(DrillError, match=r"the allowed signers file .*none is missing"):
         Ssh("drill", str(tmp_path / "none")).verify("a", "b")
 
 

@@ -49,7 +49,7 @@ class TestIsolation:
         refuse_when_reachable([], 3.0, network())
 
     def test_a_host_that_is_not_isolated(self) -> None:
-        with pytest.raises(EscrowError, match=r"^This host reaches db:5432, \[fd00::1\]:3306: "):
+        with pytest.raises(EscrowError, match=r"^This host can reach db:5432, \[fd00::1\]:3306: "):
             refuse_when_reachable(["db:5432", "x:1", "[fd00::1]:3306"], 3.0, network(("db", 5432), ("fd00::1", 3306)))
 
     @pytest.mark.parametrize("target", ["db", "db:", ":5432", "db:0", "db:65536", "http://db:5432x"])

@@ -95,7 +95,7 @@ class TestNewFile:
             Path("/no/such/file").read_bytes()
 
     def test_missing_folder(self, dest: Path) -> None:
-        with pytest.raises(FileError, match=r"Cannot write in .*/none: No such file.*Create the folder"):
+        with pytest.raises(FileError, match=r"Cannot write to .*/none: No such file.*Create the folder"):
             write_json(dest.parent / "none" / "x", {})
 
     def test_destination_is_a_folder(self, dest: Path) -> None:
@@ -165,7 +165,7 @@ class TestReserved:
     def test_file_with_content_is_not_overwritten(self, dest: Path, there: str) -> None:
         dest.write_text(there)
         dest.chmod(0o600)
-        with pytest.raises(FileError, match=f"{dest} exists and is not overwritten"), reserved_json(dest):
+        with pytest.raises(FileError, match=f"{dest} exists and was not overwritten"), reserved_json(dest):
             pytest.fail("the block ran")
         assert dest.read_text() == there
 

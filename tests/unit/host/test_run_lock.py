@@ -18,7 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.run_lock
 def test_error_names_the_process_that_holds_the_lock(tmp_path: Path) -> None:
     with (
         locked(tmp_path / "a" / "b", "scan"),
-        pytest.raises(BusyError, match=f"Another scan is under way, process id {os.getpid()} "),
+        pytest.raises(BusyError, match=f"Another scan is in progress, process id {os.getpid()} "),
         locked(tmp_path / "a" / "b", "scan"),
     ):
         pass

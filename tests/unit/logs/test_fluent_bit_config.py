@@ -192,7 +192,7 @@ def test_the_es_output_type_causes_a_warning() -> None:
     [
         (with_output("secondary", type="kafka"), "secondary output has the unknown type 'kafka'. Valid types: loki"),
         (with_output("primary", host=""), "primary output does not set host"),
-        (options(inputs=[{"type": "files"}]), "does not set path"),
+        (options(inputs=[{"type": "files"}]), "which requires path"),
         (options(inputs=[{"type": "exec"}]), "has the unknown type 'exec'. Valid types: containers, journal, files"),
         (with_output("primary", uri="/x\n[OUTPUT]\nname exec"), "more than one line"),
     ],
@@ -245,7 +245,7 @@ def test_an_unset_token_and_two_hostnames_with_the_same_address() -> None:
         (options(queue_max_bytes=100, outage_seconds=0), "needs 8000000"),
         (options(outage_seconds=24 * 3600, bytes_per_second=1), "would then send nothing to any output"),
         (with_output("primary", labels={"team": "${TEAM}"}), "TEAM, which is not set"),
-        (with_output("secondary", host="logs.example.net", tls=False), "not resolved here"),
+        (with_output("secondary", host="logs.example.net", tls=False), "does not resolve here"),
     ],
 )
 def test_other_options_that_would_lose_lines_are_refused(given: dict[str, Any], message: str) -> None:
@@ -271,7 +271,7 @@ def test_connections_without_tls_are_allowed_in_private_networks() -> None:
 @pytest.mark.parametrize("value", ["abc\n", "abc ", " abc", "a\nb"])
 def test_a_secret_with_surrounding_whitespace_is_refused(value: str) -> None:
     (sentence,) = problems(options(), {**TOKENS, "PRIMARY_TOKEN": value})
-    assert "The secret PRIMARY_TOKEN has a line break, or a space at its start or end" in sentence
+    assert "The secret PRIMARY_TOKEN has a line break, or leading or trailing whitespace" in sentence
     assert "abc" not in sentence
 
 

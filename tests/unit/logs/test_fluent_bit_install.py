@@ -202,7 +202,7 @@ def test_a_configuration_that_does_not_start_is_rolled_back(host: Host) -> None:
     host.configure()
     before = host.files()
     host.ready = False
-    with pytest.raises(LogsError, match="does not serve metrics of both outputs") as raised:
+    with pytest.raises(LogsError, match="does not serve metrics for both outputs") as raised:
         host.configure(secrets={"LOKI_TOKEN": "another"}, metrics_port=2021)
     assert "previous files were restored, and the service was restarted with them" in str(raised.value)
     assert host.files() == before
@@ -212,7 +212,9 @@ def test_a_configuration_that_does_not_start_is_rolled_back(host: Host) -> None:
 @pytest.mark.parametrize("fails", [{"restart"}, {"enable"}, set()])
 def test_a_failed_first_installation_leaves_nothing(host: Host, fails: set[str]) -> None:
     host.fails, host.ready = fails, False
-    with pytest.raises(LogsError, match="files were restored, and the service, which did not run before, was stopped"):
+    with pytest.raises(
+        LogsError, match="files were restored, and the service, which was not running before, was stopped"
+    ):
         host.configure()
     assert host.files() == {}
     # The service is disabled while its unit file still exists. Then systemd reloads without the file.
@@ -303,7 +305,7 @@ def test_read_from_tail_can_be_a_string(host: Host) -> None:
 def test_warnings_about_accepted_options(host: Host) -> None:
     assert host.configure(check=True)["warnings"] == []
     (warning,) = host.configure(check=True, secondary={"type": "es", "host": "10.0.0.2", "port": 9200})["warnings"]
-    assert "which loses single lines" in warning
+    assert "which drops individual lines" in warning
     assert host.configure(state="absent", primary=None, secondary=None, inputs=[])["warnings"] == []
 
 
@@ -328,7 +330,7 @@ def test_only_the_manifest_is_written(host: Host, tmp_path: Path) -> None:
     [
         ({"inputs": [{"type": "journal", "tag": "x"}]}, "Input 0 has no option tag. Valid options: exclude, path"),
         ({"inputs": [{"type": "journal", "read_from_tail": "perhaps"}]}, "read_from_tail is not a boolean"),
-        ({"inputs": [{"type": "files", "path": "/x", "read_from_tail": True}]}, "which only the type journal supports"),
+        ({"inputs": [{"type": "files", "path": "/x", "read_from_tail": True}]}, "which only the journal type supports"),
         ({"primary": {"type": "loki", "token": SECRET}}, "The primary output has no option token."),
         ({"secondary": {"type": "http", "host": "x", "port": "https"}}, "port is not a number: 'https'"),
         ({"secondary": {"type": "http", "host": "x", "port": 1, "tls": "maybe"}}, "tls is not a boolean"),

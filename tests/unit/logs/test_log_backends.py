@@ -36,13 +36,13 @@ def test_a_late_line_is_found_and_timed(clock: Clock) -> None:
 
 
 def test_a_timeout_returns_the_last_problem(clock: Clock) -> None:
-    problems = iter(["refused"] * 3 + ["answers 401"] * 1000)
+    problems = iter(["refused"] * 3 + ["returned HTTP 401"] * 1000)
 
     def fail(*_given: Any) -> bool:
         raise LogsError(next(problems))
 
     (result,) = search(clock, 30, fail).values()
-    assert result == backends.Result(False, 30.0, "answers 401")
+    assert result == backends.Result(False, 30.0, "returned HTTP 401")
 
 
 def test_a_timeout_of_zero_searches_once(clock: Clock) -> None:

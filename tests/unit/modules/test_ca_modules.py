@@ -91,6 +91,6 @@ def test_step_ca_requires_certificate_verification(name: str, capsys: Capture) -
     run = Runner(capsys, name, provider="step_ca", url="https://127.0.0.1:1")
     run.options.update(options)
     assert "without verifying its certificate" in run.fails(validate_certs=False)["msg"]
-    assert "Check that step-ca runs" in run.fails()["msg"]
+    assert "Check that step-ca is running" in run.fails()["msg"]
     assert "https://HOST:PORT" in run.fails(url="http://127.0.0.1:1")["msg"]
     assert "open-sesame" not in run.output

@@ -75,7 +75,7 @@ class TestOperatorInit:
         file = tmp_path / "init.json"
         file.write_text("keys of another cluster")
         result = run.fails(check=check, output_file=str(file))
-        assert (result["error_type"], "is not overwritten" in result["msg"]) == ("FileError", True)
+        assert (result["error_type"], "was not overwritten" in result["msg"]) == ("FileError", True)
         assert fresh.sent("PUT", "sys/init") == []
         assert file.read_text() == "keys of another cluster"
 

@@ -242,8 +242,8 @@ def test_refused_event_goes_to_the_next_destination_and_is_reported(world: World
     assert counts(world.run(world.event())) == (1, 0, 1, 0)
     assert world.took["b"] == ["e1"]
     assert reported(world) == [("delivery.rejected", "a")]
-    assert world.findings[0].summary == "The webhook a refused 1 alert (it answered 403)."
-    assert world.report["destinations"]["a"]["problem"] == "It answered 403."
+    assert world.findings[0].summary == "The webhook a refused 1 alert (HTTP 403)."
+    assert world.report["destinations"]["a"]["problem"] == "It returned HTTP 403."
 
 
 def test_event_that_all_destinations_refuse_is_dropped_and_reported(world: World) -> None:
@@ -515,7 +515,7 @@ def test_report_findings_and_spool_contain_no_secrets(world: World) -> None:
     world.replies = {"a": "refuse", "b": 401}
     world.run(world.event())
     problems = {name: state["problem"] for name, state in world.report["destinations"].items()}
-    assert problems == {"a": "a.example:443 is not there.", "b": "It answered 401."}
+    assert problems == {"a": "a.example:443 is not there.", "b": "It returned HTTP 401."}
     assert "secret" not in f"{world.report}{world.findings}{world.disk}{world.options()}"
 
 

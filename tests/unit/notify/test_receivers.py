@@ -213,8 +213,8 @@ def test_repr_contains_neither_url_nor_token() -> None:
     ("options", "message"),
     [
         ({"type": "teams"}, "type is 'teams'"),
-        ({"type": "slack", "url": None}, "lacks url"),
-        ({"type": "pagerduty", "url": None, "token": None}, "lacks token"),
+        ({"type": "slack", "url": None}, "is missing url"),
+        ({"type": "pagerduty", "url": None, "token": None}, "is missing token"),
         ({"url": "http://hook/secret"}, "https://"),
         ({"url": "https://me:secret@hook/"}, r"destinations\[0\].url"),
         ({"token": "sec ret"}, "token"),
@@ -224,7 +224,7 @@ def test_repr_contains_neither_url_nor_token() -> None:
         ({"url": "http://localhost/", "proxy": "http://proxy:1"}, "proxy"),
         ({"timeout": 0}, "timeout"),
         ({"secret": 1}, "no option secret"),
-        ({"name": None}, "lacks name"),
+        ({"name": None}, "is missing name"),
     ],
 )
 def test_invalid_destination_is_rejected_without_its_secrets(options: dict[str, Any], message: str) -> None:

@@ -350,7 +350,9 @@ def test_error_names_the_proxy_that_refused(authority: Authority) -> None:
     with serving(OK, authority.issue("good")) as server:
         with serving(b"HTTP/1.1 403 No\r\n\r\n") as via, pytest.raises(transport.HttpError) as caught:
             proxied(server, authority, f"http://127.0.0.1:{via.port}")
-        assert str(caught.value) == (f"The proxy 127.0.0.1:{via.port} answered 403 to CONNECT 127.0.0.1:{server.port}.")
+        assert str(caught.value) == (
+            f"The proxy 127.0.0.1:{via.port} returned HTTP 403 for CONNECT 127.0.0.1:{server.port}."
+        )
         with serving(b"") as via, pytest.raises(transport.HttpError, match="did not answer CONNECT"):
             proxied(server, authority, f"http://127.0.0.1:{via.port}")
 

@@ -234,9 +234,9 @@ DAMAGED: dict[str, tuple[Callable[[], bytes], str]] = {
         lambda: archives.gzip(b"M" + archives.tar(archives.members())[1:]),
         r"the header of meta\.json is damaged: bad checksum",
     ),
-    "no meta.json": (lambda: packed(lambda m: m[1:]), r"state\.bin is in the place of meta\.json"),
-    "no state.bin": (lambda: packed(lambda m: [m[0], *m[2:]]), r"SHA256SUMS is in the place of state\.bin"),
-    "no SHA256SUMS": (lambda: packed(lambda m: [*m[:2], m[3]]), r"SHA256SUMS\.sealed is in the place of SHA256SUMS"),
+    "no meta.json": (lambda: packed(lambda m: m[1:]), r"state\.bin was found instead of meta\.json"),
+    "no state.bin": (lambda: packed(lambda m: [m[0], *m[2:]]), r"SHA256SUMS was found instead of state\.bin"),
+    "no SHA256SUMS": (lambda: packed(lambda m: [*m[:2], m[3]]), r"SHA256SUMS\.sealed was found instead of SHA256SUMS"),
     "no SHA256SUMS.sealed": (lambda: packed(lambda m: m[:3]), r"the tar ends before SHA256SUMS\.sealed"),
     "no member": (
         lambda: archives.archive([]),
@@ -246,8 +246,8 @@ DAMAGED: dict[str, tuple[Callable[[], bytes], str]] = {
     "state.bin twice": (lambda: packed(lambda m: [*m[:2], *m[1:]]), r"it contains state\.bin twice"),
     "SHA256SUMS twice": (lambda: packed(lambda m: [*m[:3], *m[2:]]), r"it contains SHA256SUMS twice"),
     "sealed twice": (lambda: packed(lambda m: [*m, m[3]]), r"it contains SHA256SUMS\.sealed twice"),
-    "reversed": (lambda: packed(reversed), r"SHA256SUMS\.sealed is in the place of meta\.json"),
-    "sums swapped": (lambda: packed(lambda m: [m[0], m[1], m[3], m[2]]), r"\.sealed is in the place of SHA256SUMS"),
+    "reversed": (lambda: packed(reversed), r"SHA256SUMS\.sealed was found instead of meta\.json"),
+    "sums swapped": (lambda: packed(lambda m: [m[0], m[1], m[3], m[2]]), r"\.sealed was found instead of SHA256SUMS"),
     "extra member": (
         lambda: packed(lambda m: [*m, member("x", b"")]),
         r"it contains 'x', which is not part of a Vault snapshot",

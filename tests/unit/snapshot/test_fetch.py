@@ -111,7 +111,7 @@ class TestLatest:
         assert fetched.copy.entry.name == old
         ((problem, name),) = ((one["problem"], one["name"]) for one in fetched.rejected)
         assert name == new
-        assert "too long for the name of a snapshot" in problem if odd == "long name" else "is damaged" in problem
+        assert "too long for a snapshot name" in problem if odd == "long name" else "is damaged" in problem
 
     def test_prefers_another_copy_to_an_older_snapshot(self, store: MemoryStore, tmp_path: Path) -> None:
         other = MemoryStore("b")

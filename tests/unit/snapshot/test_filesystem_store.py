@@ -124,7 +124,7 @@ def test_reports_a_full_disk_during_the_write(store: filesystem.FilesystemStore)
 def test_does_not_overwrite_a_snapshot(store: filesystem.FilesystemStore) -> None:
     put(store, NEW, b"the good one")
 
-    with pytest.raises(FileError, match="exists already and is not overwritten"):
+    with pytest.raises(FileError, match="already exists and was not overwritten"):
         put(store, NEW, b"the second")
     with store.reader(NEW) as chunks:
         assert b"".join(chunks) == b"the good one"
@@ -169,9 +169,9 @@ def test_reports_a_missing_snapshot(store: filesystem.FilesystemStore) -> None:
 
 @pytest.mark.parametrize("name", ["../vault.snap", ".vault.snap", "vault.txt", "a/b.snap", "a\nb.snap", ""])
 def test_refuses_names_outside_the_folder(store: filesystem.FilesystemStore, name: str) -> None:
-    with pytest.raises(FileError, match="is no name of a snapshot"):
+    with pytest.raises(FileError, match="is not a valid snapshot name"):
         put(store, name)
-    with pytest.raises(FileError, match="is no name of a snapshot"):
+    with pytest.raises(FileError, match="is not a valid snapshot name"):
         store.delete(name)
 
 
@@ -198,13 +198,13 @@ def test_opens_a_store_from_its_options() -> None:
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ({"path": "/backup"}, "type is filesystem"),
+        ({"path": "/backup"}, "type must be filesystem"),
         ({"type": "ftp", "path": "/backup"}, "not 'ftp'"),
         ({"type": "filesystem"}, "needs path"),
         ({"type": "filesystem", "path": ""}, "needs path"),
         ({"type": "filesystem", "path": "/backup", "pth": 1, "bucket": "x"}, "no option bucket, pth"),
         ({"type": "filesystem", "path": "backup"}, "is not an absolute path"),
-        ({"type": "filesystem", "path": 5}, "path of a filesystem destination is a str, not a int"),
+        ({"type": "filesystem", "path": 5}, "path of a filesystem destination must be of type str, not int"),
     ],
 )
 def test_error_names_invalid_options(options: dict[str, object], message: str) -> None:

@@ -180,7 +180,7 @@ class TestExamples:
         ({"max_age_days": 30, "min_count": 1.5}, "min_count is 1.5"),
         ({"max_age_days": 30, "min_count": True}, "min_count is True"),
         ({"max_age_days": "30", "min_count": 1}, "max_age_days is '30'"),
-        ({"max_age_days": 30, "min_count": 1, "yearly": 1}, "has no yearly"),
+        ({"max_age_days": 30, "min_count": 1, "yearly": 1}, "has no option yearly"),
     ],
 )
 def test_refuses_invalid_rules(options: dict[str, Any], expected: str) -> None:

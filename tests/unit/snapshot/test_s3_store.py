@@ -68,7 +68,7 @@ def test_error_names_an_unreachable_proxy_without_its_password() -> None:
         bucket.send("head_bucket", "reach the bucket")
     error = str(caught.value)
     assert f"through the proxy 127.0.0.1:{port}: " in error
-    assert "Correct proxies of this destination" in error
+    assert "Correct or remove this destination's proxies" in error
     assert "pass" not in error
 
 
@@ -122,8 +122,8 @@ def test_aborts_only_old_uploads_of_snapshots_under_the_prefix(client: Any, stub
     cleaned = store(client).clean(timedelta(days=1))
 
     assert cleaned == [
-        f"unfinished upload of s3://backups/eu/{NAME}, begun 2026-11-23 05:00Z",
-        "unfinished upload of s3://backups/eu/vault-3.snap, begun 2026-11-22 06:00Z",
+        f"unfinished upload of s3://backups/eu/{NAME}, started 2026-11-23 05:00Z",
+        "unfinished upload of s3://backups/eu/vault-3.snap, started 2026-11-22 06:00Z",
     ]
 
 
@@ -330,7 +330,7 @@ def test_label_and_keys_have_the_prefix(client: Any, stub: Stubber) -> None:
     ("options", "message"),
     [
         ({"bucket": None}, "A s3 destination needs bucket"),
-        ({"path": "/backup", "buckets": "b"}, "has no option buckets, path. It has bucket, prefix, "),
+        ({"path": "/backup", "buckets": "b"}, "has no option buckets, path. Valid options: bucket, prefix, "),
         (
             {"server_side_encryption": "kms"},
             "s3://backups/eu has server_side_encryption 'kms'. Valid: aws:kms, AES256 or",
@@ -344,8 +344,8 @@ def test_label_and_keys_have_the_prefix(client: Any, stub: Stubber) -> None:
             {"server_side_encryption": "AES256", "kms_key_id": "k"},
             "kms_key_id, which only server_side_encryption aws:kms",
         ),
-        ({"tags": "a=b"}, "tags of a s3 destination is a dict, not a str"),
-        ({"timeout": True}, "timeout of a s3 destination is a int, not a bool"),
+        ({"tags": "a=b"}, "tags of a s3 destination must be of type dict, not str"),
+        ({"timeout": True}, "timeout of a s3 destination must be of type int, not bool"),
         ({"retries": -1}, "retries -1. The minimum is 0"),
         ({"ca_cert": "/there/is/none.pem"}, "its ca_cert /there/is/none.pem cannot be read"),
         ({"profile": "there-is-none"}, r"could not be found"),

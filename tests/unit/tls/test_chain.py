@@ -106,7 +106,7 @@ CASES = {
     "the intermediate has expired": ([make("x", OLD_MIDDLE), OLD_MIDDLE], ROOT, "above it, CN=Old middle, expired on"),
     "no intermediate": ([GOOD], ROOT, "CN=Middle is missing from the chain"),
     "another root": ([make("x", OTHER)], ROOT, "CN=Other root is missing from the chain and from the bundle"),
-    "another root, sent": ([make("x", OTHER), OTHER], ROOT, "leads to the root CN=Other root, which is not in"),
+    "another root, sent": ([make("x", OTHER), OTHER], ROOT, "chains to the root CN=Other root, which is not in"),
     "a root of the same name": ([make("x", REBUILT)], ROOT, "the CA was rebuilt"),
     "self-signed": ([ALONE], ROOT, "is self-signed and not in"),
     "signed by a server certificate": (
@@ -262,7 +262,7 @@ def test_strength_of_a_root_is_checked_only_for_a_host() -> None:
 
 
 def test_bundle_without_certificates_fails() -> None:
-    with pytest.raises(TlsError, match=r"/etc/x\.pem has no certificate"):
+    with pytest.raises(TlsError, match=r"/etc/x\.pem contains no PEM certificate"):
         Bundle(b"nothing", "/etc/x.pem")
 
 

@@ -38,7 +38,7 @@ def answers(endpoint: Endpoint, timeout: float) -> Sequence[x509.Certificate]:
     ("host", "reason"),
     [
         ("gone", "gone:443 cannot be reached: Connection refused."),
-        ("slow", "slow:443 does not answer within 3 s."),
+        ("slow", "slow:443 did not respond within 3 s."),
         ("plain", "plain:443 does not complete a TLS handshake: wrong version number."),
         ("cut", "cut:443 does not complete a TLS handshake: Unexpected EOF."),
         ("no-name", "no-name:443 cannot be reached: Name or service not known."),
@@ -94,6 +94,6 @@ def test_files(tmp_path: Path) -> None:
     paths = [str(whole), str(empty), str(key), str(tmp_path / "gone.pem")]
     fields = [one.to_dict(0) for one in verify_endpoints([], paths, BUNDLE)]
     assert [one["good"] for one in fields] == [True, False, False, False]
-    assert "has no certificate" in fields[1]["reason"]
-    assert "has no certificate" in fields[2]["reason"]
+    assert "contains no PEM certificate" in fields[1]["reason"]
+    assert "contains no PEM certificate" in fields[2]["reason"]
     assert "cannot be read: No such file" in fields[3]["reason"]

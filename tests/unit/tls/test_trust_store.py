@@ -112,12 +112,12 @@ class TestRoots:
             (make("leaf", OLD).pem, "is not a CA certificate"),
             (make("middle", OLD, ca=True).pem, "is not a root: CN=Old signed it"),
             (make("early", ca=True, begins=DAY).pem, "is not valid before"),
-            (OLD.pem + NEW.pem, "and has 2"),
-            (OLD.pem + OLD.pem, "and has 2"),
-            (OLD.pem + OLD.key_pem, "has a private key in it"),
-            (b"", "and has 0"),
-            (b"https://example.com/ca.pem", "and has 0"),
-            (OLD.pem.replace(b"BEGIN CERT", b"BEGIN TRUSTED CERT"), "one certificate in PEM"),
+            (OLD.pem + NEW.pem, "but contains 2"),
+            (OLD.pem + OLD.pem, "but contains 2"),
+            (OLD.pem + OLD.key_pem, "includes a private key"),
+            (b"", "but contains 0"),
+            (b"https://example.com/ca.pem", "but contains 0"),
+            (OLD.pem.replace(b"BEGIN CERT", b"BEGIN TRUSTED CERT"), "exactly one PEM certificate"),
             (OLD.pem.replace(b"MII", b"MI*", 1), "is damaged"),
             (OLD.pem.replace(b"MII", b"MAA", 1), "is damaged"),
         ],
@@ -176,16 +176,16 @@ class TestCensus:
     @pytest.mark.parametrize(
         ("more", "reason"),
         [
-            ({"anchor": {"fingerprint_sha256": fingerprint(OLD)}}, "www:443 still leads to old"),
-            ({"anchor": None, "reason": "It cannot be reached."}, "leads to: It cannot be reached. old stays trusted"),
-            ({"checked_at": (NOW - dt.timedelta(hours=2)).isoformat()}, "7200 s from the time"),
-            ({"checked_at": (NOW + dt.timedelta(hours=2)).isoformat()}, "7200 s from the time"),
-            ({"checked_at": "yesterday"}, "is not a result of tls_endpoint_info"),
-            ({"checked_at": "2026-11-27T09:00:00"}, "is not a result of tls_endpoint_info"),
-            ({"checked_at": None}, "is not a result of tls_endpoint_info"),
-            ({"anchor": {}, "reason": ""}, "leads to: no reason was given"),
-            ({"anchor": {"subject": "x"}}, "is not a result of tls_endpoint_info"),
-            ({"anchor": "x"}, "is not a result of tls_endpoint_info"),
+            ({"anchor": {"fingerprint_sha256": fingerprint(OLD)}}, "www:443 still chains to old"),
+            ({"anchor": None, "reason": "It cannot be reached."}, "chains to: It cannot be reached. old stays trusted"),
+            ({"checked_at": (NOW - dt.timedelta(hours=2)).isoformat()}, "clock by 7200 s"),
+            ({"checked_at": (NOW + dt.timedelta(hours=2)).isoformat()}, "clock by 7200 s"),
+            ({"checked_at": "yesterday"}, "is not a tls_endpoint_info result"),
+            ({"checked_at": "2026-11-27T09:00:00"}, "is not a tls_endpoint_info result"),
+            ({"checked_at": None}, "is not a tls_endpoint_info result"),
+            ({"anchor": {}, "reason": ""}, "chains to: no reason was given"),
+            ({"anchor": {"subject": "x"}}, "is not a tls_endpoint_info result"),
+            ({"anchor": "x"}, "is not a tls_endpoint_info result"),
         ],
     )
     def test_root_is_not_removed(self, more: Options, reason: str) -> None:
@@ -193,7 +193,7 @@ class TestCensus:
             self.check(self.seen(NEW), self.seen(NEW, **more))
 
     def test_empty_census_fails(self) -> None:
-        with pytest.raises(TlsError, match="without a census"):
+        with pytest.raises(TlsError, match="without an endpoint scan"):
             self.check()
 
     def test_census_without_times_fails(self) -> None:
@@ -608,7 +608,7 @@ class TestModule:
     def test_removal_requires_a_census(self, module: Runner, host: Host) -> None:
         module(roots=[one("old", OLD)])
         result = module.fails(roots=[one("old", OLD, "absent")], check=True)
-        assert "without a census" in result["msg"]
+        assert "without an endpoint scan" in result["msg"]
         now = dt.datetime.now(dt.timezone.utc).isoformat()
         seen = {"name": "www:443", "anchor": {"fingerprint_sha256": fingerprint(NEW)}, "checked_at": now}
         module.four_runs(roots=[one("old", OLD, "absent")], census=[seen])

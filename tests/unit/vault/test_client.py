@@ -365,7 +365,7 @@ class TestProxies:
         vault.on("GET", "sys/leader", raises=refused())
         message = self.message(vault.client())
         assert message.startswith(
-            f"GET sys/leader at {URL} through the proxy http://proxy:3128 (of {name}): the proxy refu"
+            f"GET sys/leader at {URL} through the proxy http://proxy:3128 (from {name}): the proxy refu"
         )
         assert "pass" not in message
         assert "Vault is not running" not in message
@@ -373,11 +373,11 @@ class TestProxies:
     def test_error_names_the_proxy_of_the_option(self, vault: FakeVault) -> None:
         vault.on("GET", "sys/leader", raises=silent())
         client = vault.client(proxies={"https": "proxy:3128"})
-        assert f"{URL} through the proxy proxy:3128 (of the option proxies): connected, but" in self.message(client)
+        assert f"{URL} through the proxy proxy:3128 (from the proxies option): connected, but" in self.message(client)
         vault.clear("GET", "sys/leader").on("GET", "sys/leader", b"<html>", 407)
         assert "the proxy requires a login (HTTP 407)" in self.message(client)
         vault.clear("GET", "sys/leader").on("GET", "sys/leader", b"<html>")
-        assert "through the proxy proxy:3128 (of the option proxies) returned HTTP" in self.message(client)
+        assert "through the proxy proxy:3128 (from the proxies option) returned HTTP" in self.message(client)
 
     @pytest.mark.parametrize("options", [{"proxies": {}}, {}])
     def test_error_names_no_proxy_if_none_is_used(

@@ -93,7 +93,7 @@ def test_unreachable_node_misses_every_goal(goal: str) -> None:
             f"{OTHER} missed the restored keys and cannot decrypt its data: restart Vault on all nodes",
         ),
         ("redundant", {"nodes": [ACTIVE, STANDBY, SEALED]}, f"{THIRD} is sealed"),
-        ("redundant", {"autopilot": None}, "the state of autopilot cannot be read"),
+        ("redundant", {"autopilot": None}, "the autopilot state cannot be read"),
         ("redundant", {"autopilot": autopilot(healthy=False)}, "healthy False, 3 of 3 voters"),
         ("redundant", {"autopilot": autopilot(voters=2)}, "2 of 3 voters"),
         # The third node gets its vote later.

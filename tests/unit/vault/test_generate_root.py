@@ -72,7 +72,7 @@ class TestGenerateRoot:
         generating(vault)
         vault.clear("PUT", "sys/generate-root/update")
         vault.on("PUT", "sys/generate-root/update", {"complete": True, "encoded_token": ENCODED[:20]})
-        with pytest.raises(VaultConfigError, match="length of its one-time password"):
+        with pytest.raises(VaultConfigError, match="same length as its one-time password"):
             generate_root(vault.client(), SHARES)
 
     @pytest.mark.parametrize(("status", "message"), [(403, "permission denied"), (405, "unsupported operation")])

@@ -142,7 +142,7 @@ class TestUnreachable:
         vault.on("GET", "sys/health", b"" if code == 204 else b"<html>", code, headers={"Location": OTHER})
         health = read_health(vault.client())
         assert (health.reachable, health.http_status, health.state) == (False, code, None)
-        assert f"HTTP {code}, which is not a status code of Vault" in str(health.problem)
+        assert f"HTTP {code}, which is not a Vault status code" in str(health.problem)
 
     def test_raises_for_a_wrong_scheme(self, vault: FakeVault) -> None:
         vault.on("GET", "sys/health", b"Client sent an HTTP request to an HTTPS server.\n", 400)

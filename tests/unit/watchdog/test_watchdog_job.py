@@ -129,13 +129,13 @@ def test_restart_causes_no_alert(world: World) -> None:
 def test_prometheus_that_is_not_ready_is_reported(world: World) -> None:
     world.ready = 503
     assert world.until_notified() <= 90
-    assert "answered 503" in world.received[0]["summary"]
+    assert "HTTP 503" in world.received[0]["summary"]
 
 
 def test_alert_that_is_never_sent_is_reported(world: World) -> None:
     world.sent = None
     assert world.until_notified() <= 210
-    assert "has no alert Watchdog" in world.received[0]["summary"]
+    assert "has no Watchdog alert" in world.received[0]["summary"]
 
 
 def test_outdated_alert_is_reported_although_it_still_fires(world: World) -> None:
@@ -150,7 +150,7 @@ def test_prometheus_that_sends_no_alert_is_reported_while_the_other_one_works(wo
     world.others = ["two"]
     assert 180 <= world.until_notified() <= 210
     (received,) = world.received
-    assert "has no alert Watchdog of the Prometheus one: " in received["summary"]
+    assert "has no Watchdog alert from Prometheus one: " in received["summary"]
     assert "two" in received["summary"]
     world.others = ["one"]
     world.until_notified()
@@ -162,12 +162,12 @@ def test_one_outdated_or_silenced_alert_is_reported_while_the_other_one_works(wo
     world.look()
     world.state = "suppressed"
     assert world.until_notified() <= STEP
-    assert "of the Prometheus one silenced" in world.received[0]["summary"]
+    assert "from Prometheus one silenced" in world.received[0]["summary"]
     world.state = "active"
     world.until_notified()
     world.steady = False
     assert 180 <= world.until_notified() <= 210
-    assert "last received the alert Watchdog of the Prometheus one" in world.received[-1]["summary"]
+    assert "last received the Watchdog alert from Prometheus one" in world.received[-1]["summary"]
 
 
 def test_silenced_alert_is_reported_immediately(world: World) -> None:
@@ -230,7 +230,7 @@ def test_undelivered_event_is_sent_later(world: World) -> None:
     world.hook, world.unreachable = 503, "9093"
     for _time in range(4):
         report = world.look()
-    assert report["delivery"]["destinations"]["pager"]["problem"] == "It answered 503."
+    assert report["delivery"]["destinations"]["pager"]["problem"] == "It returned HTTP 503."
     assert report["problem"] is None
     world.hook = 200
     world.look(step=3000)
@@ -240,7 +240,7 @@ def test_undelivered_event_is_sent_later(world: World) -> None:
 def test_refused_alert_fails_the_runs_during_the_outage(world: World) -> None:
     world.unreachable, world.hook = "9093", 401
     reports = [world.look() for _time in range(6)]
-    refused = "The webhook pager refused 1 alert (it answered 401)."
+    refused = "The webhook pager refused 1 alert (HTTP 401)."
     assert [report["problem"] for report in reports[-3:]] == [refused] * 3
     # The destination does not know about the outage, so it gets no resolved event either.
     world.unreachable = ""
@@ -265,7 +265,7 @@ def test_unreadable_ca_file_is_reported_as_a_blind_spot(world: World, monkeypatc
     ("changed", "text"),
     [
         ({"alertmanager": []}, "Add at least one server"),
-        ({"alertmanager": [{"name": "a"}]}, "lacks url"),
+        ({"alertmanager": [{"name": "a"}]}, "is missing url"),
         ({"alertmanager": [{"name": "a", "url": "ftp://x"}]}, "not a valid URL"),
         ({"alertmanager": 2 * [{"name": "a", "url": "http://x"}]}, "twice"),
         ({"alert": 'x"}'}, "must be an alert name"),

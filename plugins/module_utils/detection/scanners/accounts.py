@@ -43,7 +43,7 @@ def read(reader: Reader) -> Accounts:
     seen = empty()
     text = reader.text(seen, PASSWD)
     if len(os.fsencode(text)) >= HASHED:
-        seen.add_blind(PASSWD, f"{PASSWD} is longer than {HASHED} bytes; the rest of the accounts was not read.")
+        seen.add_blind(PASSWD, f"{PASSWD} is longer than {HASHED} bytes; the remaining accounts were not read.")
     accounts = parse(text)
     if seen.unseen:
         # Some home directories may be unknown, so missing files must not be reported as deleted.
@@ -51,7 +51,7 @@ def read(reader: Reader) -> Accounts:
     homes: dict[str, None] = {}
     for path in dict.fromkeys(["/root", *(account.home for account in accounts), *_in_home(reader, seen)]):
         if len(homes) >= MOST_HOMES:
-            seen.add_blind("/home", f"There are more than {MOST_HOMES} homes; the rest was not scanned.")
+            seen.add_blind("/home", f"There are more than {MOST_HOMES} home directories; the rest was not scanned.")
             break
         try:
             homes[reader.real(path)] = None

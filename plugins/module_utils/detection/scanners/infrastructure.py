@@ -110,7 +110,7 @@ class Options(NamedTuple):
         named = [("certificate", one.name) for one in several] + [(one.kind, one.name) for one in probes]
         for kind, name in named:
             if named.count((kind, name)) > 1:
-                raise ConfigError(f"The configuration's infrastructure names the {kind} {name!r:.100} twice.")
+                raise ConfigError(f"The configuration's infrastructure lists the {kind} {name!r:.100} twice.")
         return cls(options["timeout"], options["attempts"], tuple(probes), tuple(several))
 
 
@@ -250,7 +250,7 @@ def _answered(probe: Probe, answer: transport.Answer) -> Outcome:
     if accepted.get(probe.type, status == 200):
         return Outcome("ready")
     trouble = _VAULT_BAD.get(status) if probe.type == "vault" else None
-    summary = f"{_title(probe)} {trouble or 'is not ready'} (it answered {status})."
+    summary = f"{_title(probe)} {trouble or 'is not ready'} (HTTP {status})."
     return Outcome("unready", findings=(_finding("infrastructure.unhealthy", probe, summary, {"status": status}),))
 
 

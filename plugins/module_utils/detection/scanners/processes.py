@@ -212,7 +212,7 @@ class _Survey:
         if pid not in self._ancestry:
             sign = self._options.arguments.match(command)
             if sign and not (exe in _READERS and not self._proc.place(pid)):
-                self._add("process.miner_arguments", pid, exe, name, "Its arguments are a miner's.", {"matched": sign})
+                self._add("process.miner_arguments", pid, exe, name, "It has mining arguments.", {"matched": sign})
         if commands.too_long(command):
             self.blind_at(f"A command line is too long to be scanned completely: {exe or name}")
 
@@ -224,9 +224,9 @@ class _Survey:
         if exe.startswith(_MEMFD) and exe.endswith(_DELETED):
             matches.append(("process.memfd_executable", "It runs a program that exists only in memory."))
         elif exe.endswith(_DELETED):
-            matches.append(("process.deleted_executable", "The file of the program that it runs was deleted."))
+            matches.append(("process.deleted_executable", "Its executable was deleted."))
         if exe.startswith(self._options.temporary):
-            matches.append(("process.temporary_executable", "It runs a program from a folder for temporary files."))
+            matches.append(("process.temporary_executable", "It runs a program from a temporary folder."))
         if len(exe) < 256 and len(self._programs) < 4096:
             self._programs[exe] = matches
         return matches
@@ -236,7 +236,7 @@ class _Survey:
         for argument in command[:65536].split(b"\0", 9)[1:9]:
             path = os.fsdecode(argument)
             if path.startswith(self._options.temporary):
-                summary = "The dynamic loader runs a program from a folder for temporary files."
+                summary = "The dynamic loader runs a program from a temporary folder."
                 self._add("process.temporary_executable", pid, exe, name, summary, {"matched": path})
             elif self._options.names.match(path.rpartition("/")[2]):
                 self._add("process.miner_name", pid, exe, name, "It has the name of a miner.", {"matched": path})
@@ -341,7 +341,7 @@ class _Survey:
         except OSError:
             owners = Owners({}, True, False)
         if (owners.denied or owners.cut) and len(owners.found) < len(sockets):
-            self.blind_at("The processes of some connections to ports of mining pools could not be identified.")
+            self.blind_at("The processes behind some connections to mining pool ports could not be identified.")
         for socket in sockets:
             self._add_connection(socket, owners.found.get(socket.inode))
 

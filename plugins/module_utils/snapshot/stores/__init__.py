@@ -36,7 +36,7 @@ def open_store(options: Mapping[str, Any]) -> Store:
     given = {name: value for name, value in options.items() if value is not None}
     kind = given.get("type")
     if kind not in OPTIONS:
-        raise StoreError(f"A destination's type is {' or '.join(sorted(OPTIONS))}, not {kind!r}.")
+        raise StoreError(f"A destination's type must be {' or '.join(sorted(OPTIONS))}, not {kind!r}.")
     ours = {name: value for name, value in given.items() if name not in BACKUP_OPTIONS}
     _check_names(kind, ours)
     if kind == "s3":
@@ -53,14 +53,15 @@ def _check_names(kind: str, given: Mapping[str, Any]) -> None:
     known = {name: _PYTHON[spec["type"]] for name, spec in OPTIONS[kind].items()}
     unknown = sorted(set(given) - set(known))
     if unknown:
-        raise StoreError(f"A {kind} destination has no option {', '.join(unknown)}. It has {', '.join(known)}.")
+        raise StoreError(f"A {kind} destination has no option {', '.join(unknown)}. Valid options: {', '.join(known)}.")
     missing = [name for name in REQUIRED[kind] if not given.get(name)]
     if missing:
         raise StoreError(f"A {kind} destination needs {', '.join(missing)}.")
     for name, value in given.items():
         if not isinstance(value, known[name]) or isinstance(value, bool):
             raise StoreError(
-                f"The option {name} of a {kind} destination is a {known[name].__name__}, not a {type(value).__name__}."
+                f"The option {name} of a {kind} destination must be of type {known[name].__name__}, not "
+                f"{type(value).__name__}."
             )
 
 
@@ -72,7 +73,7 @@ def _check_s3(given: Mapping[str, Any]) -> None:
             raise StoreError(f"{where} has {name} {value!r}. Valid: {', '.join(choices[:-1])} or {choices[-1]}.")
     for pair in _TOGETHER:
         if len(set(pair) & set(given)) == 1:
-            raise StoreError(f"{where} needs {' and '.join(pair)} together. Set both or none of them.")
+            raise StoreError(f"{where} needs {' and '.join(pair)} together. Set both or neither.")
     if "kms_key_id" in given and given.get("server_side_encryption", "aws:kms") != "aws:kms":
         raise StoreError(f"{where} has a kms_key_id, which only server_side_encryption aws:kms uses.")
     for name, least in (("object_lock_days", 1), ("timeout", 1), ("retries", 0)):

@@ -102,12 +102,13 @@ def check_name(name: str) -> None:
     """Raise StoreError if the name of a snapshot is invalid, points outside the store, or is hidden."""
     if not is_name(name):
         raise StoreError(
-            f"{name!r} is no name of a snapshot: it ends in {SUFFIX}, has no slash and does not start with a dot."
+            f"{name!r} is not a valid snapshot name. It must end in {SUFFIX}, and must not contain a slash or start "
+            "with a dot."
         )
     if len(name.encode()) > LONGEST_NAME:
         raise StoreError(
-            f"{name!r} is too long for the name of a snapshot: a file of this name needs at most {LONGEST_NAME} bytes, "
-            "as its manifest has a longer one. Rename it, or use another snapshot."
+            f"{name!r} is too long for a snapshot name: the limit is {LONGEST_NAME} bytes, to leave room for the "
+            "manifest suffix. Rename it, or use another snapshot."
         )
 
 

@@ -53,7 +53,7 @@ class FilesystemStore:
         self._make_folder()
         if path.exists():
             raise StoreError(
-                f"{path} exists already and is not overwritten. Check the clock of this host, and run this again."
+                f"{path} already exists and was not overwritten. Check the clock of this host, and run this again."
             )
         with new_file(path) as file:
             yield _FileWriter(file, path)
@@ -83,7 +83,7 @@ class FilesystemStore:
         try:
             file = path.open("rb")
         except FileNotFoundError as error:
-            raise StoreError(f"There is no {path}. List the snapshots of this store, and use one of them.") from error
+            raise StoreError(f"There is no {path}. List the snapshots in this store, and use one of them.") from error
         except OSError as error:
             raise self._unreadable(error) from error
         with file:
@@ -134,8 +134,8 @@ class FilesystemStore:
         largest = max((stored.size for stored in self.listing()), default=0)
         if free < 2 * largest:
             found.append(
-                f"{self._folder} has {free} bytes free, but two more snapshots can need {2 * largest} bytes. Free some "
-                "space."
+                f"{self._folder} has {free} bytes free, but two more snapshots may need {2 * largest} bytes. Free "
+                "some space."
             )
         return found
 

@@ -56,7 +56,7 @@ class S3Store:
         found = self._bucket.send("list_objects_v2", f"upload {name}", Prefix=key, MaxKeys=1)
         if any(entry["Key"] == key for entry in found.get("Contents", ())):
             raise StoreError(
-                f"{self.label}/{name} exists already and is not overwritten. Check the clock of this host, and run "
+                f"{self.label}/{name} already exists and was not overwritten. Check the clock of this host, and run "
                 "this again."
             )
         attributes = {"ContentType": "application/gzip", **self._attributes()}
@@ -139,7 +139,7 @@ class S3Store:
 
     def locks(self) -> list[str]:
         prefix = self._bucket.prefix + LOCK.partition("{")[0]
-        pages = self._bucket.pages("list_objects_v2", "list the locks of recoveries", Prefix=prefix)
+        pages = self._bucket.pages("list_objects_v2", "list the recovery locks", Prefix=prefix)
         keys = [entry["Key"] for page in pages for entry in page.get("Contents", ())]
         return [key[len(self._bucket.prefix) : -len(MANIFEST_SUFFIX)] for key in keys if key.endswith(MANIFEST_SUFFIX)]
 
@@ -158,7 +158,7 @@ class S3Store:
                 if is_name(name) and upload["Initiated"] <= limit:
                     self._abort(name, upload["UploadId"])
                     cleaned.append(
-                        f"unfinished upload of {self.label}/{name}, begun {upload['Initiated']:%Y-%m-%d %H:%M}Z"
+                        f"unfinished upload of {self.label}/{name}, started {upload['Initiated']:%Y-%m-%d %H:%M}Z"
                     )
         return cleaned
 

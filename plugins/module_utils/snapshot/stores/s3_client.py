@@ -22,8 +22,8 @@ RETRIES = 3
 
 _ADVICE = {
     "NoSuchBucket": "Create the bucket, or correct bucket, region or endpoint_url.",
-    "NoSuchKey": "List the snapshots of this store, and use one of them.",
-    "AccessDenied": "Give the credentials the rights that docs/guides/snapshot-stores.md lists, also for the KMS key.",
+    "NoSuchKey": "List the snapshots in this store, and use one of them.",
+    "AccessDenied": "Grant the permissions listed in docs/guides/snapshot-stores.md, including those for the KMS key.",
     "RequestTimeTooSkewed": "Set this host's clock.",
     "InvalidObjectState": "The object is in an archive storage class: restore it there first, or use another copy.",
     "InvalidStorageClass": "Correct storage_class.",
@@ -215,7 +215,7 @@ class Bucket:
         if not isinstance(getattr(error, "response", None), dict):
             reason = str(error).rstrip(".")
             return StoreError(
-                f"Cannot {doing} {where}: {request} got no answer: {reason}. {_no_response_advice(error)}"
+                f"Cannot {doing} {where}: {request} got no response: {reason}. {_no_response_advice(error)}"
             )
         response, meta = error.response.get("Error", {}), error.response.get("ResponseMetadata", {})
         code, status = str(response.get("Code") or "?"), int(meta.get("HTTPStatusCode") or 0)
@@ -256,7 +256,7 @@ def _no_response_advice(error: Exception) -> str:
     if "SSL" in name:
         return "Set ca_cert to the CA certificate of this endpoint."
     if "Proxy" in name:
-        return "Correct proxies of this destination, or remove the option. Then run this again."
+        return "Correct or remove this destination's proxies option. Then run this again."
     if "Param" in name:
         return "Correct the options of this destination."
     return "Check endpoint_url, region, network and firewall, then run this again."

@@ -22,7 +22,7 @@ def _lock(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
     if response.get("ObjectLockConfiguration", {}).get("ObjectLockEnabled") == "Enabled":
         return
     lock_mode = options.get("object_lock_mode")
-    yield "object lock is not enabled: anyone with the right to delete can destroy every snapshot." + (
+    yield "object lock is not enabled: anyone with delete permission can destroy every snapshot." + (
         f" object_lock_mode {lock_mode} will be refused until it is." if lock_mode else ""
     )
 
@@ -46,7 +46,7 @@ def _region(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
     if region is None:
         return
     if options.get("region") and region != options["region"]:
-        yield f"it is in {region}, but the option region is {options['region']}. Correct region."
+        yield f"it is in {region}, but the region option is {options['region']}. Correct region."
     if region == options.get("vault_region"):
         yield f"it is in {region}, like Vault: one outage can affect both. Add a destination in another region."
 

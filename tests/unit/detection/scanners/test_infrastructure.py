@@ -79,7 +79,7 @@ def test_other_vault_status_codes_are_unhealthy_and_explained(status: int, words
     seen, _state, _asked, _slept = scan({"vault": [VAULT]}, status, status)
     (finding,) = seen.findings
     assert finding.rule == "infrastructure.unhealthy"
-    assert finding.summary == f"Vault main {words} (it answered {status})."
+    assert finding.summary == f"Vault main {words} (HTTP {status})."
     assert finding.evidence == {"address": "vault:8200", "status": status}
     assert finding.key == ("vault", "main")
     assert not seen.blind
@@ -95,12 +95,12 @@ def test_each_kind_uses_its_path_with_or_without_a_prefix(kind: str, path: str) 
 
 def test_prometheus_that_is_not_ready_is_unhealthy() -> None:
     seen, _state, _asked, _slept = scan({"prometheus": [{"name": "m", "url": "http://m:9090"}]}, 503, 503)
-    assert [finding.summary for finding in seen.findings] == ["Prometheus m is not ready (it answered 503)."]
+    assert [finding.summary for finding in seen.findings] == ["Prometheus m is not ready (HTTP 503)."]
 
 
 def test_unreachable_server_has_the_same_fingerprint_for_every_error() -> None:
     first, *_rest = scan({"vault": [VAULT]}, REFUSED, REFUSED)
-    late = HttpError("timeout", "vault:8200 gave no complete answer within 5 seconds.")
+    late = HttpError("timeout", "vault:8200 sent no full response within 5 seconds.")
     second, *_rest = scan({"vault": [VAULT]}, late, late)
     assert first.findings[0].rule == "infrastructure.unreachable"
     assert first.findings[0].summary == (
@@ -248,7 +248,7 @@ def test_endpoint_that_refuses_connections_is_unreachable() -> None:
     [
         ({"log_store": {"url": "loki:3100"}}, r"log_store\.url"),
         ({"log_store": {"url": "http://x", "type": "es"}}, "loki or http"),
-        ({"vault": [{"url": "https://x"}]}, r"vault\[0\] lacks name"),
+        ({"vault": [{"url": "https://x"}]}, r"vault\[0\] is missing name"),
         ({"vault": [VAULT, VAULT]}, "twice"),
         ({"certificates": [{}]}, "either path or endpoint"),
         ({"certificates": [{"path": "/x", "endpoint": "h:1"}]}, "either path or endpoint"),

@@ -142,7 +142,7 @@ def test_accounts_with_uid_0_are_recorded(tree: Tree) -> None:
 def test_accounts_beyond_the_size_limit_are_reported(tree: Tree) -> None:
     tree.file("/etc/passwd", f"{PASSWD}#{'x' * HASHED}\ntoor:x:0:0::/:/bin/sh\n")
     seen = tree.everything()
-    assert seen.blind == ["/etc/passwd is longer than 4194304 bytes; the rest of the accounts was not read."]
+    assert seen.blind == ["/etc/passwd is longer than 4194304 bytes; the remaining accounts were not read."]
     assert seen.is_unseen("/etc/passwd:toor")
 
 
@@ -186,7 +186,9 @@ def test_homes_are_scanned_once_and_limited(tree: Tree, monkeypatch: pytest.Monk
     known = accounts.read(tree.reader())
     assert known.homes == ["/root", "/home/ada", "/"]
     monkeypatch.setattr(accounts, "MOST_HOMES", 1)
-    assert accounts.read(tree.reader()).seen.blind == ["There are more than 1 homes; the rest was not scanned."]
+    assert accounts.read(tree.reader()).seen.blind == [
+        "There are more than 1 home directories; the rest was not scanned."
+    ]
 
 
 def test_home_of_a_user_may_be_any_path(tree: Tree) -> None:
