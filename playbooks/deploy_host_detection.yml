@@ -32,7 +32,8 @@
         needed: ["{{ host_detection_hosts | default('all') }}"]
 
 - name: Deploy host detection
-  hosts: "{{ host_detection_hosts | default('all') }}"
+  # Ansible evaluates this line without inventory variables. localhost has those of the group `all`.
+  hosts: "{{ host_detection_hosts | default(hostvars['localhost'].host_detection_hosts) | default('all') }}"
   strategy: ansible.builtin.linear
   serial: "{{ host_detection_batches | default([1, '10%', '25%']) }}"
   max_fail_percentage: "{{ host_detection_max_fail_percentage | default(10) }}"

@@ -23,7 +23,8 @@
         needed: ["{{ log_pipeline_hosts | default('all') }}"]
 
 - name: Deploy the log pipeline
-  hosts: "{{ log_pipeline_hosts | default('all') }}"
+  # Ansible evaluates this line without inventory variables. localhost has those of the group `all`.
+  hosts: "{{ log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all') }}"
   strategy: ansible.builtin.linear
   become: true
   pre_tasks:

@@ -24,7 +24,8 @@
           - "{{ monitoring_watchdog_hosts | default('watchdog') }}"
 
 - name: Configure the receivers and routes of each Alertmanager
-  hosts: "{{ monitoring_alertmanager_hosts | default('alertmanager') }}"
+  # Ansible evaluates this line without inventory variables. localhost has those of the group `all`.
+  hosts: "{{ monitoring_alertmanager_hosts | default(hostvars['localhost'].monitoring_alertmanager_hosts) | default('alertmanager') }}"
   strategy: ansible.builtin.linear
   become: true
   # Update one server at a time, so that the other server keeps sending alerts.
@@ -34,7 +35,7 @@
     - role: custodes.security_dr.alertmanager_routes
 
 - name: Install the alerts on each Prometheus
-  hosts: "{{ monitoring_hosts | default('prometheus') }}"
+  hosts: "{{ monitoring_hosts | default(hostvars['localhost'].monitoring_hosts) | default('prometheus') }}"
   strategy: ansible.builtin.linear
   become: true
   # Update one server at a time, so that the other server keeps monitoring.
@@ -44,7 +45,7 @@
     - role: custodes.security_dr.monitoring_rules
 
 - name: Install the watchdog on a separate host
-  hosts: "{{ monitoring_watchdog_hosts | default('watchdog') }}"
+  hosts: "{{ monitoring_watchdog_hosts | default(hostvars['localhost'].monitoring_watchdog_hosts) | default('watchdog') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false

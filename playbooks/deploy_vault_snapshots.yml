@@ -22,7 +22,8 @@
         needed: ["{{ 'localhost' if vault_snapshot_kubernetes_manifest | default('') else vault_snapshot_hosts | default('vault') }}"]
 
 - name: Deploy Vault snapshots to hosts
-  hosts: "{{ vault_snapshot_hosts | default('vault') }}"
+  # Ansible evaluates this line without inventory variables. localhost has those of the group `all`.
+  hosts: "{{ vault_snapshot_hosts | default(hostvars['localhost'].vault_snapshot_hosts) | default('vault') }}"
   strategy: ansible.builtin.linear
   become: true
   roles:

@@ -54,7 +54,8 @@
         - not ansible_check_mode
 
 - name: Create the escrow snapshot
-  hosts: "{{ vault_escrow_host | default('localhost') }}"
+  # Ansible evaluates this line without inventory variables. localhost has those of the group `all`.
+  hosts: "{{ vault_escrow_host | default(hostvars['localhost'].vault_escrow_host) | default('localhost') }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:

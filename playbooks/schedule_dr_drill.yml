@@ -22,7 +22,8 @@
         needed: ["{{ dr_drill_schedule_hosts | default('dr_drill_controller') }}"]
 
 - name: Schedule the weekly rehearsal
-  hosts: "{{ dr_drill_schedule_hosts | default('dr_drill_controller') }}"
+  # Ansible evaluates this line without inventory variables. localhost has those of the group `all`.
+  hosts: "{{ dr_drill_schedule_hosts | default(hostvars['localhost'].dr_drill_schedule_hosts) | default('dr_drill_controller') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false

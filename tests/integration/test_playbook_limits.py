@@ -94,3 +94,10 @@ def test_role_fails_without_its_playbook(tmp_path: Path) -> None:
         assert "0" in (recap[2], recap[3]), role
         assert (recap[2], recap[3]) != ("0", "0"), role
         assert (f"Cannot run the role custodes.security_dr.{role} alone" in words) is (role in RUN_BY_A_PLAYBOOK)
+
+
+def test_hosts_can_be_selected_in_the_inventory(tmp_path: Path) -> None:
+    (tmp_path / "group_vars").mkdir()
+    (tmp_path / "group_vars" / "all.yml").write_text("vault_snapshot_hosts: watchdog\n")
+    _code, words = run(tmp_path, str(ROOT / "playbooks/deploy_vault_snapshots.yml"))
+    assert re.findall(r"fatal: \[(\S+)\]: UNREACHABLE", words) == ["host-of-watchdog"], words

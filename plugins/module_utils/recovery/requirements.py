@@ -47,7 +47,7 @@ def check_version(nodes: Nodes, manifest: Mapping[str, Any], other_product: bool
     if other is not None:
         difference = f"{other['url']} runs {other['product']} {other['version']}, but the snapshot is from {source}"
         if other_product:
-            return Check(name, unknown=f"{difference}; vault_recovery_other_product accepts this")
+            return Check(name, unknown=f"{difference}; allowed by vault_recovery_other_product")
         advice = (
             f"Install {product}. If you have tested this pair of versions, set vault_recovery_other_product to true."
         )

@@ -43,6 +43,7 @@ vault_recovery_canaries: []
 
 # TODO: Set a login that can read the canaries and sys/storage/raft/autopilot/state. Without it, the playbook
 # generates a root token from key shares. Vault 2, and OpenBao since 2.5.3, refuse that by default.
+# Put !unsafe before a password that contains a brace.
 # vault_recovery_auth: {{auth_method: approle, role_id: ROLE_ID, secret_id: SECRET_ID}}
 
 # If the new nodes are not in the inventory group `vault`, list all of their addresses:

@@ -11,7 +11,7 @@
     required: true
   register: __dr_drill_before
 
-- name: Renew a certificate without the CA, then with it
+- name: Renew a certificate while the CA is down, and again after its restart
   when: not __dr_drill_rehearsal
   vars:
     __dr_drill_old: "{{ __dr_drill_before.certificates | map(attribute='serial') }}"

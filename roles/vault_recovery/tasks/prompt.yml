@@ -17,5 +17,5 @@
       Run the playbook again and enter all of them on one line, or set vault_recovery_key_shares.{{
       '' if __vault_recovery_plan.seal_type == 'shamir' else ' With a login in vault_recovery_auth, you need no key shares.' }}
   vars:
-    __vault_recovery_count: "{{ __vault_recovery_key_shares | unique(case_sensitive=true) | length }}"
+    __vault_recovery_count: "{{ __vault_recovery_key_shares | length }}"
   when: __vault_recovery_count < __vault_recovery_plan.key_threshold

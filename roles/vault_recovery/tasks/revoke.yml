@@ -14,8 +14,8 @@
   ansible.builtin.debug:
     msg: >-
       Cannot revoke a root token that this recovery generated
-      ({{ __vault_recovery_left | map(attribute='msg') | join(' ') }}). Find it with 'vault list auth/token/accessors'
+      ({{ __vault_recovery_not_revoked | map(attribute='msg') | join(' ') }}). Find it with 'vault list auth/token/accessors'
       and revoke it by its accessor.
   vars:
-    __vault_recovery_left: "{{ __vault_recovery_revoked.results | default([]) | selectattr('msg', 'defined') }}"
-  when: __vault_recovery_left | length > 0
+    __vault_recovery_not_revoked: "{{ __vault_recovery_revoked.results | default([]) | selectattr('msg', 'defined') }}"
+  when: __vault_recovery_not_revoked | length > 0

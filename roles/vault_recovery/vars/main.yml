@@ -13,7 +13,7 @@ __vault_recovery_node_hosts: >-
   {{ __vault_recovery_hosts | zip(__vault_recovery_addresses) | selectattr(1, 'in', __vault_recovery_nodes) | map(attribute=0) | list }}
 # The key shares from the variable, or from the prompt.
 __vault_recovery_key_shares: >-
-  {{ vault_recovery_key_shares | default((__vault_recovery_prompt | default({})).user_input | default('') | split, true) }}
+  {{ vault_recovery_key_shares | default((__vault_recovery_prompt | default({})).user_input | default('') | split, true) | unique(case_sensitive=true) }}
 # A path overrides the store, so one variables file covers both cases.
 __vault_recovery_from_store: "{{ vault_recovery_store | length > 0 and '/' not in vault_recovery_snapshot }}"
 # The chosen snapshot, with the snapshots that were rejected before it.

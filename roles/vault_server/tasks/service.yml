@@ -13,7 +13,7 @@
     name: vault
     state: started
   when:
-    - not __vault_server_ran
+    - not __vault_server_was_running
     - __vault_server_unit.status is defined
 
 # This must happen before the first query, because the old certificates may have expired.
@@ -23,7 +23,7 @@
     state: reloaded
   when:
     - __vault_server_written.changed_paths | intersect(__vault_server_certificate_files) | length > 0
-    - __vault_server_ran
+    - __vault_server_was_running
 
 - name: Read the state of every node
   custodes.security_dr.vault_cluster_info:
@@ -43,7 +43,7 @@
 # run restarts the node.
 - name: Determine whether this node needs a restart, and the order of the restarts
   ansible.builtin.set_fact:
-    __vault_server_outdated: "{{ __vault_server_ran and __vault_server_written.newer_than_start }}"
+    __vault_server_outdated: "{{ __vault_server_was_running and __vault_server_written.newer_than_start }}"
     # Restart nodes that are not serving requests first, and the leader last.
     __vault_server_turn: "{{ 2 if __vault_server_self.is_leader | default(false, true) else 1 if __vault_server_self.serving | default(false) else 0 }}"
 

@@ -44,7 +44,7 @@ __vault_server_release_writable: >-
   | reject('match', 'l.{9} root |.{5}-..-. root |.{5}w..-. root (root|staff) ') | list }}
 
 # State before this run started Vault.
-__vault_server_ran: "{{ __vault_server_unit.status.ActiveState | default('inactive') in ['active', 'reloading', 'activating'] }}"
+__vault_server_was_running: "{{ __vault_server_unit.status.ActiveState | default('inactive') in ['active', 'reloading', 'activating'] }}"
 __vault_server_self: "{{ __vault_server_cluster.nodes | default([]) | selectattr('url', '==', vault_api_addr) | first | default({}) }}"
 # Whether a restart could interrupt the cluster. An unsealed node is enough, even if there is no leader at the moment.
 __vault_server_serves: "{{ __vault_server_cluster.nodes | default([]) | selectattr('initialized') | rejectattr('sealed') | length > 0 }}"
