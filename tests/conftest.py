@@ -24,15 +24,15 @@ def _collections_path() -> Path:
     in_venv = ROOT / ".venv" / "collections"
     if (in_venv / "ansible_collections" / "custodes" / "security_dr").resolve() == ROOT:
         return in_venv
-    made = tempfile.TemporaryDirectory(prefix="custodes-collections-")
-    atexit.register(made.cleanup)
-    namespace = Path(made.name, "ansible_collections", "custodes")
+    temp_dir = tempfile.TemporaryDirectory(prefix="custodes-collections-")
+    atexit.register(temp_dir.cleanup)
+    namespace = Path(temp_dir.name, "ansible_collections", "custodes")
     namespace.mkdir(parents=True)
     (namespace / "security_dr").symlink_to(ROOT)
-    return Path(made.name)
+    return Path(temp_dir.name)
 
 
-def _importable(*folders: Path) -> None:
+def _prepend_import_path(*folders: Path) -> None:
     """Prepend the folders to the import path of this process and its children."""
     names = [str(folder) for folder in folders]
     sys.path[:0] = names
@@ -40,15 +40,15 @@ def _importable(*folders: Path) -> None:
     os.environ["PYTHONPATH"] = os.pathsep.join([*names, inherited] if inherited else names)
 
 
-_importable(_collections_path(), TESTS)
+_prepend_import_path(_collections_path(), TESTS)
 
 # Importing an installed copy of the collection would silently test the wrong code.
-_found = {
+_import_paths = {
     Path(entry).resolve() for entry in importlib.import_module("ansible_collections.custodes.security_dr").__path__
 }
-if _found != {ROOT}:
+if _import_paths != {ROOT}:
     raise pytest.UsageError(
-        f"ansible_collections.custodes.security_dr is imported from {sorted(map(str, _found))}, not from {ROOT}"
+        f"ansible_collections.custodes.security_dr is imported from {sorted(map(str, _import_paths))}, not from {ROOT}"
     )
 
 

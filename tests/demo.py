@@ -107,31 +107,31 @@ def publish(folder: Path) -> None:
             shutil.copy(file, PAGE.with_suffix(file.suffix))
 
 
-def prove(lab: Lab, cluster: VaultCluster, root_token: str, seeded: Seed) -> list[str]:
+def verify_secrets(lab: Lab, cluster: VaultCluster, root_token: str, seeded: Seed) -> list[str]:
     """Read the data from before the disaster with a token of the lost cluster.
 
     Raises:
         LabError: a secret is missing or has changed.
     """
     for node in cluster.nodes:
-        answer = node.request("GET", seeded.canary.replace("secret/", "secret/data/"), token=root_token)
-        if not answer.ok or answer.json()["data"]["data"] != seeded.value:
-            raise LabError(f"{node.address} answered {answer.status_code} to {seeded.canary}: {answer.text[:300]}")
+        response = node.request("GET", seeded.canary.replace("secret/", "secret/data/"), token=root_token)
+        if not response.ok or response.json()["data"]["data"] != seeded.value:
+            raise LabError(f"{node.address} answered {response.status_code} to {seeded.canary}: {response.text[:300]}")
     proofs = [f"{seeded.canary} has the same value as before the disaster on each of {len(cluster.nodes)} nodes"]
     for path in seeded.dynamic_canaries:
-        issued = cluster.client(token=root_token).read(path)["data"]
-        lab.postgres.query("SELECT 1", user=issued["username"], password=issued["password"])
+        credentials = cluster.client(token=root_token).read(path)["data"]
+        lab.postgres.query("SELECT 1", user=credentials["username"], password=credentials["password"])
         proofs.append(f"{path} issued a user that PostgreSQL accepted")
     return proofs
 
 
 def summary(record: dict[str, Any], proofs: list[str]) -> list[str]:
     """Return the result in a few lines."""
-    static = sorted({one["path"] for one in record["secrets"] if one["kind"] != "dynamic"})
+    static = sorted({secret["path"] for secret in record["secrets"] if secret["kind"] != "dynamic"})
     snapshot = record["snapshot"]
     rows = [
-        ("Readable again after", against_objective(record, "rto")),
-        ("Age of the snapshot", against_objective(record, "rpo")),
+        ("Readable again after", format_with_objective(record, "rto")),
+        ("Age of the snapshot", format_with_objective(record, "rpo")),
         ("Snapshot", f"{snapshot['store']}/{Path(snapshot['path']).name}, verified"),
         ("Canaries read", f"{', '.join(static)} on each of {len(record['nodes'])} nodes"),
         ("Tolerates the loss of a node", {True: "yes", False: "not yet", None: "not known"}[record["redundant"]]),
@@ -141,7 +141,7 @@ def summary(record: dict[str, Any], proofs: list[str]) -> list[str]:
     return table(rows)
 
 
-def against_objective(record: dict[str, Any], name: str) -> str:
+def format_with_objective(record: dict[str, Any], name: str) -> str:
     """Return a time of the record and its objective."""
     met = {True: "met", False: "MISSED", None: "not measured"}[record[f"{name}_met"]]
     return f"{duration(record[f'{name}_seconds'])} (objective {duration(record[f'{name}_objective_seconds'])}: {met})"
@@ -161,7 +161,7 @@ def demo(lab: Lab, progress: Progress) -> None:
     record = recover(lab, progress, inventory, seeded, store)
     progress.part("Read secrets with a token that the lost cluster had issued")
     with progress.task("Read a secret from every node"):
-        proofs = prove(lab, cluster, root_token, seeded)
+        proofs = verify_secrets(lab, cluster, root_token, seeded)
     progress.part("Result")
     for line in summary(record, proofs):
         progress.line(line)
@@ -176,8 +176,8 @@ def main(arguments: list[str]) -> int:
     # If the demo fails, the page of an earlier run must not remain.
     shutil.rmtree(OUTPUT, ignore_errors=True)
     try:
-        found = server(progress=progress.note)
-        progress.line(f"This demo runs {found.description}")
+        vault_server = server(progress=progress.note)
+        progress.line(f"This demo runs {vault_server.description}")
         progress.line(
             "Another server: make demo VAULT_BIN=/path/to/vault-or-bao. All output of Ansible: make demo V=1."
         )

@@ -38,20 +38,20 @@ def drill(lab: Lab, progress: Progress) -> None:
         progress.part("Drill: stop each server in turn, and measure what still works")
         started = time.monotonic()
         progress.play(site.drill_playbook())
-        took = time.monotonic() - started
+        elapsed = time.monotonic() - started
     finally:
         site.stop()
         # Also keep the records of a failed drill.
         if site.records.exists():
             shutil.copytree(site.records, OUTPUT, ignore=shutil.ignore_patterns("*.lock", "recovery-*"))
     newest = json.loads(max(OUTPUT.glob("drill-*.json")).read_text())
-    progress.part(f"Result: the drill took {took:.0f} s")
+    progress.part(f"Result: the drill took {elapsed:.0f} s")
     rows = [
         (
-            one["title"],
-            f"{one['verdict']}: {duration(one['measured'])} (at most {duration(one['objective']['maximum'])})",
+            part["title"],
+            f"{part['verdict']}: {duration(part['measured'])} (at most {duration(part['objective']['maximum'])})",
         )
-        for one in newest["parts"]
+        for part in newest["parts"]
     ]
     for line in table(rows):
         progress.line(line)
@@ -68,8 +68,8 @@ def main(arguments: list[str]) -> int:
     # A failed drill must not leave the report of an earlier one.
     shutil.rmtree(OUTPUT, ignore_errors=True)
     try:
-        found = server(progress=progress.note)
-        progress.line(f"This drill runs {found.description}")
+        vault_server = server(progress=progress.note)
+        progress.line(f"This drill runs {vault_server.description}")
         progress.line(f"It stores logs in Loki: {loki_binary(progress=progress.note)}")
         progress.line(
             "Another server: make drill VAULT_BIN=/path/to/vault-or-bao. All of Ansible's output: make drill V=1."

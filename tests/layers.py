@@ -32,7 +32,7 @@ PYTHON = str(BIN / "python")
 Command = list[str]
 """A program and its arguments, run at the root of the checkout."""
 
-REASONS, REASON_LINES = 3, 9
+MAX_REASONS, REASON_LINES = 3, 9
 """Number of failures of a layer that are repeated after the table, and number of lines for each."""
 
 CPU_TIME = str(TESTS / "tools" / "cpu_time.py")
@@ -44,14 +44,14 @@ STOP_GRACE = 20.0
 """Seconds between the signals SIGINT, SIGTERM and SIGKILL to a layer that has to stop."""
 
 
-def _present(*names: str) -> list[str]:
+def _filter_existing(*names: str) -> list[str]:
     """Return the names of the packages and modules that exist under tests/."""
     return [name for name in names if (TESTS / name).is_dir() or (TESTS / f"{name}.py").is_file()]
 
 
 def _lint() -> list[Command]:
-    packages = ["ansible_collections.custodes.security_dr.plugins", *_present("lab", "tools", "benchmarks")]
-    modules = _present("layers", "conftest", "demo", "drill")
+    packages = ["ansible_collections.custodes.security_dr.plugins", *_filter_existing("lab", "tools", "benchmarks")]
+    modules = _filter_existing("layers", "conftest", "demo", "drill")
     return [
         ["ruff", "check", "."],
         ["ruff", "format", "--check", "."],
@@ -76,8 +76,8 @@ def _integration(marked: str) -> list[Command]:
 
 
 def _molecule(*, vault: bool) -> list[Command]:
-    found = sorted(path.parent.name for path in (ROOT / "molecule").glob("*/molecule.yml"))
-    return [[PYTHON, "-m", "lab.molecule", "test", name] for name in found if (name == "default") is vault]
+    scenarios = sorted(path.parent.name for path in (ROOT / "molecule").glob("*/molecule.yml"))
+    return [[PYTHON, "-m", "lab.molecule", "test", name] for name in scenarios if (name == "default") is vault]
 
 
 LAYERS: dict[str, Callable[[], list[Command]]] = {
@@ -115,7 +115,7 @@ SERVERS = {
 """Server that each layer uses, see `lab.binaries.server`."""
 
 # There are more lanes than cores, because a lane mostly waits for servers and hosts. Layers that need only CPU time run
-# at a lower priority, see `POLITE`. With empty caches, the last lane builds the servers. Benchmarks are not included:
+# with nice, see `LOW_PRIORITY`. With empty caches, the last lane builds the servers. Benchmarks are not included:
 # `make bench` needs an idle machine.
 LANES: list[list[str]] = [
     ["openbao", "integration"],
@@ -124,7 +124,7 @@ LANES: list[list[str]] = [
     ["unit", "lint", "sanity", "integration-vault"],
     ["loki", "step-ca", "vault"],
 ]
-POLITE = {"unit", "lint", "sanity", "loki", "step-ca", "vault"}
+LOW_PRIORITY = {"unit", "lint", "sanity", "loki", "step-ca", "vault"}
 
 
 @dataclass
@@ -155,14 +155,16 @@ class Outcome:
     def reasons(self) -> list[str]:
         """Return the lines of the last failures. They are printed at the end, as CI may show only the end of a log."""
         failures = re.compile(r"fatal: \[|^FAILED |^ERROR |^E  |: error: |exit code \d+: ")
-        marked = [number for number, line in enumerate(self.output) if failures.search(line)]
-        shown = sorted({number + more for number in marked[-REASONS:] for more in range(REASON_LINES)})
-        return [self.output[number][:300] for number in shown if number < len(self.output)]
+        failure_lines = [number for number, line in enumerate(self.output) if failures.search(line)]
+        line_numbers = sorted(
+            {number + offset for number in failure_lines[-MAX_REASONS:] for offset in range(REASON_LINES)}
+        )
+        return [self.output[number][:300] for number in line_numbers if number < len(self.output)]
 
     def skipped(self) -> int:
         """Return the number of tests or scenarios that pytest, ansible-test or the lab skipped."""
-        counted = re.search(r"(\d+) skipped", self.summary())
-        return int(counted.group(1)) if counted else 0
+        match = re.search(r"(\d+) skipped", self.summary())
+        return int(match.group(1)) if match else 0
 
 
 class Runner:
@@ -186,7 +188,7 @@ class Runner:
             outcome.result = "failed"
         for command in commands:
             self._write(outcome, "+ " + " ".join(command).replace(f"{ROOT}/", ""), marked=marked)
-            code = self._execute(command, outcome, marked=marked, polite=marked and layer in POLITE)
+            code = self._execute(command, outcome, marked=marked, polite=marked and layer in LOW_PRIORITY)
             if code != 0:
                 self._write(outcome, f"exit code {code}: {Path(command[0]).name}", marked=marked)
                 outcome.result = "failed"
@@ -224,8 +226,8 @@ class Runner:
             for line in process.stdout or ():
                 self._write(outcome, line.rstrip("\n"), marked=True)
             code = process.wait()
-            with os.fdopen(cpu) as spent:
-                outcome.cpu += float(spent.read() or 0)
+            with os.fdopen(cpu) as cpu_file:
+                outcome.cpu += float(cpu_file.read() or 0)
             return code
         finally:
             # After an interrupt the process may still run, and `stop` has to find it.
@@ -280,15 +282,15 @@ def run_named(runner: Runner, layers: list[str]) -> bool:
 def run_all(runner: Runner) -> bool:
     """Run every layer of LANES and print the table. Return True if all passed."""
     started = time.monotonic()
-    ended = {layer: threading.Event() for layers in LANES for layer in layers}
-    outcomes = {layer: Outcome(layer, "not run") for layer in ended}
+    done_events = {layer: threading.Event() for layers in LANES for layer in layers}
+    outcomes = {layer: Outcome(layer, "not run") for layer in done_events}
 
     def lane(layers: list[str]) -> None:
         try:
             for layer in layers:
                 needs = NEEDS.get(layer, ())
                 for needed in needs:
-                    ended[needed].wait()
+                    done_events[needed].wait()
                 missing = [needed for needed in needs if outcomes[needed].result != "ok"]
                 if missing:
                     outcomes[layer].output = [
@@ -296,11 +298,11 @@ def run_all(runner: Runner) -> bool:
                     ]
                 else:
                     outcomes[layer] = runner.run(layer, marked=True)
-                ended[layer].set()
+                done_events[layer].set()
         finally:
             # Even after an exception, because layers that need one of these would wait forever.
             for layer in layers:
-                ended[layer].set()
+                done_events[layer].set()
 
     lanes = [threading.Thread(target=lane, args=(layers,), daemon=True) for layers in LANES]
     for thread in lanes:
@@ -316,8 +318,8 @@ def run_all(runner: Runner) -> bool:
             )
     print(f"\n{'layer':<17} {'result':<8} {'seconds':>8} {'CPU min':>8}  summary")
     for outcome in ordered:
-        spent = f"{outcome.seconds:>8.1f} {outcome.cpu / 60:>8.1f}"
-        print(f"{outcome.layer:<17} {outcome.result:<8} {spent}  {outcome.summary()}".rstrip())
+        timings = f"{outcome.seconds:>8.1f} {outcome.cpu / 60:>8.1f}"
+        print(f"{outcome.layer:<17} {outcome.result:<8} {timings}  {outcome.summary()}".rstrip())
     cpu = sum(outcome.cpu for outcome in ordered)
     skipped = sum(outcome.skipped() for outcome in ordered)
     print(

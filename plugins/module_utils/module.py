@@ -83,10 +83,10 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
     """
 
     def __init__(self, argument_spec: Mapping[str, Any], login: bool = True, vault: bool = True, **kwargs: Any) -> None:
-        shared = {**(CONNECTION_SPEC if vault else {}), **(AUTH_SPEC if login and vault else {})}
-        super().__init__(argument_spec={**shared, **argument_spec}, supports_check_mode=True, **kwargs)
-        if empty := self._empty or empty_items(self.argument_spec, self.params):
-            self.fail_json(msg=empty, error_type="OptionError")
+        shared_spec = {**(CONNECTION_SPEC if vault else {}), **(AUTH_SPEC if login and vault else {})}
+        super().__init__(argument_spec={**shared_spec, **argument_spec}, supports_check_mode=True, **kwargs)
+        if message := self._empty or empty_items(self.argument_spec, self.params):
+            self.fail_json(msg=message, error_type="OptionError")
         if vault:
             self.need_hvac()
 

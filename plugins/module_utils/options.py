@@ -12,7 +12,7 @@ MAY_BE_EMPTY = frozenset({"namespace"})
 """Options for which the empty string is a valid value, such as the root namespace."""
 
 
-def empty_options(spec: Mapping[str, Mapping[str, Any]], given: Mapping[str, Any]) -> str | None:
+def empty_options(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str, Any]) -> str | None:
     """Return an error message if an option is set but empty, otherwise None.
 
     An empty value is almost always caused by an empty variable. If the module ignored it, it would use the token from
@@ -20,14 +20,14 @@ def empty_options(spec: Mapping[str, Mapping[str, Any]], given: Mapping[str, Any
 
     Args:
         spec: an argument spec. An option may be empty if its default is the empty string.
-        given: the options of the task, without defaults and fallbacks.
+        params: the options of the task, without defaults and fallbacks.
     """
-    found = list(_empty(spec, given, ""))
-    if not found:
+    empty_names = list(_find_empty_options(spec, params, ""))
+    if not empty_names:
         return None
     return (
-        f"Cannot run the task: {', '.join(found)} {'is' if len(found) == 1 else 'are'} set but empty. Nothing was "
-        "changed. Set a value, or omit the option, for example with the default(omit, true) filter."
+        f"Cannot run the task: {', '.join(empty_names)} {'is' if len(empty_names) == 1 else 'are'} set but empty. "
+        "Nothing was changed. Set a value, or omit the option, for example with the default(omit, true) filter."
     )
 
 
@@ -40,21 +40,21 @@ def empty_items(spec: Mapping[str, Mapping[str, Any]], values: Mapping[str, Any]
     return empty_options(spec, {name: [item for item in lists[name] if isinstance(item, str)] for name in lists})
 
 
-def _empty(spec: Mapping[str, Mapping[str, Any]], given: Mapping[str, Any], prefix: str) -> Iterator[str]:
+def _find_empty_options(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str, Any], prefix: str) -> Iterator[str]:
     for option, rules in spec.items():
         if option in MAY_BE_EMPTY or rules.get("default") == "":
             continue
         for name in (option, *rules.get("aliases", ())):
-            if name in given:
-                yield from _empty_values(rules, given[name], f"{prefix}{name}")
+            if name in params:
+                yield from _find_empty_values(rules, params[name], f"{prefix}{name}")
 
 
-def _empty_values(rules: Mapping[str, Any], value: Any, name: str) -> Iterator[str]:
+def _find_empty_values(rules: Mapping[str, Any], value: Any, name: str) -> Iterator[str]:
     nested = rules.get("options")
     if value is None or (isinstance(value, str) and not value.strip()):
         yield name
     elif isinstance(value, list):
         for number, item in enumerate(value):
-            yield from _empty_values({"options": nested}, item, f"{name}[{number}]")
+            yield from _find_empty_values({"options": nested}, item, f"{name}[{number}]")
     elif nested and isinstance(value, Mapping):
-        yield from _empty(nested, value, f"{name}.")
+        yield from _find_empty_options(nested, value, f"{name}.")

@@ -26,7 +26,7 @@ from pathlib import Path
 from benchmarks._measure import HEADER, RESULTS, Row, read_row
 
 FOLDER = Path(__file__).parent
-GRACE = 15.0
+STOP_GRACE_SECONDS = 15.0
 """Seconds that an interrupted benchmark has to stop its servers."""
 
 
@@ -49,7 +49,7 @@ class Result:
 def execute(name: str, results: Path) -> Result:
     """Run one benchmark, and print its output. On KeyboardInterrupt, stop it first."""
     print(f"\n+ python -m benchmarks.{name}", flush=True)
-    began = time.monotonic()
+    start_time = time.monotonic()
     process = subprocess.Popen(
         [sys.executable, "-m", f"benchmarks.{name}"],
         env={**os.environ, RESULTS: str(results)},
@@ -62,13 +62,13 @@ def execute(name: str, results: Path) -> Result:
         # The benchmark stops its servers.
         os.killpg(process.pid, signal.SIGINT)
         try:
-            process.wait(GRACE)
+            process.wait(STOP_GRACE_SECONDS)
         except subprocess.TimeoutExpired:
             os.killpg(process.pid, signal.SIGKILL)
         raise
     result = read(name, results)
     if code not in (0, 1) or (code == 1 and not result.problems) or not (result.rows or result.failure):
-        seconds = time.monotonic() - began
+        seconds = time.monotonic() - start_time
         result.failure = f"it ended with exit status {code} after {seconds:.0f} s; the reason is in its output above"
     return result
 
@@ -87,17 +87,17 @@ def read(name: str, results: Path) -> Result:
     return result
 
 
-def table(results: Sequence[Result]) -> str:
+def format_table(results: Sequence[Result]) -> str:
     """Return a Markdown table of all rows."""
     lines = [HEADER, *(row.cells() for result in results for row in result.rows)]
     widths = [max(len(line[column]) for line in lines) for column in range(len(HEADER))]
-    shown = [
+    table_lines = [
         "| " + " | ".join(cell.ljust(width) for cell, width in zip(line, widths, strict=True)) + " |" for line in lines
     ]
-    return "\n".join([shown[0], "|" + "|".join("-" * (width + 2) for width in widths) + "|", *shown[1:]])
+    return "\n".join([table_lines[0], "|" + "|".join("-" * (width + 2) for width in widths) + "|", *table_lines[1:]])
 
 
-def conditions(load_before: float) -> str:
+def describe_conditions(load_before: float) -> str:
     """Return the hardware, the Python version and the load during the measurements."""
     return (
         f"{os.cpu_count()} cores, {platform.system()} {platform.machine()}, Python {platform.python_version()}; load "
@@ -106,14 +106,14 @@ def conditions(load_before: float) -> str:
 
 
 def main(arguments: Sequence[str]) -> int:
-    found = sorted(path.stem for path in FOLDER.glob("[!_]*.py"))
-    unknown = [name for name in arguments if name not in found]
+    available = sorted(path.stem for path in FOLDER.glob("[!_]*.py"))
+    unknown = [name for name in arguments if name not in available]
     if unknown:
-        print(f"unknown: {', '.join(unknown)}. The benchmarks are: {', '.join(found)}", file=sys.stderr)
+        print(f"unknown: {', '.join(unknown)}. The benchmarks are: {', '.join(available)}", file=sys.stderr)
         return 2
     load, results, interrupted = os.getloadavg()[0], [], False
     with tempfile.TemporaryDirectory(prefix="custodes-benchmarks-") as folder:
-        for name in arguments or found:
+        for name in arguments or available:
             try:
                 results.append(execute(name, Path(folder, f"{name}.json")))
             except KeyboardInterrupt:
@@ -121,7 +121,7 @@ def main(arguments: Sequence[str]) -> int:
                 interrupted = True
                 break
     notes = [text for result in results for text in result.notes]
-    print(f"\n{table(results)}\n\n{conditions(load)}", *dict.fromkeys(notes), sep="\n")
+    print(f"\n{format_table(results)}\n\n{describe_conditions(load)}", *dict.fromkeys(notes), sep="\n")
     problems = [problem for result in results for problem in result.problems]
     rows = [row for result in results for row in result.rows if row.goal is not None]
     print(

@@ -28,7 +28,7 @@ RESULTS = "BENCHMARK_RESULTS"
 """Environment variable with the file that `python -m benchmarks` reads the results from, one JSON object per line."""
 TIMEOUT = 600.0
 """Seconds after which a command is killed."""
-LAST_LINES = 40
+OUTPUT_TAIL_LINES = 40
 """Lines of the output of a failed command that the error shows."""
 
 
@@ -60,8 +60,8 @@ class Cost:
         )
 
     def __str__(self) -> str:
-        shown = ((self.seconds, "s"), (self.cpu, "s of CPU"), (self.mib, "MiB"))
-        return ", ".join(f"{_figure(value)} {unit}" for value, unit in shown if value is not None)
+        measurements = ((self.seconds, "s"), (self.cpu, "s of CPU"), (self.mib, "MiB"))
+        return ", ".join(f"{_format_number(value)} {unit}" for value, unit in measurements if value is not None)
 
 
 @dataclass(frozen=True)
@@ -112,13 +112,13 @@ class Row:
         goal = "" if self.goal is None else f"{'≥' if self.least else '≤'} {self.goal:g} {self.unit}"
         verdict = "" if self.goal is None else "met" if self.met else "MISSED"
         costs = [str(cost) if cost else "" for cost in (self.ours, self.theirs)]
-        return [self.what, f"{_figure(self.value)} {self.unit}", goal, verdict, *costs]
+        return [self.what, f"{_format_number(self.value)} {self.unit}", goal, verdict, *costs]
 
     def line(self) -> str:
         """Return the row as one line of text."""
         what, result, goal, verdict, ours, theirs = self.cells()
-        against = f" ({ours}{' against ' if theirs else ''}{theirs})" if ours or theirs else ""
-        return f"{what}: {result}{f' (goal {goal}: {verdict})' if goal else ''}{against}"
+        comparison = f" ({ours}{' against ' if theirs else ''}{theirs})" if ours or theirs else ""
+        return f"{what}: {result}{f' (goal {goal}: {verdict})' if goal else ''}{comparison}"
 
 
 HEADER = ["what", "result", "goal", "", "ours", "without the collection"]
@@ -168,28 +168,28 @@ def run(
         start_new_session=True,
     )
     peak = [0.0]
-    watcher = threading.Thread(target=_watch, args=(process, peak))
+    watcher = threading.Thread(target=_track_peak_memory, args=(process, peak))
     watcher.start()
     try:
-        output, late = process.communicate(timeout=timeout)[0], False
+        output, timed_out = process.communicate(timeout=timeout)[0], False
     except subprocess.TimeoutExpired:
         _kill(process)
-        output, late = process.communicate()[0], True
+        output, timed_out = process.communicate()[0], True
     except BaseException:
         _kill(process)
         raise
     seconds, after = time.perf_counter() - start, resource.getrusage(resource.RUSAGE_CHILDREN)
     watcher.join()
-    if late or process.returncode != 0:
-        how = f"was killed after {timeout:g} s" if late else f"ended with exit status {process.returncode}"
-        raise BenchmarkError(failure(name, how, seconds, output))
+    if timed_out or process.returncode != 0:
+        reason = f"was killed after {timeout:g} s" if timed_out else f"ended with exit status {process.returncode}"
+        raise BenchmarkError(failure(name, reason, seconds, output))
     cpu = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
     return Run(seconds, cpu, peak[0], output)
 
 
 def failure(name: str, how: str, seconds: float, output: str) -> str:
     """Return the error message for a failed command, with its duration and the end of its output."""
-    lines = output.splitlines()[-LAST_LINES:] or ["(none)"]
+    lines = output.splitlines()[-OUTPUT_TAIL_LINES:] or ["(none)"]
     return f"{name} {how} ({seconds:.1f} s). The end of its output:\n" + "".join(f"  {line}\n" for line in lines)
 
 
@@ -198,7 +198,7 @@ def _kill(process: subprocess.Popen[str]) -> None:
         os.killpg(process.pid, signal.SIGKILL)
 
 
-def _watch(process: subprocess.Popen[str], peak: list[float]) -> None:
+def _track_peak_memory(process: subprocess.Popen[str], peak: list[float]) -> None:
     # ru_maxrss of the child is unsuitable: it includes the memory of the parent at the fork.
     while process.poll() is None:
         with contextlib.suppress(OSError):
@@ -255,7 +255,7 @@ def read_row(fields: Mapping[str, Any]) -> Row:
     return Row(**{**fields, **costs})
 
 
-def _figure(value: float) -> str:
+def _format_number(value: float) -> str:
     """Return a number with at least two significant digits."""
-    digits = next((digits for digits, least in enumerate((99.5, 9.95, 0.0995)) if value >= least), 3)
+    digits = next((digits for digits, threshold in enumerate((99.5, 9.95, 0.0995)) if value >= threshold), 3)
     return f"{value:.{digits}f}"

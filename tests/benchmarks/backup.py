@@ -37,17 +37,17 @@ SHELL_GOAL = 0.75
 GET_GOAL = 1.25
 RSS_GOAL = 96.0
 OBJECTS, OBJECTS_GOAL = 10_000, 5.0
-SMALL = 64
+SMALL_MIB = 64
 RUNS = 3
 BUCKET = "backup"
 
-OURS = """
+BACKUP_SCRIPT = """
 import json, sys
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import run_job
 report = run_job(json.load(open(sys.argv[1])), {})
 print(json.dumps(report.to_dict()))
 """
-CRON = """set -eu
+CRON_SCRIPT = """set -eu
 umask 077
 "$1" operator raft snapshot save "$2"
 if [ -n "$OPENBAO" ]; then gzip --test "$2"; else "$1" operator raft snapshot inspect "$2" >/dev/null; fi
@@ -74,7 +74,7 @@ def destination(lab: Lab, prefix: str) -> dict[str, Any]:
     }
 
 
-def ours(lab: Lab, cluster: VaultCluster) -> Run:
+def run_backup(lab: Lab, cluster: VaultCluster) -> Run:
     """Run a backup like the agent does, in its own process and with a configuration file."""
     config = {
         "vault": {"url": cluster.leader().address, "ca_cert": str(cluster.ca_file), "token": cluster.root_token},
@@ -86,14 +86,14 @@ def ours(lab: Lab, cluster: VaultCluster) -> Run:
     file = lab.folder / "config.json"
     file.unlink(missing_ok=True)
     write_private(file, json.dumps(config).encode())
-    done = run([sys.executable, "-c", OURS, str(file)])
-    report = json.loads(done.output)
+    result = run([sys.executable, "-c", BACKUP_SCRIPT, str(file)])
+    report = json.loads(result.output)
     if report["result"] != "success" or report["destinations"][0]["proof"] != "checksum":
         raise BenchmarkError(f"the backup failed: {report}")
-    return done
+    return result
 
 
-def cron(lab: Lab, cluster: VaultCluster) -> Run:
+def run_cron_job(lab: Lab, cluster: VaultCluster) -> Run:
     """Run the three steps of the cron job."""
     env = {
         **lab.moto.environment,
@@ -104,11 +104,11 @@ def cron(lab: Lab, cluster: VaultCluster) -> Run:
     }
     snapshot = lab.folder / "cron.snap"
     snapshot.unlink(missing_ok=True)
-    words = [str(vault_binary()), str(snapshot), sys.executable, BUCKET, lab.moto.key_id]
-    return run(["sh", "-c", CRON, "sh", *words], env)
+    arguments = [str(vault_binary()), str(snapshot), sys.executable, BUCKET, lab.moto.key_id]
+    return run(["sh", "-c", CRON_SCRIPT, "sh", *arguments], env)
 
 
-def get(cluster: VaultCluster, folder: Path) -> Run:
+def run_curl(cluster: VaultCluster, folder: Path) -> Run:
     """Download a snapshot with curl. The token is in a file, so it is not in the process list."""
     header = folder / "header"
     header.unlink(missing_ok=True)
@@ -119,7 +119,9 @@ def get(cluster: VaultCluster, folder: Path) -> Run:
 
 def compare(lab: Lab, cluster: VaultCluster) -> list[tuple[Run, Run, Run]]:
     """Run the backup, the cron job and the plain download alternately."""
-    return [(ours(lab, cluster), cron(lab, cluster), get(cluster, lab.folder)) for _unused in range(RUNS)]
+    return [
+        (run_backup(lab, cluster), run_cron_job(lab, cluster), run_curl(cluster, lab.folder)) for _unused in range(RUNS)
+    ]
 
 
 def put_many(lab: Lab) -> datetime:
@@ -137,7 +139,7 @@ def put_many(lab: Lab) -> datetime:
     return now
 
 
-def retention(lab: Lab, now: datetime) -> Cost:
+def time_retention(lab: Lab, now: datetime) -> Cost:
     """Return the cost of listing the objects of `put_many` and planning their retention."""
     start, cpu = time.perf_counter(), time.process_time()
     store = open_store(destination(lab, "many"))
@@ -150,28 +152,30 @@ def retention(lab: Lab, now: datetime) -> Cost:
     return cost
 
 
-def listing(lab: Lab) -> Cost:
+def time_listing(lab: Lab) -> Cost:
     """Return the cost of the simplest script: list the objects with boto3."""
     start, cpu = time.perf_counter(), time.process_time()
     pages = lab.moto.s3().get_paginator("list_objects_v2").paginate(Bucket=BUCKET, Prefix="many/", Delimiter="/")
-    found = sum(len(page["Contents"]) for page in pages)
+    object_count = sum(len(page["Contents"]) for page in pages)
     cost = Cost(time.perf_counter() - start, time.process_time() - cpu)
-    if found != OBJECTS:
-        raise BenchmarkError(f"boto3 lists {found} of {OBJECTS} objects")
+    if object_count != OBJECTS:
+        raise BenchmarkError(f"boto3 lists {object_count} of {OBJECTS} objects")
     return cost
 
 
 def measure_retention(lab: Lab) -> Iterator[Row]:
     now = put_many(lab)
-    pairs = [(retention(lab, now), listing(lab)) for _unused in range(RUNS)]
-    own, other = (
+    pairs = [(time_retention(lab, now), time_listing(lab)) for _unused in range(RUNS)]
+    backup, baseline = (
         Cost(*(statistics.median(getattr(pair[side], name) for pair in pairs) for name in ("seconds", "cpu")))
         for side in (0, 1)
     )
-    what = f"listing {OBJECTS} objects and planning the retention"
-    yield Row(f"{what}, beside boto3's listing alone", own.seconds or 0, "s", OBJECTS_GOAL, ours=own, theirs=other)
-    ratio_of = statistics.median((pair[0].seconds or 0) / (pair[1].seconds or 1) for pair in pairs)
-    yield Row("the same as a ratio", ratio_of, "x")
+    label = f"listing {OBJECTS} objects and planning the retention"
+    yield Row(
+        f"{label}, beside boto3's listing alone", backup.seconds or 0, "s", OBJECTS_GOAL, ours=backup, theirs=baseline
+    )
+    median_ratio = statistics.median((pair[0].seconds or 0) / (pair[1].seconds or 1) for pair in pairs)
+    yield Row("the same as a ratio", median_ratio, "x")
 
 
 def measure(mebibytes: int) -> Iterator[Row]:
@@ -182,17 +186,17 @@ def measure(mebibytes: int) -> Iterator[Row]:
         cluster = lab.cluster(nodes=1)
         cluster.initialize()
         seed(cluster)
-        fill(cluster, SMALL)
+        fill(cluster, SMALL_MIB)
         small = compare(lab, cluster)
         fill(cluster, mebibytes)
         large = compare(lab, cluster)
-    what = f"backup of {mebibytes} MiB to S3"
-    by_job = ratio(f"{what} vs save, inspect, upload", [(own, job) for own, job, _get in large], SHELL_GOAL)
-    yield by_job
-    yield cpu_ratio(by_job)
-    yield ratio(f"{what} vs curl to /dev/null", [(own, bare) for own, _job, bare in large], GET_GOAL)
-    peak = max(own.peak_mib for own, _job, _get in [*small, *large])
-    yield Row(f"backup, peak memory at {SMALL} and {mebibytes} MiB", peak, "MiB", RSS_GOAL)
+    label = f"backup of {mebibytes} MiB to S3"
+    cron_ratio = ratio(f"{label} vs save, inspect, upload", [(backup, job) for backup, job, _get in large], SHELL_GOAL)
+    yield cron_ratio
+    yield cpu_ratio(cron_ratio)
+    yield ratio(f"{label} vs curl to /dev/null", [(backup, curl) for backup, _job, curl in large], GET_GOAL)
+    peak = max(backup.peak_mib for backup, _job, _get in [*small, *large])
+    yield Row(f"backup, peak memory at {SMALL_MIB} and {mebibytes} MiB", peak, "MiB", RSS_GOAL)
 
 
 if __name__ == "__main__":

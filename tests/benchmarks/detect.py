@@ -38,14 +38,14 @@ RUNS = 31
 PROCESSES = 400
 MANY_PROCESSES, MANY_LISTENERS = 5000, 2000
 SCRIPT = Path(__file__).with_name("detect.sh")
-ISOLATED = ["-I", "-S"]
+ISOLATION_FLAGS = ["-I", "-S"]
 NAMESPACE = ["unshare", "--pid", "--fork", "--mount-proc", "--kill-child"]
-INSIDE = "BENCHMARK_IN_NAMESPACE"
+IN_NAMESPACE_VARIABLE = "BENCHMARK_IN_NAMESPACE"
 """Environment variable of the process in the namespace."""
 
 # Prints the peak memory of the scan and of each of its child processes when they end. ru_maxrss is unsuitable: it
 # includes the memory of the parent at the fork.
-_PEAK = """
+_PEAK_MEMORY_SCRIPT = """
 import os, runpy, sys
 end = os._exit
 def exit_with_peak(code):
@@ -56,7 +56,7 @@ os._exit = exit_with_peak
 sys.argv = sys.argv[1:]
 runpy.run_path(sys.argv[0], run_name="__main__")
 """
-_MANY = """
+_LARGE_SCAN_SCRIPT = """
 import datetime, resource, sys
 sys.path.insert(0, sys.argv[1])
 from custodes.detection import listeners, processes, procfs
@@ -83,7 +83,7 @@ def host_python() -> str:
 def busy_host(folder: Path) -> Iterator[None]:
     """Start sleeping processes until the host has PROCESSES processes, and stop them at the end."""
     sleep = shutil.which("sleep") or "sleep"
-    existing = sum(one.name.isdigit() for one in Path("/proc").iterdir())
+    existing = sum(entry.name.isdigit() for entry in Path("/proc").iterdir())
     with (folder / "sleepers.log").open("wb") as log:
         sleepers = [
             spawn([sleep, "3600"], log, env={"PATH": os.defpath}, cwd=folder) for _unused in range(existing, PROCESSES)
@@ -97,7 +97,7 @@ def busy_host(folder: Path) -> Iterator[None]:
             sleeper.wait()
 
 
-def config(folder: Path, server: str, ca_file: Path) -> Path:
+def write_config(folder: Path, server: str, ca_file: Path) -> Path:
     """Write the configuration file of the agent, and return its path."""
     file = folder / "detect.json"
     content = {
@@ -117,13 +117,13 @@ def config(folder: Path, server: str, ca_file: Path) -> Path:
     return file
 
 
-def side_by_side(folder: Path, agent: Path) -> Iterator[Row]:
+def compare_with_script(folder: Path, agent: Path) -> Iterator[Row]:
     """Run the scan and the script alternately."""
     authority = Authority(folder / "pki")
     with Receiver(certificate=authority.issue("server")) as server, busy_host(folder):
         server.answer("v1/sys/health", body={"initialized": True, "sealed": False, "standby": False})
         server.answer("ready")
-        file = config(folder, server.https, authority.ca_file)
+        file = write_config(folder, server.https, authority.ca_file)
         arguments = [str(agent), "detect", "--run", "--config", str(file)]
         baseline = folder / "baseline"
         baseline.touch()
@@ -141,7 +141,7 @@ def side_by_side(folder: Path, agent: Path) -> Iterator[Row]:
             pairs.append((run(arguments), script or run(["sh", str(SCRIPT)], environment)))
         # The first pair does not count: it writes the baseline, and the caches of Python and of the kernel are cold.
         del pairs[0]
-        lines = run([host_python(), *ISOLATED, "-c", _PEAK, *arguments]).output.splitlines()
+        lines = run([host_python(), *ISOLATION_FLAGS, "-c", _PEAK_MEMORY_SCRIPT, *arguments]).output.splitlines()
         peaks = [int(line.split()[1]) / 1024 for line in lines if line.startswith("PEAK ")]
     row = ratio(f"scan of a host with {PROCESSES} processes vs a shell script", pairs, RATIO_GOAL)
     yield row
@@ -149,15 +149,18 @@ def side_by_side(folder: Path, agent: Path) -> Iterator[Row]:
     yield Row(f"scan, peak memory of the largest of its {len(peaks)} processes", max(peaks), "MiB", RSS_GOAL)
 
 
-def many(folder: Path, agent: Path) -> Iterator[Row]:
+def measure_large_host(folder: Path, agent: Path) -> Iterator[Row]:
     """Run the scanners on a simulated /proc."""
     proc = folder / "proc"
     make_proc(proc)
-    results = [run([host_python(), *ISOLATED, "-c", _MANY, str(agent), str(proc)]).output.split() for _one in range(3)]
+    results = [
+        run([host_python(), *ISOLATION_FLAGS, "-c", _LARGE_SCAN_SCRIPT, str(agent), str(proc)]).output.split()
+        for _unused in range(3)
+    ]
     seconds = statistics.median(float(row[0]) for row in results)
-    findings, blind = tuple(map(int, results[0][1:3])), tuple(map(int, results[0][3:5]))
-    if findings != (0, MANY_LISTENERS) or any(blind):
-        raise BenchmarkError(f"processes and listeners have {findings} findings and {blind} blind spots")
+    findings, blind_spots = tuple(map(int, results[0][1:3])), tuple(map(int, results[0][3:5]))
+    if findings != (0, MANY_LISTENERS) or any(blind_spots):
+        raise BenchmarkError(f"processes and listeners have {findings} findings and {blind_spots} blind spots")
     yield Row(f"scan of {MANY_PROCESSES} processes and {MANY_LISTENERS} listeners", seconds, "s of CPU", CPU_GOAL)
 
 
@@ -206,11 +209,11 @@ def make_proc(proc: Path) -> None:
 
 def enter_namespace() -> None:
     """Run this program again in its own PID namespace, and exit, if the user may create one."""
-    if INSIDE in os.environ:
+    if IN_NAMESPACE_VARIABLE in os.environ:
         return
     if os.geteuid() == 0 and subprocess.run([*NAMESPACE, "true"], check=False).returncode == 0:
         command = [*NAMESPACE, sys.executable, "-m", "benchmarks.detect"]
-        sys.exit(subprocess.run(command, env={**os.environ, INSIDE: "1"}, check=False).returncode)
+        sys.exit(subprocess.run(command, env={**os.environ, IN_NAMESPACE_VARIABLE: "1"}, check=False).returncode)
     note("detect: the results include other processes of this machine, because only root can create a PID namespace")
 
 
@@ -220,8 +223,8 @@ def measure() -> Iterator[Row]:
         agent = folder / "custodes"
         agent.write_bytes(zipapp.build(host_python()))
         agent.chmod(0o755)
-        yield from side_by_side(folder, agent)
-        yield from many(folder, agent)
+        yield from compare_with_script(folder, agent)
+        yield from measure_large_host(folder, agent)
 
 
 if __name__ == "__main__":

@@ -31,33 +31,33 @@ from lab.playbook import RESTART, Origin, make_origin
 
 RATIO_GOAL = 1.3
 SECONDS_GOAL = 60.0
-RUNS, MOST_ROUNDS = 3, 8
+RUNS, MAX_ROUNDS = 3, 8
 TIMEOUT = 300.0
 SCRIPT = Path(__file__).with_name("recover.sh")
-RESTARTED = "Restarting Vault on every node."
+RESTART_MESSAGE = "Restarting Vault on every node."
 """The message of the script when it restarts Vault."""
 
 
-def ours(origin: Origin, folder: Path) -> tuple[Run, float, bool]:
+def run_playbook(origin: Origin, folder: Path) -> tuple[Run, float, bool]:
     """Recover with the playbook.
 
     Returns: the run until the canaries are readable, the total seconds, and True if Vault was not restarted.
     """
     playbook = origin.playbook(folder, login=origin.seed.recovery, vault_recovery_dynamic_canaries=[])
-    began, before = time.time(), os.times()
+    start_time, before = time.time(), os.times()
     finished = playbook.run(timeout=TIMEOUT)
-    total, after = time.time() - began, os.times()
+    total, after = time.time() - start_time, os.times()
     if finished.rc != 0:
-        how = f"ended with exit status {finished.rc}"
-        raise BenchmarkError(failure("recover-vault.yml", how, total, finished.output))
+        reason = f"ended with exit status {finished.rc}"
+        raise BenchmarkError(failure("recover-vault.yml", reason, total, finished.output))
     steps = {step["name"]: step for step in finished.record["steps"]}
-    readable = steps["Read the canaries at every node"]
-    ended = datetime.fromisoformat(readable["started_at"]).timestamp() + readable["seconds"]
+    canary_step = steps["Read the canaries at every node"]
+    end_time = datetime.fromisoformat(canary_step["started_at"]).timestamp() + canary_step["seconds"]
     cpu = after.children_user + after.children_system - before.children_user - before.children_system
-    return Run(ended - began, cpu, 0.0, finished.output), total, RESTART not in steps
+    return Run(end_time - start_time, cpu, 0.0, finished.output), total, RESTART not in steps
 
 
-def theirs(origin: Origin, folder: Path) -> Run:
+def run_script(origin: Origin, folder: Path) -> Run:
     """Recover with the script. It reads the secret ID from a file."""
     secret_id = folder / "secret-id"
     write_private(secret_id, origin.seed.recovery.secret_id.encode())
@@ -80,7 +80,7 @@ def theirs(origin: Origin, folder: Path) -> Run:
     return run(["bash", str(SCRIPT)], environment, name="the shell script recover.sh", timeout=TIMEOUT)
 
 
-def fresh(lab: Lab, origin: Origin, name: str) -> Path:
+def reset_cluster(lab: Lab, origin: Origin, name: str) -> Path:
     """Delete the data of all nodes, start them, and return a private folder."""
     origin.cluster.wipe_and_start()
     folder = lab.folder / name
@@ -95,26 +95,26 @@ def measure() -> Iterator[Row]:
     with Lab() as lab:
         note(vault_version())
         origin = make_origin(lab, database=False, stabilization="10s")
-        while len(pairs) < RUNS and len(totals) < MOST_ROUNDS:
+        while len(pairs) < RUNS and len(totals) < MAX_ROUNDS:
             number = len(totals)
-            own, total, clean = ours(origin, fresh(lab, origin, f"ours-{number}"))
-            other = theirs(origin, fresh(lab, origin, f"script-{number}"))
+            playbook_run, total, clean = run_playbook(origin, reset_cluster(lab, origin, f"ours-{number}"))
+            script_run = run_script(origin, reset_cluster(lab, origin, f"script-{number}"))
             totals.append(total)
             restarts["recover-vault.yml"] += not clean
-            restarts["the script"] += RESTARTED in other.output
-            if clean and RESTARTED not in other.output:
-                pairs.append((own, other))
+            restarts["the script"] += RESTART_MESSAGE in script_run.output
+            if clean and RESTART_MESSAGE not in script_run.output:
+                pairs.append((playbook_run, script_run))
     for side, count in restarts.items():
         note(
             f"recover: {side} had to restart Vault in {count} of {len(totals)} runs (a node missed the change of keys)"
         )
-    what = "recover-vault.yml until it has ended, redundant and recorded"
-    yield Row(f"{what}, the slowest of {len(totals)}", max(totals), "s", SECONDS_GOAL)
-    yield Row(f"{what}, median", statistics.median(totals), "s")
+    label = "recover-vault.yml until it has ended, redundant and recorded"
+    yield Row(f"{label}, the slowest of {len(totals)}", max(totals), "s", SECONDS_GOAL)
+    yield Row(f"{label}, median", statistics.median(totals), "s")
     if len(pairs) < RUNS:
         raise BenchmarkError(f"only {len(pairs)} of {len(totals)} rounds went without a restart of Vault on both sides")
-    what = "recover-vault.yml, 3 nodes, until every node answers the canaries"
-    yield ratio(f"{what}, vs a shell script", pairs, RATIO_GOAL)
+    label = "recover-vault.yml, 3 nodes, until every node answers the canaries"
+    yield ratio(f"{label}, vs a shell script", pairs, RATIO_GOAL)
 
 
 if __name__ == "__main__":

@@ -22,7 +22,7 @@ from lab.drill_records import sample_records
 
 GOAL = 1.0  # seconds
 DRILLS, RUNS = 40, 5
-_OURS = """
+_REPORT_SCRIPT = """
 import sys, time
 from pathlib import Path
 began = time.perf_counter()
@@ -32,7 +32,7 @@ records = chain.read(Path(sys.argv[1]))
 Path(sys.argv[2]).write_text(html(records, chain.problems(records), "2026-12-01"))
 print(time.perf_counter() - began)
 """
-_PLAIN = """
+_BASELINE_SCRIPT = """
 import sys, time
 from pathlib import Path
 began = time.perf_counter()
@@ -49,19 +49,21 @@ def measure() -> Iterator[Row]:
         folder.mkdir()
         for file, record in sample_records(DRILLS):
             (folder / file).write_text(json.dumps(record))
-        ours, plain = [], []
+        report_runs, baseline_runs = [], []
         for _turn in range(RUNS):
-            ours.append(run([sys.executable, "-c", _OURS, str(folder), str(Path(name, "report.html"))]))
-            plain.append(run([sys.executable, "-c", _PLAIN, str(folder), str(Path(name, "text"))]))
+            report_runs.append(run([sys.executable, "-c", _REPORT_SCRIPT, str(folder), str(Path(name, "report.html"))]))
+            baseline_runs.append(run([sys.executable, "-c", _BASELINE_SCRIPT, str(folder), str(Path(name, "text"))]))
     # Excludes the start of Python, which is the same on both sides.
-    seconds, other = (statistics.median(float(one.output) for one in side) for side in (ours, plain))
+    seconds, baseline_seconds = (
+        statistics.median(float(result.output) for result in side) for side in (report_runs, baseline_runs)
+    )
     yield Row(
         f"report of {DRILLS} drills, without the start of Python, beside printing them as JSON",
         seconds,
         "s",
         GOAL,
-        ours=Cost(seconds, mib=Cost.of(ours).mib),
-        theirs=Cost(other, mib=Cost.of(plain).mib),
+        ours=Cost(seconds, mib=Cost.of(report_runs).mib),
+        theirs=Cost(baseline_seconds, mib=Cost.of(baseline_runs).mib),
     )
 
 

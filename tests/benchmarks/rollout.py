@@ -41,7 +41,7 @@ GROWTH_GOAL = 1.2
 SPARE_MIB = 1024
 TIMEOUT = 1800.0
 """Seconds for one run of a playbook."""
-INOTIFY_EACH = 8
+INOTIFY_PER_HOST = 8
 """Number of inotify instances that systemd and the services of a host need; 7 were measured."""
 _INOTIFY = Path("/proc/sys/fs/inotify/max_user_instances")
 _PR_SET_CHILD_SUBREAPER = 36
@@ -141,7 +141,7 @@ class Controller:
         }
         program = Path(sys.executable).with_name("ansible-playbook")
         modules = self._modules(fleet[0])
-        before, began = os.times(), time.perf_counter()
+        before, start_time = os.times(), time.perf_counter()
         finished = subprocess.run(
             [str(program), "--inventory", str(inventory), "--extra-vars", json.dumps(side.extra), str(side.playbook)],
             env=environment,
@@ -153,12 +153,12 @@ class Controller:
             check=False,
             timeout=TIMEOUT,
         )
-        seconds = time.perf_counter() - began
-        _end_orphans()
+        seconds = time.perf_counter() - start_time
+        _reap_ssh_clients()
         after = os.times()
         if finished.returncode != 0:
-            how = f"ended with exit status {finished.returncode}"
-            raise BenchmarkError(failure(side.name, how, seconds, finished.stdout))
+            reason = f"ended with exit status {finished.returncode}"
+            raise BenchmarkError(failure(side.name, reason, seconds, finished.stdout))
         recap = re.findall(r"^(\S+)\s+: ok=(\d+)\s+changed=(\d+)", finished.stdout, re.MULTILINE)
         rows = [(int(ok), int(changed)) for name, ok, changed in recap if name in hosts]
         return Rollout(
@@ -180,20 +180,20 @@ class Controller:
         return log.count("BECOME-SUCCESS")
 
 
-def _end_orphans() -> None:
+def _reap_ssh_clients() -> None:
     """Stop the remaining ssh clients, because the kernel counts their CPU time only after their end."""
     children = Path(f"/proc/self/task/{os.getpid()}/children")
     for pid in map(int, children.read_text().split()):
         with contextlib.suppress(OSError):
-            alive = Path(f"/proc/{pid}/cmdline").read_bytes()
-            if alive.startswith(b"ssh"):
+            cmdline = Path(f"/proc/{pid}/cmdline").read_bytes()
+            if cmdline.startswith(b"ssh"):
                 os.kill(pid, signal.SIGTERM)
             # A process that has ended has an empty command line.
-            if alive.startswith(b"ssh") or not alive:
+            if cmdline.startswith(b"ssh") or not cmdline:
                 os.waitpid(pid, 0)
 
 
-def ours(folder: Path) -> Side:
+def make_collection_side(folder: Path) -> Side:
     # One batch, like the plain playbook.
     extra: dict[str, object] = {
         "host_detection_hosts": "fleet",
@@ -207,7 +207,7 @@ def ours(folder: Path) -> Side:
     return Side("deploy_host_detection.yml", ROOT / "playbooks" / "deploy_host_detection.yml", variables, extra)
 
 
-def plain(folder: Path) -> Side:
+def make_plain_side(folder: Path) -> Side:
     files = folder / "files"
     files.mkdir()
     (files / "custodes").write_bytes(zipapp.build("/usr/bin/python3"))
@@ -225,12 +225,12 @@ def available_mib() -> int:
 
 
 @contextlib.contextmanager
-def room_for(hosts: int) -> Iterator[None]:
+def raise_inotify_limit(hosts: int) -> Iterator[None]:
     """Raise the inotify limit of this machine temporarily. The default is enough for about 20 hosts with systemd.
 
     Raises LabError if this user may not change it.
     """
-    before, needed = int(_INOTIFY.read_text()), 128 + INOTIFY_EACH * hosts
+    before, needed = int(_INOTIFY.read_text()), 128 + INOTIFY_PER_HOST * hosts
     if before >= needed:
         yield
         return
@@ -248,7 +248,7 @@ def room_for(hosts: int) -> Iterator[None]:
         _INOTIFY.write_text(str(before))
 
 
-def rollouts(
+def run_rollouts(
     hosts: Hosts, folder: Path, sides: Sequence[Side], fleets: Sequence[int]
 ) -> dict[tuple[str, int], Rollout]:
     """Run each side on each fleet twice: on clean hosts, and again without changes. Print a line for each run.
@@ -258,7 +258,7 @@ def rollouts(
     if available_mib() < SPARE_MIB:
         raise LabError(f"Less than {SPARE_MIB} MiB of memory are available. Set --hosts to a lower number.")
     controller = Controller(folder, hosts)
-    first = {}
+    first_runs = {}
     for size in fleets:
         for side in sides:
             fleet = hosts.hosts[:size]
@@ -272,25 +272,29 @@ def rollouts(
                     flush=True,
                 )
                 if number == "first":
-                    first[side.name, size] = run
+                    first_runs[side.name, size] = run
                 elif run.changed:
                     raise BenchmarkError(f"{side.name}: the second run reports {run.changed} changes instead of 0")
-    return first
+    return first_runs
 
 
-def rows(first: dict[tuple[str, int], Rollout], sides: Sequence[Side], fleets: Sequence[int]) -> Iterator[Row]:
+def build_rows(
+    first_runs: dict[tuple[str, int], Rollout], sides: Sequence[Side], fleets: Sequence[int]
+) -> Iterator[Row]:
     """Return the ratio of both sides, and the growth of the cost with the size of the fleet."""
     size = fleets[-1]
-    costs = {side.name: Cost(first[side.name, size].seconds, first[side.name, size].cpu) for side in sides}
+    costs = {side.name: Cost(first_runs[side.name, size].seconds, first_runs[side.name, size].cpu) for side in sides}
     if len(sides) == 2:
-        own, other = (first[side.name, size].cpu for side in sides)
-        what = f"roll-out to {size} hosts, CPU of the controller vs a plain playbook"
-        yield Row(what, own / other, "x", RATIO_GOAL, ours=costs[sides[0].name], theirs=costs[sides[1].name])
+        collection_cpu, plain_cpu = (first_runs[side.name, size].cpu for side in sides)
+        label = f"roll-out to {size} hosts, CPU of the controller vs a plain playbook"
+        yield Row(
+            label, collection_cpu / plain_cpu, "x", RATIO_GOAL, ours=costs[sides[0].name], theirs=costs[sides[1].name]
+        )
     for side in sides:
-        each = [first[side.name, size].cpu / size for size in fleets]
-        what = f"{side.name}, CPU for each of {size} hosts vs each of {fleets[0]}"
+        cpu_per_host = [first_runs[side.name, size].cpu / size for size in fleets]
+        label = f"{side.name}, CPU for each of {size} hosts vs each of {fleets[0]}"
         # The plain playbook has no goal for its growth.
-        yield Row(what, each[-1] / each[0], "x", GROWTH_GOAL if side is sides[0] else None)
+        yield Row(label, cpu_per_host[-1] / cpu_per_host[0], "x", GROWTH_GOAL if side is sides[0] else None)
 
 
 def measure() -> Iterator[Row]:
@@ -303,15 +307,15 @@ def measure() -> Iterator[Row]:
     folder = Path(tempfile.mkdtemp(prefix="custodes-"))
     folder.chmod(0o700)
     try:
-        sides = [ours(folder)] if options.only != "plain" else []
-        sides += [plain(folder)] if options.only != "ours" else []
-        left = available_mib()
+        sides = [make_collection_side(folder)] if options.only != "plain" else []
+        sides += [make_plain_side(folder)] if options.only != "ours" else []
+        free_mib = available_mib()
         names = [f"host-{number}" for number in range(1, fleets[-1] + 1)]
-        with room_for(fleets[-1]), Hosts(folder / "hosts", names) as hosts:
-            used = left - available_mib()
-            print(f"{fleets[-1]} hosts take {used} MiB, {used / fleets[-1]:.0f} MiB each", flush=True)
-            first = rollouts(hosts, folder, sides, fleets)
-        yield from rows(first, sides, fleets)
+        with raise_inotify_limit(fleets[-1]), Hosts(folder / "hosts", names) as hosts:
+            used_mib = free_mib - available_mib()
+            print(f"{fleets[-1]} hosts take {used_mib} MiB, {used_mib / fleets[-1]:.0f} MiB each", flush=True)
+            first_runs = run_rollouts(hosts, folder, sides, fleets)
+        yield from build_rows(first_runs, sides, fleets)
     finally:
         shutil.rmtree(folder, ignore_errors=True)
 

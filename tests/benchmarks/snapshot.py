@@ -24,12 +24,12 @@ from lab.vault import VaultCluster
 
 RATIO_GOAL = 1.15
 RSS_GOAL = 96.0
-SMALL = 64
+SMALL_MIB = 64
 RUNS = 3
 MODULE = "ansible_collections.custodes.security_dr.plugins.modules.vault_raft_snapshot"
 
 
-def ours(cluster: VaultCluster, folder: Path) -> Run:
+def run_module(cluster: VaultCluster, folder: Path) -> Run:
     """Take a snapshot with the module, started like Ansible does on a host."""
     arguments = folder / "arguments.json"
     arguments.touch(mode=0o600)
@@ -40,13 +40,13 @@ def ours(cluster: VaultCluster, folder: Path) -> Run:
         "dest": str(folder / "vault.snap"),
     }
     arguments.write_text(json.dumps({"ANSIBLE_MODULE_ARGS": options}))
-    done = run([sys.executable, "-m", MODULE, str(arguments)])
-    if not json.loads(done.output)["verified"]:
-        raise BenchmarkError(f"the snapshot was not verified: {done.output}")
-    return done
+    result = run([sys.executable, "-m", MODULE, str(arguments)])
+    if not json.loads(result.output)["verified"]:
+        raise BenchmarkError(f"the snapshot was not verified: {result.output}")
+    return result
 
 
-def theirs(cluster: VaultCluster, folder: Path) -> Run:
+def run_curl(cluster: VaultCluster, folder: Path) -> Run:
     """Download a snapshot with curl. The token is in a file, so it is not in the process list."""
     header = folder / "header"
     header.touch(mode=0o600)
@@ -57,7 +57,7 @@ def theirs(cluster: VaultCluster, folder: Path) -> Run:
 
 def compare(cluster: VaultCluster, folder: Path) -> list[tuple[Run, Run]]:
     """Run both alternately."""
-    return [(ours(cluster, folder), theirs(cluster, folder)) for _unused in range(RUNS)]
+    return [(run_module(cluster, folder), run_curl(cluster, folder)) for _unused in range(RUNS)]
 
 
 def measure(mebibytes: int) -> Iterator[Row]:
@@ -66,7 +66,7 @@ def measure(mebibytes: int) -> Iterator[Row]:
         cluster = lab.cluster(nodes=1)
         cluster.initialize()
         seed(cluster)
-        fill(cluster, SMALL)
+        fill(cluster, SMALL_MIB)
         small = compare(cluster, lab.folder)
         fill(cluster, mebibytes)
         large = compare(cluster, lab.folder)
@@ -74,7 +74,7 @@ def measure(mebibytes: int) -> Iterator[Row]:
     yield row
     yield cpu_ratio(row)
     peak = max(run.peak_mib for run, _curl in [*small, *large])
-    yield Row(f"vault_raft_snapshot, peak memory at {SMALL} and {mebibytes} MiB", peak, "MiB", RSS_GOAL)
+    yield Row(f"vault_raft_snapshot, peak memory at {SMALL_MIB} and {mebibytes} MiB", peak, "MiB", RSS_GOAL)
 
 
 if __name__ == "__main__":

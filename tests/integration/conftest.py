@@ -16,7 +16,7 @@ from lab.binaries import server
 from lab.seed import Seed, seed
 from lab.vault import VaultCluster
 
-LONGEST = (
+SLOWEST_TEST_FILES = (
     "test_monitoring.py",
     "test_recover_vault_faults.py",
     "test_ca_rotation.py",
@@ -33,10 +33,10 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
     Tests marked `vault` are skipped unless the server is HashiCorp Vault.
     """
-    items.sort(key=lambda item: item.path.name not in LONGEST)
-    needed = [item for item in items if item.get_closest_marker("vault")]
-    if needed and (product := server().product) != "Vault":
-        for item in needed:
+    items.sort(key=lambda item: item.path.name not in SLOWEST_TEST_FILES)
+    vault_tests = [item for item in items if item.get_closest_marker("vault")]
+    if vault_tests and (product := server().product) != "Vault":
+        for item in vault_tests:
             item.add_marker(pytest.mark.skip(reason=f"needs HashiCorp Vault, not {product}: set LAB_SERVER=vault"))
 
 

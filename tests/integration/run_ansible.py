@@ -54,7 +54,7 @@ def task(module: str, *, check: bool = False, no_log: bool = False, **options: A
 
 
 @cache
-def _speak_to_vault() -> frozenset[str]:
+def _load_vault_module_names() -> frozenset[str]:
     """Return the modules in the action group that shares the Vault connection options."""
     root = Path(next(iter(collection.__path__)))
     return frozenset(yaml.safe_load((root / "meta" / "runtime.yml").read_text())["action_groups"]["vault"])
@@ -90,16 +90,20 @@ class Ansible:
         """
         results = []
         with self._environ(env or {}):
-            for one in tasks:
-                name = one.module.removeprefix(f"{_COLLECTION}.")
-                given = {**(defaults if name in _speak_to_vault() else {}), **one.options}
-                keywords = {f"_ansible_{keyword}": one.keywords[keyword] for keyword in ("check_mode", "no_log")}
-                printed = io.StringIO()
-                with patch_module_args({**given, **keywords}), redirect_stdout(printed), suppress(SystemExit):
+            for task_spec in tasks:
+                name = task_spec.module.removeprefix(f"{_COLLECTION}.")
+                module_args = {**(defaults if name in _load_vault_module_names() else {}), **task_spec.options}
+                keywords = {f"_ansible_{keyword}": task_spec.keywords[keyword] for keyword in ("check_mode", "no_log")}
+                stdout = io.StringIO()
+                with patch_module_args({**module_args, **keywords}), redirect_stdout(stdout), suppress(SystemExit):
                     importlib.import_module(f"{collection.__name__}.plugins.modules.{name}").main()
-                results.append({"changed": False, **json.loads(printed.getvalue())})
-        shown = [json.dumps(result) for one, result in zip(tasks, results, strict=True) if not one.keywords["no_log"]]
-        self._check(results, tasks, defaults, "\n".join(shown))
+                results.append({"changed": False, **json.loads(stdout.getvalue())})
+        visible_results = [
+            json.dumps(result)
+            for task_spec, result in zip(tasks, results, strict=True)
+            if not task_spec.keywords["no_log"]
+        ]
+        self._check(results, tasks, defaults, "\n".join(visible_results))
         return results
 
     def run_by_playbook(
@@ -121,7 +125,7 @@ class Ansible:
         write_private(self.home / "variables.json", json.dumps(variables).encode())
         (self.home / "play.json").write_text(json.dumps([self._play(tasks, defaults, results_file)], indent=2))
         command = [str(Path(sys.executable).with_name("ansible-playbook")), "-vvv", "-i", "localhost,"]
-        done = subprocess.run(
+        process = subprocess.run(
             [*command, "-e", f"@{self.home / 'variables.json'}", str(self.home / "play.json")],
             cwd=self.home,
             env={**self._environment(), **(env or {})},
@@ -130,10 +134,10 @@ class Ansible:
             text=True,
             check=False,
         )
-        output = done.stdout + done.stderr
+        output = process.stdout + process.stderr
         results: list[Result] = json.loads(results_file.read_text()) if results_file.exists() else []
         self._check(results if typed_failures else [], tasks, defaults, output)
-        assert done.returncode == 0, output
+        assert process.returncode == 0, output
         assert len(results) == len(tasks), output
         return results
 
@@ -144,8 +148,8 @@ class Ansible:
     @contextmanager
     def _environ(self, env: Mapping[str, str]) -> Iterator[None]:
         """Give the modules the environment and the working folder that ansible-playbook gives them."""
-        kept = {name: value for name, value in self._environment().items() if not name.startswith("ANSIBLE_")}
-        with mock.patch.dict(os.environ, {**kept, **env}, clear=True), chdir(self.home):
+        base_env = {name: value for name, value in self._environment().items() if not name.startswith("ANSIBLE_")}
+        with mock.patch.dict(os.environ, {**base_env, **env}, clear=True), chdir(self.home):
             yield
 
     def _check(
@@ -160,14 +164,14 @@ class Ansible:
         play_tasks = [
             {
                 "name": f"Task {number}",
-                one.module: {name: f"{{{{ options[{number}]['{name}'] }}}}" for name in one.options},
+                task_spec.module: {name: f"{{{{ options[{number}]['{name}'] }}}}" for name in task_spec.options},
                 "register": f"result_{number}",
-                **one.keywords,
+                **task_spec.keywords,
             }
-            for number, one in enumerate(tasks)
+            for number, task_spec in enumerate(tasks)
         ]
         registered = ", ".join(f"result_{number}" for number in range(len(tasks)))
-        keep = {"content": f"{{{{ [{registered}] | to_json }}}}", "dest": str(results_file)}
+        save_args = {"content": f"{{{{ [{registered}] | to_json }}}}", "dest": str(results_file)}
         return {
             "hosts": "localhost",
             "connection": "local",
@@ -175,7 +179,7 @@ class Ansible:
             "module_defaults": {
                 "group/custodes.security_dr.vault": {name: f"{{{{ defaults['{name}'] }}}}" for name in defaults}
             },
-            "tasks": [*play_tasks, {"name": "Keep the results", "keep_results": keep, "no_log": True}],
+            "tasks": [*play_tasks, {"name": "Keep the results", "keep_results": save_args, "no_log": True}],
         }
 
     def _environment(self) -> dict[str, str]:
@@ -194,30 +198,30 @@ class Ansible:
 
     def _refuse_leaks(self, output: str, options: Iterable[Mapping[str, Any]], results: Iterable[Result]) -> None:
         secrets = set(self.secrets)
-        for one in options:
-            secrets.update(_texts(one.get(name) for name in _SECRET_OPTIONS))
-        secrets.update(_found(results))
+        for task_options in options:
+            secrets.update(_iter_strings(task_options.get(name) for name in _SECRET_OPTIONS))
+        secrets.update(_find_secrets(results))
         leaked = sum(secret in output for secret in secrets if secret)
         if leaked:
-            raise LeakError(f"{leaked} of {len(secrets)} secrets are in what is shown of the tasks")
+            raise LeakError(f"{leaked} of {len(secrets)} secrets appear in the task output")
 
 
-def _texts(value: Any) -> Iterator[str]:
+def _iter_strings(value: Any) -> Iterator[str]:
     if isinstance(value, str):
         yield value
     elif isinstance(value, Mapping):
-        yield from _texts(value.values())
+        yield from _iter_strings(value.values())
     elif isinstance(value, Iterable):
         for item in value:
-            yield from _texts(item)
+            yield from _iter_strings(item)
 
 
-def _found(value: Any) -> Iterator[str]:
+def _find_secrets(value: Any) -> Iterator[str]:
     """Find the secrets in the results, at any depth."""
     if isinstance(value, Mapping):
         for name, item in value.items():
             if name != "invocation":
-                yield from _texts(item) if name in _SECRET_RESULTS else _found(item)
+                yield from _iter_strings(item) if name in _SECRET_RESULTS else _find_secrets(item)
     elif isinstance(value, list):
         for item in value:
-            yield from _found(item)
+            yield from _find_secrets(item)

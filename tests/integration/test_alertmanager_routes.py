@@ -30,7 +30,7 @@ from lab.receiver import Receiver
 
 ROLE = "alertmanager_routes"
 GROUP = grp.getgrgid(os.getgid()).gr_name
-EVERY = {
+ALL_RECEIVERS = {
     "hook": {
         "type": "webhook",
         "url": "https://hook.example.com/x",
@@ -55,7 +55,7 @@ SECRETS = {
     "mail": "secret-mail-password",
 }
 OPTIONS: dict[str, Any] = {
-    "receivers": EVERY,
+    "receivers": ALL_RECEIVERS,
     "default": ["chat", "mail"],
     "critical": ["pager", "jira", "og", "hook"],
     "watchdog": ["beat", "beat-2"],
@@ -72,16 +72,16 @@ WATCHDOG = {"labels": {"alertname": "Watchdog", "severity": "none"}}
 
 def amtool(*arguments: str) -> str:
     command = [str(debian_program(PACKAGE, "amtool")), *arguments]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
+    return result.stdout
 
 
 @pytest.fixture
 def file(tmp_path: Path) -> Path:
-    made = tmp_path / "alertmanager.yml"
-    made.write_bytes(text_of(configuration(OPTIONS, Secrets(SECRETS, str(tmp_path)))))
-    return made
+    path = tmp_path / "alertmanager.yml"
+    path.write_bytes(text_of(configuration(OPTIONS, Secrets(SECRETS, str(tmp_path)))))
+    return path
 
 
 def test_amtool_accepts_the_configuration(file: Path) -> None:
@@ -114,8 +114,8 @@ class Site:
         self.secrets = folder / "alertmanager-secrets"
         self.theirs = self.dest.read_bytes()
 
-    def options(self, **changed: Any) -> dict[str, Any]:
-        given = {
+    def options(self, **overrides: Any) -> dict[str, Any]:
+        defaults = {
             **OPTIONS,
             "secrets": SECRETS,
             "dest": str(self.dest),
@@ -123,7 +123,7 @@ class Site:
             "amtool": str(debian_program(PACKAGE, "amtool")),
             "url": self.server.url,
         }
-        return {**given, **changed}
+        return {**defaults, **overrides}
 
     def metric(self, name: str) -> float:
         text = requests.get(f"{self.server.url}/metrics", timeout=5).text
@@ -138,9 +138,9 @@ class Site:
 
 @pytest.fixture
 def site(tmp_path: Path) -> Iterator[Site]:
-    made = Site(tmp_path / "alertmanager")
-    yield made
-    made.server.kill()
+    new_site = Site(tmp_path / "alertmanager")
+    yield new_site
+    new_site.server.kill()
 
 
 @pytest.fixture
@@ -151,20 +151,25 @@ def ansible(ansible: Ansible) -> Ansible:
 
 def test_check_install_and_remove(site: Site, ansible: Ansible) -> None:
     pid = site.server.pid
-    checked, made, *again = ansible.run(four_runs("alertmanager_config", **site.options()))
-    assert [checked["changed"], made["changed"], *(one["changed"] for one in again)] == [True, True, False, False]
-    assert checked["changed_files"] == made["changed_files"]
+    check_run, install_run, *rerun = ansible.run(four_runs("alertmanager_config", **site.options()))
+    assert [check_run["changed"], install_run["changed"], *(result["changed"] for result in rerun)] == [
+        True,
+        True,
+        False,
+        False,
+    ]
+    assert check_run["changed_files"] == install_run["changed_files"]
     assert site.uses(site.dest.read_bytes())
     assert {path.name for path in site.secrets.iterdir()} == set(SECRETS) - {"ping"}
     new = site.options(secrets={**SECRETS, "og": "secret-replaced"})
-    rotated, removed, nothing = ansible.run(
+    rotated, removed, second_removal = ansible.run(
         [
             task("alertmanager_config", **new),
             *(task("alertmanager_config", **site.options(state="absent")) for _time in range(2)),
         ]
     )
     assert rotated["changed_files"] == [str(site.secrets / "og")]
-    assert (removed["changed"], nothing["changed"]) == (True, False)
+    assert (removed["changed"], second_removal["changed"]) == (True, False)
     assert site.dest.read_bytes() == site.theirs
     assert site.uses(site.theirs)
     assert not site.secrets.exists()
@@ -172,18 +177,18 @@ def test_check_install_and_remove(site: Site, ansible: Ansible) -> None:
 
 
 def test_errors_are_reported_and_change_nothing(site: Site, ansible: Ansible, tmp_path: Path) -> None:
-    lacking = {name: value for name, value in SECRETS.items() if name != "pagerduty"}
+    incomplete_secrets = {name: value for name, value in SECRETS.items() if name != "pagerduty"}
     # Only amtool checks this address.
     smtp = {**OPTIONS["smtp"], "smarthost": "mail.example.com"}
     # amtool accepts this configuration, but Alertmanager rejects it.
-    no_ca = {**EVERY, "hook": {**EVERY["hook"], "ca_cert": "/nowhere/ca.pem"}}
-    elsewhere = str(tmp_path / "alertmanager.yml")
+    no_ca = {**ALL_RECEIVERS, "hook": {**ALL_RECEIVERS["hook"], "ca_cert": "/nowhere/ca.pem"}}
+    other_path = str(tmp_path / "alertmanager.yml")
     results = ansible.run(
         [
-            task("alertmanager_config", **site.options(secrets=lacking)),
+            task("alertmanager_config", **site.options(secrets=incomplete_secrets)),
             task("alertmanager_config", **site.options(smtp=smtp)),
             task("alertmanager_config", check=True, **site.options(smtp=smtp)),
-            task("alertmanager_config", **site.options(dest=elsewhere)),
+            task("alertmanager_config", **site.options(dest=other_path)),
             task("alertmanager_config", **site.options(amtool="/nowhere/amtool")),
             task("alertmanager_config", **site.options(receivers=no_ca)),
             task("alertmanager_config", **site.options(url=f"http://127.0.0.1:{free_port()}")),
@@ -191,7 +196,7 @@ def test_errors_are_reported_and_change_nothing(site: Site, ansible: Ansible, tm
     )
     messages = [result["msg"] for result in results]
     assert "uses the secret pagerduty, which does not exist" in messages[0]
-    assert all("amtool rejects" in one and "Nothing was changed" in one for one in messages[1:3])
+    assert all("amtool rejects" in message and "Nothing was changed" in message for message in messages[1:3])
     assert "its --config.file points to another file" in messages[3]
     assert "Cannot run /nowhere/amtool" in messages[4]
     assert "500 for /-/reload: failed to reload config: unable to load specified CA cert /nowhere/ca.pem" in messages[5]
@@ -200,29 +205,29 @@ def test_errors_are_reported_and_change_nothing(site: Site, ansible: Ansible, tm
     assert site.dest.read_bytes() == site.theirs
     assert site.uses(site.theirs)
     assert not site.secrets.exists()
-    assert not Path(elsewhere).exists()
+    assert not Path(other_path).exists()
     assert site.metric("alertmanager_config_last_reload_successful") == 1
 
 
 def test_without_alertmanager_removal_succeeds_and_installation_names_the_next_step(ansible: Ansible) -> None:
-    bare = {**OPTIONS, "secrets": SECRETS, "dest": "/nowhere/alertmanager.yml"}
-    removed, made = ansible.run(
+    options = {**OPTIONS, "secrets": SECRETS, "dest": "/nowhere/alertmanager.yml"}
+    removed, install_run = ansible.run(
         [
-            task("alertmanager_config", state="absent", **bare),
-            task("alertmanager_config", check=True, **bare),
+            task("alertmanager_config", state="absent", **options),
+            task("alertmanager_config", check=True, **options),
         ]
     )
     assert (removed.get("msg", ""), removed["changed_files"]) == ("", [])
-    assert "The directory /nowhere does not exist. Install Alertmanager first." in made["msg"]
+    assert "The directory /nowhere does not exist. Install Alertmanager first." in install_run["msg"]
 
 
 def test_a_run_interrupted_before_the_reload_is_completed(site: Site, ansible: Ansible) -> None:
     ansible.run([task("alertmanager_config", **site.options(reload=False))])
     assert not site.uses(site.dest.read_bytes())
-    checked, made, again = ansible.run(
+    check_run, install_run, rerun = ansible.run(
         [task("alertmanager_config", check=check, **site.options()) for check in (True, False, False)]
     )
-    assert [(one["changed"], one["reloaded"]) for one in (checked, made, again)] == [
+    assert [(result["changed"], result["reloaded"]) for result in (check_run, install_run, rerun)] == [
         (True, True),
         (True, True),
         (False, False),
@@ -238,12 +243,12 @@ def test_role_supports_check_and_diff_mode_and_is_idempotent(site: Site, tmp_pat
     (tmp_path / "play.json").write_text(json.dumps([play]))
     playbook = Playbook(variables, tmp_path / "run", None, str(tmp_path / "play.json"), FORKED_MODULES)
 
-    def run(*arguments: str, **more: Any) -> int:
-        done = playbook.run("-vvv", "--diff", *arguments, **more)
-        assert done.rc == 0, done.output
-        assert not any(secret in done.output for secret in SECRETS.values())
-        found = re.search(r"changed=(\d+)", done.output)
-        return int(found[1]) if found else -1
+    def run(*arguments: str, **overrides: Any) -> int:
+        result = playbook.run("-vvv", "--diff", *arguments, **overrides)
+        assert result.rc == 0, result.output
+        assert not any(secret in result.output for secret in SECRETS.values())
+        match = re.search(r"changed=(\d+)", result.output)
+        return int(match[1]) if match else -1
 
     assert [run("--check"), run(), run()] == [1, 1, 0]
     assert site.uses(site.dest.read_bytes())
@@ -286,12 +291,12 @@ class Peers:
         """Return the systemctl commands since the last call, without `show`."""
         calls = (self.folder / "calls").read_text().split()
         (self.folder / "calls").write_text("")
-        return [one for one in calls if one != "show"]
+        return [call for call in calls if call != "show"]
 
-    def run(self, *named: str, check: bool = False) -> tuple[int, str, list[str]]:
+    def run(self, *addresses: str, check: bool = False) -> tuple[int, str, list[str]]:
         """Return the exit code, the output on one line, and the systemctl commands."""
-        done = self.playbook.run(*(["--check"] if check else []), alertmanager_routes_peers=named)
-        return done.rc, done.words, self.calls()
+        result = self.playbook.run(*(["--check"] if check else []), alertmanager_routes_peers=addresses)
+        return result.rc, result.words, self.calls()
 
 
 @pytest.fixture
@@ -303,8 +308,8 @@ def test_the_peers_are_applied_or_rolled_back(peers: Peers) -> None:
     drop_in, show = peers.folder / "drop-in.conf", peers.folder / "show"
     code, output, calls = peers.run("a:9094", "[fd00::1]:9094")
     assert (code, calls) == (0, ["daemon-reload", "restart"]), output
-    good = drop_in.read_text()
-    assert "--cluster.peer=a:9094 --cluster.peer=[fd00::1]:9094" in good
+    valid_drop_in = drop_in.read_text()
+    assert "--cluster.peer=a:9094 --cluster.peer=[fd00::1]:9094" in valid_drop_in
     code, output, calls = peers.run("a:9094", "[fd00::1]:9094")
     assert (code, calls) == (0, []), output
     # A drop-in with which the service does not start is rolled back.
@@ -313,7 +318,7 @@ def test_the_peers_are_applied_or_rolled_back(peers: Peers) -> None:
     assert calls == ["daemon-reload", "restart"] * 2
     assert "does not start with alertmanager_routes_peers bad:9094" in output
     assert "was restored, and the service was restarted with it." in output
-    assert drop_in.read_text() == good
+    assert drop_in.read_text() == valid_drop_in
     # A run that was interrupted before daemon-reload, and one that was interrupted before the restart.
     state = show.read_text()
     show.write_text(state.replace("NeedDaemonReload=no", "NeedDaemonReload=yes"))
@@ -340,7 +345,7 @@ def test_critical_alerts_take_the_second_path_when_the_first_fails(tmp_path: Pat
         receiver.answer("first", 500)
         site = Site(tmp_path / "alertmanager", f"{receiver.http}/theirs")
         try:
-            (made,) = ansible.run(
+            (install_run,) = ansible.run(
                 [
                     task(
                         "alertmanager_config",
@@ -348,7 +353,7 @@ def test_critical_alerts_take_the_second_path_when_the_first_fails(tmp_path: Pat
                             receivers={
                                 "first": {"type": "webhook", "url": f"{receiver.http}/first"},
                                 "second": {"type": "webhook", "url": f"{receiver.http}/second"},
-                                "beat": {**EVERY["beat"], "url_secret": "local"},
+                                "beat": {**ALL_RECEIVERS["beat"], "url_secret": "local"},
                             },
                             default=[],
                             critical=["first", "second"],
@@ -359,7 +364,7 @@ def test_critical_alerts_take_the_second_path_when_the_first_fails(tmp_path: Pat
                     )
                 ]
             )
-            assert made["reloaded"]
+            assert install_run["reloaded"]
             site.send(VAULT_DOWN, WATCHDOG)
             wait_for(
                 "the second path and the heartbeat",
@@ -367,11 +372,15 @@ def test_critical_alerts_take_the_second_path_when_the_first_fails(tmp_path: Pat
                 30,
             )
             wait_for("an attempt to reach the first receiver", lambda: bool(receiver.arrived("first")), 30)
-            assert {one.status for one in receiver.arrived("first")} == {500}
-            names = {alert["labels"]["alertname"] for one in receiver.arrived("second") for alert in one.body["alerts"]}
+            assert {request.status for request in receiver.arrived("first")} == {500}
+            names = {
+                alert["labels"]["alertname"]
+                for request in receiver.arrived("second")
+                for alert in request.body["alerts"]
+            }
             assert names == {"VaultDown"}
             expected = hashlib.sha256(f"GenieKey {SECRETS['og']}".encode()).hexdigest()
-            assert {one.authorization_sha256 for one in receiver.arrived("beat")} == {expected}
+            assert {request.authorization_sha256 for request in receiver.arrived("beat")} == {expected}
         finally:
             site.server.kill()
 
@@ -432,7 +441,7 @@ def test_the_heartbeat_is_sent_at_every_interval(tmp_path: Path) -> None:
             wait_for("four heartbeats", lambda: len(receiver.arrived("beat")) >= 4, 90)
         finally:
             server.kill()
-        times = [one.time for one in receiver.arrived("beat")]
+        times = [request.time for request in receiver.arrived("beat")]
         # One heartbeat may be late on a busy machine. With wrong intervals, Alertmanager sends only every second one.
         assert min(later - earlier for earlier, later in zip(times, times[1:], strict=False)) < 4.5, "3 s each"
         assert not receiver.arrived("page")

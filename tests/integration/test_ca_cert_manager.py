@@ -27,15 +27,19 @@ def certificate(name: str, *, never: bool = False) -> list[dict[str, Any]]:
 
 
 def run(
-    folder: Path, *wanted: str, rows: list[dict[str, Any]], root: str = "root-1", problems: Sequence[str] = ()
+    folder: Path,
+    *certificate_names: str,
+    rows: list[dict[str, Any]],
+    root: str = "root-1",
+    problems: Sequence[str] = (),
 ) -> tuple[Finished, dict[str, int]]:
     file = folder / "kubernetes.json"
     file.write_text(json.dumps(rows))
-    one = {"name": "custodes.security_dr.ca_rotation", "tasks_from": "cert_manager"}
-    task = {"name": "One", "ansible.builtin.include_role": one, "loop": "{{ ca_rotation_cert_manager }}"}
+    role = {"name": "custodes.security_dr.ca_rotation", "tasks_from": "cert_manager"}
+    task = {"name": "One", "ansible.builtin.include_role": role, "loop": "{{ ca_rotation_cert_manager }}"}
     play = folder / "play.json"
     play.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": [task]}]))
-    names = [{"namespace": "web", "name": name} for name in wanted]
+    names = [{"namespace": "web", "name": name} for name in certificate_names]
     paths = [str(Path(next(iter(collection.__path__))).parents[2]), str(SIMULATED)]
     env = {**FORKED_MODULES, "ANSIBLE_COLLECTIONS_PATH": os.pathsep.join(paths), "LAB_KUBERNETES": str(file)}
     variables = {
@@ -48,21 +52,21 @@ def run(
         "ansible_python_interpreter": "{{ ansible_playbook_python }}",
     }
     finished = Playbook(variables, folder / "run", None, str(play), env).run("-vvv")
-    left = json.loads(file.read_text())
-    return finished, {row["name"]: row["status"]["revision"] for row in left if row["kind"] == "Certificate"}
+    final_rows = json.loads(file.read_text())
+    return finished, {row["name"]: row["status"]["revision"] for row in final_rows if row["kind"] == "Certificate"}
 
 
 def test_certificate_is_reissued_once_per_root_unless_a_server_uses_the_old_root(tmp_path: Path) -> None:
-    kept: dict[str, Any] = {"rows": certificate("a")}
+    options: dict[str, Any] = {"rows": certificate("a")}
     # Interrupted before the second Certificate.
-    assert run(tmp_path, "a", **kept)[1] == {"a": 2}
-    kept["rows"] = [*certificate("a"), *certificate("b"), *certificate("other")]
-    finished, revisions = run(tmp_path, "a", "b", **kept)
+    assert run(tmp_path, "a", **options)[1] == {"a": 2}
+    options["rows"] = [*certificate("a"), *certificate("b"), *certificate("other")]
+    finished, revisions = run(tmp_path, "a", "b", **options)
     assert finished.rc == 0, finished.output
     assert revisions == {"a": 1, "b": 2, "other": 1}
     problems = ["a:443: It chains to the old root."]
-    assert run(tmp_path, "a", "b", **kept, problems=problems)[1] == {"a": 2, "b": 2, "other": 1}
-    assert run(tmp_path, "a", "b", **kept, root="root-2")[1] == {"a": 2, "b": 2, "other": 1}
+    assert run(tmp_path, "a", "b", **options, problems=problems)[1] == {"a": 2, "b": 2, "other": 1}
+    assert run(tmp_path, "a", "b", **options, root="root-2")[1] == {"a": 2, "b": 2, "other": 1}
 
 
 def test_certificate_that_is_not_reissued_stops_the_run(tmp_path: Path) -> None:

@@ -86,7 +86,7 @@ class World:
 
     def roots(self, host: str) -> list[str]:
         bundle = x509.load_pem_x509_certificates(self.bundle(host).read_bytes())
-        return sorted(one.subject.rfc4514_string().removeprefix("CN=") for one in bundle)
+        return sorted(certificate.subject.rfc4514_string().removeprefix("CN=") for certificate in bundle)
 
     def issuers(self) -> list[str]:
         """Return the issuer of the certificate of each server, as seen by a client on its host."""
@@ -101,7 +101,7 @@ class World:
 
     def playbook(self, name: str, **variables: Any) -> Playbook:
         login = {"url": self.cluster.addresses[0], "ca_cert": str(self.cluster.ca_file), "token": self.vault.token}
-        given = {
+        base_variables = {
             "ca_rotation_vault": login,
             "ca_rotation_endpoints": [
                 {"host": "127.0.0.1", "port": server.port, "server_name": "localhost"}
@@ -117,26 +117,33 @@ class World:
             "lab_issue_ca": str(self.cluster.ca_file),
         }
         env = environment(self.folder)
-        return Playbook({**given, **variables}, self.folder / "rotation", self._inventory(), name, env)
+        return Playbook({**base_variables, **variables}, self.folder / "rotation", self._inventory(), name, env)
 
     def steps(self, *tasks_from: str, **variables: Any) -> Playbook:
         """Return a playbook of the given task files of the role, with hosts that are verified to trust root-2."""
         folder = self.folder / "steps"
         folder.mkdir(exist_ok=True)
-        tasks = [{"name": one, "ansible.builtin.include_role": {"name": ROLE, "tasks_from": one}} for one in tasks_from]
+        tasks = [
+            {"name": task_file, "ansible.builtin.include_role": {"name": ROLE, "tasks_from": task_file}}
+            for task_file in tasks_from
+        ]
         defaults = {"group/custodes.security_dr.vault": "{{ ca_rotation_vault }}"}
         play = {"hosts": "localhost", "gather_facts": False, "module_defaults": defaults, "tasks": tasks}
-        proven = {"ca_rotation_clients": {"hosts": {"host-1": {"__ca_rotation_proof": {"problems": []}}}}}
+        inventory = {"ca_rotation_clients": {"hosts": {"host-1": {"__ca_rotation_proof": {"problems": []}}}}}
         (folder / "play.json").write_text(json.dumps([play]))
-        (folder / "hosts.json").write_text(json.dumps(proven))
-        given = {
+        (folder / "hosts.json").write_text(json.dumps(inventory))
+        base_variables = {
             "__ca_rotation_roots": {
                 "new": describe_certificate(self.pki.issuer("root-2").certificate, "Vault")["fingerprint_sha256"]
             },
             "ansible_python_interpreter": "{{ ansible_playbook_python }}",
         }
-        whole = self.playbook(str(folder / "play.json"), ca_rotation_old="root-1", ca_rotation_new="root-2")
-        return replace(whole, variables={**whole.variables, **given, **variables}, inventory=folder / "hosts.json")
+        base_playbook = self.playbook(str(folder / "play.json"), ca_rotation_old="root-1", ca_rotation_new="root-2")
+        return replace(
+            base_playbook,
+            variables={**base_playbook.variables, **base_variables, **variables},
+            inventory=folder / "hosts.json",
+        )
 
     def _host(self, host: str) -> TlsServer:
         roots = self.folder / host / "roots"
@@ -175,9 +182,9 @@ class World:
 
 @pytest.fixture(scope="module")
 def world(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[World]:
-    made = World(lab, tmp_path_factory.mktemp("rotation"))
-    yield made
-    for server in made.servers.values():
+    new_world = World(lab, tmp_path_factory.mktemp("rotation"))
+    yield new_world
+    for server in new_world.servers.values():
         server.stop()
 
 
@@ -191,41 +198,43 @@ def environment(folder: Path) -> dict[str, str]:
     }
 
 
-def good(finished: Finished, world: World) -> Finished:
+def assert_succeeded(finished: Finished, world: World) -> Finished:
     assert finished.rc == 0, finished.output
     assert world.vault.token not in finished.output
     return finished
 
 
-def refused(finished: Finished, *words: str) -> None:
+def assert_refused(finished: Finished, *words: str) -> None:
     assert finished.rc != 0, finished.output
-    for one in words:
-        assert one in finished.words, finished.output
+    for phrase in words:
+        assert phrase in finished.words, finished.output
 
 
 def test_a_root_is_rotated(world: World) -> None:
     """Rotate a root despite failed checks and an interruption, without affecting clients."""
     rotate = world.playbook(ROTATE, ca_rotation_old="root-1", ca_rotation_new="root-2")
-    of_old = world.served()[0]
+    old_certificate = world.served()[0]
     clients = [Client(world.bundle(host), server.port) for host, server in world.servers.items()]
     for client in clients:
         client.start()
     try:
-        checked = good(rotate.run("--check"), world)
-        assert "root-2 would be created" in checked.words
-        assert [one.name for one in world.pki.issuers()] == ["root-1"]
+        check_run = assert_succeeded(rotate.run("--check"), world)
+        assert "root-2 would be created" in check_run.words
+        assert [issuer.name for issuer in world.pki.issuers()] == ["root-1"]
 
         # The new root would expire first.
-        refused(rotate.run(ca_rotation_new="short", ca_rotation_ttl="24h"), "before root-1. No host was changed.")
+        assert_refused(
+            rotate.run(ca_rotation_new="short", ca_rotation_ttl="24h"), "before root-1. No host was changed."
+        )
 
         # The root is missing on one host, although its trust role succeeded.
         other_bundle = [{"path": f"{world.folder}/{{{{ inventory_hostname }}}}/other.pem"}]
         broken = rotate.run("--limit", "localhost,host-1", trust_store_bundles=other_bundle)
-        refused(broken, "self-signed and not in")
+        assert_refused(broken, "self-signed and not in")
         assert world.signing() == "root-1"
 
         # One host is missing.
-        refused(rotate.run("--limit", "localhost,host-1"), "not verified to trust root-2: host-2")
+        assert_refused(rotate.run("--limit", "localhost,host-1"), "not verified to trust root-2: host-2")
         assert world.signing() == "root-1"
         assert world.issuers() == ["root-1", "root-1"]
 
@@ -234,31 +243,31 @@ def test_a_root_is_rotated(world: World) -> None:
         killed.kill_all()
         assert world.signing() == "root-2"
 
-        refused(rotate.run(ca_rotation_retire="root-2"), "but the old root is 'root-1'")
+        assert_refused(rotate.run(ca_rotation_retire="root-2"), "but the old root is 'root-1'")
         check_retirement_and_other_mounts(world)
 
         # The operator confirms the old root by name, but the operator's tasks do not renew the certificates.
         idle = world.folder / "idle.yml"
         idle.write_text(json.dumps([{"name": "Do nothing", "ansible.builtin.debug": {"msg": "idle"}}]))
-        typed = {"ca_rotation_retire": "root-1"}
-        left = rotate.run(**typed, ca_rotation_reissue_tasks=str(idle))
-        refused(left, "of 2 certificates have problems")
+        confirmation = {"ca_rotation_retire": "root-1"}
+        unrenewed_run = rotate.run(**confirmation, ca_rotation_reissue_tasks=str(idle))
+        assert_refused(unrenewed_run, "of 2 certificates have problems")
         assert not world.pki.issuer("root-1").revoked
         assert world.issuers()[1] == "root-1"
         assert [world.roots(host) for host in HOSTS] == [["root-1", "root-2"]] * 2
 
-        forgotten = good(rotate.run("-vvv", **typed), world)
+        retire_run = assert_succeeded(rotate.run("-vvv", **confirmation), world)
         # A host gets only the fields of the census that its module reads, without the chains.
-        (given, *_others) = re.findall(r" census:\n(.+?) census_max_age:", forgotten.output, re.DOTALL)
-        assert given.count("anchor:") == len(HOSTS)
-        assert "chain:" not in given
+        (census, *_others) = re.findall(r" census:\n(.+?) census_max_age:", retire_run.output, re.DOTALL)
+        assert census.count("anchor:") == len(HOSTS)
+        assert "chain:" not in census
         assert world.pki.issuer("root-1").revoked
         assert [world.roots(host) for host in HOSTS] == [["root-2"]] * 2
         assert world.issuers() == ["root-2", "root-2"]
 
-        again = good(rotate.run(**typed), world)
-        assert again.output.count("changed=0") == len(HOSTS) + 1
-        refused(rotate.run(), "is already retired")
+        rerun = assert_succeeded(rotate.run(**confirmation), world)
+        assert rerun.output.count("changed=0") == len(HOSTS) + 1
+        assert_refused(rotate.run(), "is already retired")
     finally:
         for client in clients:
             client.stop()
@@ -266,11 +275,11 @@ def test_a_root_is_rotated(world: World) -> None:
     assert min(client.taken for client in clients) > 50
 
     # The removed root is not trusted again if a server returns to it.
-    of_new = world.served()[0]
-    write_private(world.folder / "host-1/server.pem", of_old)
-    refused(rotate.run("--limit", "localhost,host-1", **typed), "not verified to trust root-2: host-2")
+    new_certificate = world.served()[0]
+    write_private(world.folder / "host-1/server.pem", old_certificate)
+    assert_refused(rotate.run("--limit", "localhost,host-1", **confirmation), "not verified to trust root-2: host-2")
     assert [world.roots(host) for host in HOSTS] == [["root-2"]] * 2
-    write_private(world.folder / "host-1/server.pem", of_new)
+    write_private(world.folder / "host-1/server.pem", new_certificate)
 
 
 def check_retirement_and_other_mounts(world: World) -> None:
@@ -279,11 +288,11 @@ def check_retirement_and_other_mounts(world: World) -> None:
     VaultPki(world.vault.request, "other").prepare(NewRoot("other", "other", "1h"))
     world.vault.request("POST", "other/roles/web", json={"allow_any_name": True})
     activate = world.folder / "activate.yml"
-    done = {"content": "{{ ca_rotation_new }}", "dest": f"{world.folder}/activated"}
-    activate.write_text(json.dumps([{"name": "Sign the intermediate", "ansible.builtin.copy": done}]))
+    copy_args = {"content": "{{ ca_rotation_new }}", "dest": f"{world.folder}/activated"}
+    activate.write_text(json.dumps([{"name": "Sign the intermediate", "ansible.builtin.copy": copy_args}]))
     probes = [{"role": "web", "mount": "other", "name": "probe.example.com"}]
     steps = world.steps("retire", "activate", ca_rotation_activate_tasks=str(activate), ca_rotation_probes=probes).run()
-    refused(steps, "run the playbook again with its name in ca_rotation_retire")
+    assert_refused(steps, "run the playbook again with its name in ca_rotation_retire")
     assert not world.pki.issuer("root-1").revoked
     # The check runs after the operator's tasks.
     assert "Vault's role other/web issues from CN=other, not from root-2" in steps.words
@@ -292,23 +301,26 @@ def check_retirement_and_other_mounts(world: World) -> None:
 
 def test_recovery_of_a_rebuilt_authority(world: World) -> None:
     """Recover from the loss of a mount and its key. The rebuilt mount has another root."""
-    lost = world.pki.issuer("default")
-    world.named = [{"name": lost.name, "content": lost.certificate, "state": "present"}]
+    lost_issuer = world.pki.issuer("default")
+    world.named = [{"name": lost_issuer.name, "content": lost_issuer.certificate, "state": "present"}]
     world.vault.request("DELETE", "sys/mounts/pki")
     world.mount("rebuilt")
     before = world.issuers()
     recover = world.playbook(RECOVER, ca_rotation_new="rebuilt")
-    refused(recover.run(ca_rotation_new="other"), "other is not the default issuer of pki, which has: rebuilt.")
-    by_id = world.pki.issuer("rebuilt").id
-    assert "is not the default issuer" not in good(recover.run("--check", ca_rotation_new=by_id), world).words
+    assert_refused(recover.run(ca_rotation_new="other"), "other is not the default issuer of pki, which has: rebuilt.")
+    issuer_id = world.pki.issuer("rebuilt").id
+    assert (
+        "is not the default issuer"
+        not in assert_succeeded(recover.run("--check", ca_rotation_new=issuer_id), world).words
+    )
     assert world.issuers() == before
-    refused(recover.run("--limit", "localhost,host-1"), "not verified to trust rebuilt: host-2")
+    assert_refused(recover.run("--limit", "localhost,host-1"), "not verified to trust rebuilt: host-2")
     assert world.issuers() == before
-    good(recover.run(), world)
+    assert_succeeded(recover.run(), world)
     assert world.issuers() == ["rebuilt", "rebuilt"]
-    assert [world.roots(host) for host in HOSTS] == [["rebuilt", lost.name]] * 2
-    again = good(recover.run(), world)
-    assert again.output.count("changed=0") == len(HOSTS) + 1
+    assert [world.roots(host) for host in HOSTS] == [["rebuilt", lost_issuer.name]] * 2
+    rerun = assert_succeeded(recover.run(), world)
+    assert rerun.output.count("changed=0") == len(HOSTS) + 1
 
 
 class Site:
@@ -316,15 +328,15 @@ class Site:
 
     def __init__(self, folder: Path, old: Authority, new: Authority, *hosts: str) -> None:
         self.folder, self.old, self.new = folder, old, new
-        key_and_chain(old, folder / "server.pem")
-        key_and_chain(new, folder / "renewed.pem")
-        given = {}
+        write_key_and_chain(old, folder / "server.pem")
+        write_key_and_chain(new, folder / "renewed.pem")
+        host_vars = {}
         for host in hosts:
             # The second bundle belongs to an application.
             bundles = [self.bundle(host), self.bundle(f"{host}-app")]
             for bundle in bundles:
                 bundle.write_bytes(old.ca_file.read_bytes())
-            given[host] = {
+            host_vars[host] = {
                 "ansible_connection": "local",
                 "ansible_python_interpreter": "{{ ansible_playbook_python }}",
                 "ansible_become": False,
@@ -332,12 +344,20 @@ class Site:
                 "trust_store_system": False,
                 "trust_store_bundles": [{"path": str(bundle), "mode": "0600"} for bundle in bundles],
             }
-        away = {**given[hosts[0]], "ansible_connection": "ssh", "ansible_host": "127.0.0.1", "ansible_port": 1}
+        unreachable_host = {
+            **host_vars[hosts[0]],
+            "ansible_connection": "ssh",
+            "ansible_host": "127.0.0.1",
+            "ansible_port": 1,
+        }
         inventory = folder / "inventory.json"
-        inventory.write_text(json.dumps({"all": {"hosts": {**given, "away": away}}}))
-        copied = {"src": str(folder / "renewed.pem"), "dest": str(folder / "server.pem")}
-        noted = {"path": f"{folder}/renewed-{{{{ inventory_hostname }}}}", "state": "touch"}
-        renew = [{"name": "Renew", "ansible.builtin.copy": copied}, {"name": "Note", "ansible.builtin.file": noted}]
+        inventory.write_text(json.dumps({"all": {"hosts": {**host_vars, "away": unreachable_host}}}))
+        copy_args = {"src": str(folder / "renewed.pem"), "dest": str(folder / "server.pem")}
+        touch_args = {"path": f"{folder}/renewed-{{{{ inventory_hostname }}}}", "state": "touch"}
+        renew = [
+            {"name": "Renew", "ansible.builtin.copy": copy_args},
+            {"name": "Note", "ansible.builtin.file": touch_args},
+        ]
         activate = [{"name": "Sign with it", "ansible.builtin.copy": {"content": "new", "dest": f"{folder}/signs"}}]
         (folder / "renew.yml").write_text(json.dumps(renew))
         (folder / "activate.yml").write_text(json.dumps(activate))
@@ -372,12 +392,12 @@ class Site:
     def roots(self, host: str) -> list[str]:
         """Return the names of the roots that the host trusts."""
         bundle = x509.load_pem_x509_certificates(self.bundle(host).read_bytes())
-        return [one.subject.rfc4514_string().removeprefix("CN=") for one in bundle]
+        return [certificate.subject.rfc4514_string().removeprefix("CN=") for certificate in bundle]
 
     def run(self, **changed: Any) -> Finished:
-        done = self.rotate.run(**changed)
-        assert done.rc == 0, done.output
-        return done
+        result = self.rotate.run(**changed)
+        assert result.rc == 0, result.output
+        return result
 
 
 def test_rotation_with_roots_in_files(tmp_path: Path) -> None:
@@ -385,12 +405,12 @@ def test_rotation_with_roots_in_files(tmp_path: Path) -> None:
     site = Site(
         tmp_path, Authority(tmp_path / "old", "old root"), Authority(tmp_path / "new", "new root"), "here", "later"
     )
-    away_too = site.rotate.run(ca_rotation_hosts="here,away")
-    assert away_too.rc != 0
-    assert "UNREACHABLE" in away_too.output
+    unreachable_run = site.rotate.run(ca_rotation_hosts="here,away")
+    assert unreachable_run.rc != 0
+    assert "UNREACHABLE" in unreachable_run.output
     assert not (tmp_path / "signs").exists()
-    done = site.run(ca_rotation_hosts="here")
-    assert "run the playbook again with its name in ca_rotation_retire" in done.words
+    result = site.run(ca_rotation_hosts="here")
+    assert "run the playbook again with its name in ca_rotation_retire" in result.words
     assert (tmp_path / "signs").exists()
     assert connect(site.bundle("here"), site.server.port) == "new root"
     assert site.roots("here") == ["old root", "new root"]
@@ -398,20 +418,22 @@ def test_rotation_with_roots_in_files(tmp_path: Path) -> None:
     # The removal was interrupted: only one of the two bundles still contains the old root.
     site.bundle("here").write_bytes(site.new.ca_file.read_bytes())
     # An unreachable server does not count as a user of the old root, so the old root is not added again.
-    away = [*site.rotate.variables["ca_rotation_endpoints"], {"host": "127.0.0.1", "port": 1}]
-    typed = {"ca_rotation_hosts": "here", "ca_rotation_retire": "old"}
-    refused(site.rotate.run(**typed, ca_rotation_endpoints=away), "1 of 2 certificates have problems")
+    endpoints = [*site.rotate.variables["ca_rotation_endpoints"], {"host": "127.0.0.1", "port": 1}]
+    confirmation = {"ca_rotation_hosts": "here", "ca_rotation_retire": "old"}
+    assert_refused(
+        site.rotate.run(**confirmation, ca_rotation_endpoints=endpoints), "1 of 2 certificates have problems"
+    )
     assert (site.roots("here"), site.roots("here-app")) == (["new root"], ["old root", "new root"])
     # Another host joins without trusted roots. Its certificates are not reissued yet, although all servers in the
     # census have certificates of the new root.
     for name in ("later", "later-app"):
         site.bundle(name).unlink()
     assert site.renewed() == ["here"]
-    done = site.run(ca_rotation_retire="old")
+    result = site.run(ca_rotation_retire="old")
     assert [site.roots(host) for host in ("here", "here-app", "later", "later-app")] == [["new root"]] * 4
     assert site.renewed() == ["here", "later"]
     # Nothing changes on the controller.
-    assert done.output.count("changed=0") == 1
+    assert result.output.count("changed=0") == 1
     site.server.stop()
 
 
@@ -424,7 +446,9 @@ def test_expired_old_root_is_replaced_and_removed(tmp_path: Path) -> None:
     site.run(ca_rotation_retire="old")
     assert [site.roots(host) for host in ("here", "later")] == [["new root"]] * 2
     # An expired new root is an error.
-    refused(site.rotate.run(ca_rotation_old_file="new-root.pem", ca_rotation_new_file="old-root.pem"), "expired on")
+    assert_refused(
+        site.rotate.run(ca_rotation_old_file="new-root.pem", ca_rotation_new_file="old-root.pem"), "expired on"
+    )
     site.server.stop()
 
 
@@ -432,27 +456,27 @@ def test_new_root_that_expires_first_is_accepted_if_servers_use_it(tmp_path: Pat
     """The new root is the successor of a lost root, which recover_ca.yml has already distributed."""
     old, new = Authority(tmp_path / "old", "old root", days=90), Authority(tmp_path / "new", "new root")
     site = Site(tmp_path, old, new, "here")
-    refused(site.rotate.run("--check"), "before old. No host was changed.")
+    assert_refused(site.rotate.run("--check"), "before old. No host was changed.")
     (tmp_path / "server.pem").write_bytes((tmp_path / "renewed.pem").read_bytes())
-    checked = site.rotate.run("--check", ca_rotation_retire="old")
-    assert checked.rc == 0, checked.output
+    check_run = site.rotate.run("--check", ca_rotation_retire="old")
+    assert check_run.rc == 0, check_run.output
     site.server.stop()
 
 
 def test_census_names_the_missing_hosts(tmp_path: Path) -> None:
-    one = {"name": ROLE, "tasks_from": "census"}
+    role = {"name": ROLE, "tasks_from": "census"}
     tasks = [
         {"name": "A host", "ansible.builtin.add_host": {"name": "host-9", "groups": "ca_rotation_clients"}},
-        {"name": "Count", "ansible.builtin.import_role": one},
+        {"name": "Count", "ansible.builtin.import_role": role},
     ]
     play = tmp_path / "play.json"
     play.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": tasks}]))
-    refused(
+    assert_refused(
         Playbook({}, tmp_path / "run", None, str(play)).run(), "hosts were not verified: host-9. Run the playbook again"
     )
 
 
-def key_and_chain(authority: Authority, file: Path) -> None:
+def write_key_and_chain(authority: Authority, file: Path) -> None:
     """Write a certificate for loopback with its key."""
     certificate, key = authority.issue("server")
     write_private(file, key.read_bytes() + certificate.read_bytes())

@@ -20,15 +20,15 @@ def test_a_root_is_rotated(lab: Lab) -> None:
     cluster.initialize()
     client = cluster.client()
     client.sys.enable_secrets_engine("pki", config={"max_lease_ttl": "1000h"})
-    ours = VaultClient(Connection(cluster.addresses[0], ca_cert=str(cluster.ca_file)))
-    ours.token = cluster.root_token
-    pki = VaultPki(ours.request)
+    vault_client = VaultClient(Connection(cluster.addresses[0], ca_cert=str(cluster.ca_file)))
+    vault_client.token = cluster.root_token
+    pki = VaultPki(vault_client.request)
     assert pki.issuers() == []
-    old, made = pki.prepare(NewRoot("old", "Root 1", "1000h"))
-    assert made
+    old, created = pki.prepare(NewRoot("old", "Root 1", "1000h"))
+    assert created
     pki.activate("old")
-    new, made = pki.prepare(NewRoot("new", "Root 2", "1000h"))
-    assert made
+    new, created = pki.prepare(NewRoot("new", "Root 2", "1000h"))
+    assert created
     assert pki.prepare(NewRoot("new", "Root 2", "1000h")) == (new, False)
     assert pki.default() == old
     with pytest.raises(CaError, match="still the default"):
@@ -41,9 +41,9 @@ def test_a_root_is_rotated(lab: Lab) -> None:
         CaError, match=r"so it was not revoked: web\. Run for each role: vault patch pki/roles/web issuer_ref=default"
     ):
         pki.retire("old")
-    merge = {"X-Vault-Token": cluster.root_token, "Content-Type": "application/merge-patch+json"}
-    where, body = f"{cluster.addresses[0]}/v1/pki/roles/web", b'{"issuer_ref": "default"}'
-    requests.patch(where, body, headers=merge, verify=str(cluster.ca_file), timeout=30).raise_for_status()
+    headers = {"X-Vault-Token": cluster.root_token, "Content-Type": "application/merge-patch+json"}
+    url, body = f"{cluster.addresses[0]}/v1/pki/roles/web", b'{"issuer_ref": "default"}'
+    requests.patch(url, body, headers=headers, verify=str(cluster.ca_file), timeout=30).raise_for_status()
     assert client.read("pki/roles/web")["data"]["max_ttl"] == 48 * 3600
     assert [pki.retire("old"), pki.retire("old")] == [True, False]
     assert pki.issuer("old").revoked
@@ -57,22 +57,22 @@ def test_the_modules(lab: Lab, ansible: Ansible) -> None:
     client.sys.enable_secrets_engine("pki", config={"max_lease_ttl": "87600h"})
     client.sys.enable_secrets_engine("pki", path="default")
     client.write_data("pki/roles/servers", data={"allow_any_name": True})
-    one = {"provider": "vault_pki"}
+    provider = {"provider": "vault_pki"}
     results = ansible.run(
         [
-            *four_runs("ca_issuer", **one, name="old", state="prepared"),
-            *four_runs("ca_issuer", **one, name="new", common_name="Root 2", state="prepared"),
-            *four_runs("ca_issuer", **one, name="new", state="active"),
-            task("ca_issuer", **one, name="old", state="retired"),
-            *four_runs("ca_issuer", **one, name="old", state="retired", confirm=True),
-            task("ca_issuer", **one, name="new", state="retired", confirm=True),
-            task("ca_issuer", **one, name="none", state="active"),
-            task("ca_issuer", **one, state="prepared"),
-            task("ca_issuer_info", **one),
-            task("ca_issue_probe", **one, role="servers", name="drill.example.com", ttl="5m"),
-            task("ca_issue_probe", **one, role="none", name="drill.example.com"),
-            task("ca_issuer_info", **one, pki_mount="elsewhere"),
-            task("ca_issuer", **one, name="short", state="prepared", key_type="ec", pki_mount="default"),
+            *four_runs("ca_issuer", **provider, name="old", state="prepared"),
+            *four_runs("ca_issuer", **provider, name="new", common_name="Root 2", state="prepared"),
+            *four_runs("ca_issuer", **provider, name="new", state="active"),
+            task("ca_issuer", **provider, name="old", state="retired"),
+            *four_runs("ca_issuer", **provider, name="old", state="retired", confirm=True),
+            task("ca_issuer", **provider, name="new", state="retired", confirm=True),
+            task("ca_issuer", **provider, name="none", state="active"),
+            task("ca_issuer", **provider, state="prepared"),
+            task("ca_issuer_info", **provider),
+            task("ca_issue_probe", **provider, role="servers", name="drill.example.com", ttl="5m"),
+            task("ca_issue_probe", **provider, role="none", name="drill.example.com"),
+            task("ca_issuer_info", **provider, pki_mount="elsewhere"),
+            task("ca_issuer", **provider, name="short", state="prepared", key_type="ec", pki_mount="default"),
         ],
         url=cluster.addresses[0],
         ca_cert=str(cluster.ca_file),

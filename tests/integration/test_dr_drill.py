@@ -24,7 +24,7 @@ from lab.playbook import ROOT, Playbook
 from lab.processes import wait_for
 
 SCHEMA = json.loads((ROOT / "docs/reference/schemas/drill-record.schema.json").read_text())
-INJECTED = "Fail if the fault was not injected"
+AFTER_INJECTION_TASK = "Fail if the fault was not injected"
 """The task after the injection of a fault."""
 
 
@@ -35,7 +35,7 @@ def site(lab: Lab) -> Iterator[DrillLab]:
     site.stop()
 
 
-def newest(folder: Path) -> dict[str, Any]:
+def read_newest_record(folder: Path) -> dict[str, Any]:
     records = chain.read(folder)
     assert chain.problems(records) == []
     record = records[-1][1]
@@ -44,20 +44,20 @@ def newest(folder: Path) -> dict[str, Any]:
 
 
 def find_part(record: dict[str, Any], name: str) -> dict[str, Any]:
-    return next(one for one in record["parts"] if one["name"] == name)
+    return next(part for part in record["parts"] if part["name"] == name)
 
 
-def texts(record: dict[str, Any]) -> str:
-    return " ".join(one["text"] for one in record["findings"])
+def join_findings(record: dict[str, Any]) -> str:
+    return " ".join(finding["text"] for finding in record["findings"])
 
 
 def test_rehearsal_stops_nothing_and_passes(site: DrillLab, tmp_path: Path) -> None:
     run = site.playbook(dr_drill_records=str(tmp_path)).run()
     assert run.rc == 0, run.output
-    record = newest(tmp_path)
+    record = read_newest_record(tmp_path)
     assert (record["mode"], record["outcome"], record["verdict"]) == ("rehearsal", "completed", "passed")
-    assert [one["name"] for one in record["parts"]] == site.parts
-    assert {one["fault"] for one in record["parts"]} == {None}
+    assert [part["name"] for part in record["parts"]] == site.parts
+    assert {part["fault"] for part in record["parts"]} == {None}
     assert [node.health() for node in site.dr.nodes] == [501, 501, 501]
     assert site.lab.receiver.arrived("emergency") == []
 
@@ -67,27 +67,27 @@ def test_killed_drill_is_rolled_back_and_recorded(site: DrillLab, tmp_path: Path
     if part not in site.parts:
         pytest.skip(" ".join(site.left_out))
     run = site.drill_playbook(dr_drill_records=str(tmp_path), dr_drill_rollback_after=20).start("--tags", part)
-    run.wait_for_task(INJECTED)
+    run.wait_for_task(AFTER_INJECTION_TASK)
     run.kill_all()
     url = site.variables[f"dr_drill_{part}_fault"]["commands"]["check"][-1]
-    wait_for("the rollback timer has run", lambda: _answers(site, url), 120)
+    wait_for("the rollback timer has run", lambda: _is_responding(site, url), 120)
     # Otherwise, the next drill would abort because of this alert.
-    wait_for("the alert has resolved", lambda: not _alerts(site, "PrometheusDown"), 300)
-    again = site.playbook(dr_drill_records=str(tmp_path)).run("--tags", "alerting")
-    assert again.rc == 0, again.output
+    wait_for("the alert has resolved", lambda: not _fetch_alerts(site, "PrometheusDown"), 300)
+    rerun = site.playbook(dr_drill_records=str(tmp_path)).run("--tags", "alerting")
+    assert rerun.rc == 0, rerun.output
     killed = chain.read(tmp_path)[0][1]
     assert (killed["outcome"], killed["verdict"]) == ("aborted", "failed")
-    assert [(one["name"], one["verdict"]) for one in killed["parts"]] == [(part, "aborted")]
+    assert [(part_record["name"], part_record["verdict"]) for part_record in killed["parts"]] == [(part, "aborted")]
 
 
-def _alerts(site: DrillLab, name: str) -> list[dict[str, Any]]:
-    asked = requests.get(f"{site.alertmanager.url}/api/v2/alerts", {"filter": f"alertname={name}"}, timeout=30)
-    asked.raise_for_status()
-    found: list[dict[str, Any]] = asked.json()
-    return found
+def _fetch_alerts(site: DrillLab, name: str) -> list[dict[str, Any]]:
+    response = requests.get(f"{site.alertmanager.url}/api/v2/alerts", {"filter": f"alertname={name}"}, timeout=30)
+    response.raise_for_status()
+    alerts: list[dict[str, Any]] = response.json()
+    return alerts
 
 
-def _answers(site: DrillLab, url: str) -> bool:
+def _is_responding(site: DrillLab, url: str) -> bool:
     with requests.Session() as session:
         session.trust_env = False
         try:
@@ -108,8 +108,8 @@ def test_killed_restore_is_cleaned_up_by_the_next_drill(site: DrillLab, tmp_path
     other = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
     assert "has left production's secrets on another-1 another-2, and the DR cluster is" in other.words
     mark.write_text(content)
-    again = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
-    assert again.rc == 0, again.output
+    rerun = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
+    assert rerun.rc == 0, rerun.output
     outcomes = [(record["mode"], record["outcome"], record["verdict"]) for _name, record in chain.read(tmp_path)]
     assert (outcomes[0], outcomes[-1]) == (("drill", "aborted", "failed"), ("drill", "completed", "passed"))
     assert not mark.exists()
@@ -129,24 +129,24 @@ def test_records_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
     }
     run = site.playbook(dr_drill_records=str(records), dr_drill_signature=signer).run("--tags", "alerting", "-vvv")
     assert run.rc == 0, run.output
-    assert newest(records)["signature"]["value"].startswith("vault:v1:")
+    assert read_newest_record(records)["signature"]["value"].startswith("vault:v1:")
     assert site.ca.root_token not in run.output
     verify = Playbook(
         {**site.variables, "dr_drill_records": str(records), "dr_drill_verify_signature": signer},
         tmp_path / "verify",
         name="playbooks/verify_drill_records.yml",
     )
-    good = verify.run()
-    assert good.rc == 0, good.output
-    assert "1 records, none was modified" in good.words
+    valid_run = verify.run()
+    assert valid_run.rc == 0, valid_run.output
+    assert "1 records, none was modified" in valid_run.words
     # An attacker without the key rewrites the record.
     (file,) = records.glob("drill-*.json")
     record = json.loads(file.read_text())
     rewritten = {**chain.link({**record, "operator": "mallory"}, None), "signature": record["signature"]}
     file.write_text(json.dumps(rewritten))
-    bad = verify.run()
-    assert bad.rc == 2
-    assert f"{file.name} has an invalid signature" in bad.words
+    tampered_run = verify.run()
+    assert tampered_run.rc == 2
+    assert f"{file.name} has an invalid signature" in tampered_run.words
     assert verify.run(dr_drill_known_sha256="0" * 64, dr_drill_verify_signature={}).rc == 2
     # A later drill does not sign the rewritten record.
     file.write_text(json.dumps({**rewritten, "signature": None}))
@@ -157,34 +157,38 @@ def test_records_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
 
 
 def test_failed_part_does_not_stop_the_others(site: DrillLab, tmp_path: Path) -> None:
-    nowhere = {**site.variables["dr_drill_logs_secondary"], "query": '{job="another"}'}
-    changed = {"dr_drill_logs_secondary": nowhere, "dr_drill_logs_objective": 2, "dr_drill_finding_owner": "bob"}
-    run = site.drill_playbook(dr_drill_records=str(tmp_path), **changed).run("--tags", "logs,alerting")
+    wrong_backend = {**site.variables["dr_drill_logs_secondary"], "query": '{job="another"}'}
+    overrides = {
+        "dr_drill_logs_secondary": wrong_backend,
+        "dr_drill_logs_objective": 2,
+        "dr_drill_finding_owner": "bob",
+    }
+    run = site.drill_playbook(dr_drill_records=str(tmp_path), **overrides).run("--tags", "logs,alerting")
     assert run.rc == 2
-    record = newest(tmp_path)
+    record = read_newest_record(tmp_path)
     assert (record["outcome"], record["verdict"]) == ("completed", "failed")
-    assert [one["verdict"] for one in record["parts"]] == ["failed", "passed"]
-    assert re.search(r"secondary did not return the line \S+ within 2 seconds", texts(record))
+    assert [part["verdict"] for part in record["parts"]] == ["failed", "passed"]
+    assert re.search(r"secondary did not return the line \S+ within 2 seconds", join_findings(record))
     assert record["findings"][0]["owner"] == "bob"
     assert find_part(record, "logs")["fault"]["rolled_back_by"] == "drill"
     assert re.search(r"secondary did not return the line \S+ within 2 seconds", run.words)
 
-    stopped = site.drill_playbook(dr_drill_records=str(tmp_path), dr_drill_stop_on_failure=True, **changed).run(
+    stopped = site.drill_playbook(dr_drill_records=str(tmp_path), dr_drill_stop_on_failure=True, **overrides).run(
         "--tags", "logs,alerting"
     )
     assert stopped.rc == 2
-    record = newest(tmp_path)
+    record = read_newest_record(tmp_path)
     assert record["outcome"] == "aborted"
-    assert [one["name"] for one in record["parts"]] == ["logs"]
+    assert [part["name"] for part in record["parts"]] == ["logs"]
     assert len(record["findings"]) == 1, "the finding of the previous drill, although the log line differs"
 
 
 def test_alert_does_not_arrive(site: DrillLab, tmp_path: Path) -> None:
-    elsewhere = {"type": "webhook", "url": f"{site.lab.receiver.http}/control/nothing"}
-    changed = {"dr_drill_receiver": elsewhere, "dr_drill_alerting_objective": 2}
-    run = site.drill_playbook(dr_drill_records=str(tmp_path), **changed).run("--tags", "alerting")
+    wrong_receiver = {"type": "webhook", "url": f"{site.lab.receiver.http}/control/nothing"}
+    overrides = {"dr_drill_receiver": wrong_receiver, "dr_drill_alerting_objective": 2}
+    run = site.drill_playbook(dr_drill_records=str(tmp_path), **overrides).run("--tags", "alerting")
     assert run.rc == 2
-    assert "DR_DRILL_TEST did not arrive at the webhook within 2 s" in texts(newest(tmp_path))
+    assert "DR_DRILL_TEST did not arrive at the webhook within 2 s" in join_findings(read_newest_record(tmp_path))
 
 
 def test_fault_without_effect_fails_the_part(site: DrillLab, tmp_path: Path) -> None:
@@ -194,15 +198,15 @@ def test_fault_without_effect_fails_the_part(site: DrillLab, tmp_path: Path) -> 
         "--tags", "logs"
     )
     assert run.rc == 2
-    assert "The fault had no effect and was rolled back" in texts(newest(tmp_path))
+    assert "The fault had no effect and was rolled back" in join_findings(read_newest_record(tmp_path))
 
 
 def test_damaged_newest_snapshot(site: DrillLab, tmp_path: Path) -> None:
     content = bytearray(site.snapshot.read_bytes())
     content[len(content) // 2] ^= 0xFF
     manifest = json.loads(site.snapshot.with_name(f"{site.snapshot.name}.json").read_text())
-    taken = datetime.strptime(site.snapshot.stem.rpartition("-")[2] + "+0000", "%Y%m%dT%H%M%SZ%z")
-    name, s3 = f"drill-prod-{taken + timedelta(minutes=1):%Y%m%dT%H%M%SZ}.snap", site.lab.moto.s3()
+    taken_at = datetime.strptime(site.snapshot.stem.rpartition("-")[2] + "+0000", "%Y%m%dT%H%M%SZ%z")
+    name, s3 = f"drill-prod-{taken_at + timedelta(minutes=1):%Y%m%dT%H%M%SZ}.snap", site.lab.moto.s3()
     s3.put_object(Bucket=BUCKET, Key=name, Body=bytes(content))
     s3.put_object(Bucket=BUCKET, Key=f"{name}.json", Body=json.dumps({**manifest, "name": name}).encode())
     try:
@@ -211,19 +215,19 @@ def test_damaged_newest_snapshot(site: DrillLab, tmp_path: Path) -> None:
         for key in (name, f"{name}.json"):
             s3.delete_object(Bucket=BUCKET, Key=key)
     assert run.rc == 0, run.output
-    record = newest(tmp_path)
+    record = read_newest_record(tmp_path)
     assert record["verdict"] == "passed"
-    assert f"Snapshot {name} cannot be used" in texts(record)
+    assert f"Snapshot {name} cannot be used" in join_findings(record)
 
 
 def test_no_restore_if_the_dr_cluster_is_not_isolated(site: DrillLab, tmp_path: Path) -> None:
     port = int(site.alertmanager.address.rpartition(":")[2])
-    changed = {"dr_drill_vault_unreachable": [{"host": "127.0.0.1", "port": port}]}
-    run = site.drill_playbook(dr_drill_records=str(tmp_path), **changed).run("--tags", "vault")
+    overrides = {"dr_drill_vault_unreachable": [{"host": "127.0.0.1", "port": port}]}
+    run = site.drill_playbook(dr_drill_records=str(tmp_path), **overrides).run("--tags", "vault")
     assert run.rc == 2
-    assert f"vault-dr-1 reaches 127.0.0.1:{port}" in texts(newest(tmp_path)) or "vault-dr-1 reaches" in texts(
-        newest(tmp_path)
-    )
+    assert f"vault-dr-1 reaches 127.0.0.1:{port}" in join_findings(
+        read_newest_record(tmp_path)
+    ) or "vault-dr-1 reaches" in join_findings(read_newest_record(tmp_path))
     assert [node.health() for node in site.dr.nodes] == [501, 501, 501]
 
 
@@ -232,13 +236,13 @@ def test_no_restore_if_the_dr_cluster_is_not_empty(site: DrillLab, tmp_path: Pat
     try:
         run = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
         assert run.rc == 2
-        assert "is initialized and holds the data of the cluster" in texts(newest(tmp_path))
+        assert "is initialized and holds the data of the cluster" in join_findings(read_newest_record(tmp_path))
         # The next drill deletes nothing either, if the killed one restored another cluster.
         hosts = " ".join(f"vault-dr-{number}" for number in (1, 2, 3))
         mark = {"hosts": hosts, "cluster_id": "of production", "recovery": "recovery-killed"}
         (tmp_path / "dr-cluster.restored").write_text(json.dumps(mark))
         assert site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault").rc == 2
-        findings = texts(newest(tmp_path))
+        findings = join_findings(read_newest_record(tmp_path))
         assert f"Not emptied: {site.dr.nodes[0].address} in cluster " in findings
         assert "Nothing was stopped or deleted." in findings
         assert site.dr.nodes[0].health() == 200
@@ -257,8 +261,8 @@ def test_unreachable_host_fails_only_its_part(site: DrillLab, tmp_path: Path) ->
     finally:
         del site.hosts["unreachable"]
     assert run.rc == 2
-    record = newest(tmp_path)
-    assert [one["verdict"] for one in record["parts"]] == ["failed", "passed"]
+    record = read_newest_record(tmp_path)
+    assert [part["verdict"] for part in record["parts"]] == ["failed", "passed"]
     assert record["outcome"] == "completed"
 
 
@@ -269,25 +273,25 @@ def test_real_alert_aborts_the_drill(site: DrillLab, tmp_path: Path) -> None:
     try:
         run = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "logs,alerting")
     finally:
-        ended = {**alert, "endsAt": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - 1))}
-        assert requests.post(url, json=[ended], timeout=5).ok
+        resolved_alert = {**alert, "endsAt": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - 1))}
+        assert requests.post(url, json=[resolved_alert], timeout=5).ok
     assert run.rc == 2
-    record = newest(tmp_path)
+    record = read_newest_record(tmp_path)
     assert (record["outcome"], record["abort_reason"]) == ("aborted", "a real alert is firing: VaultDown")
-    assert [(one["name"], one["verdict"], one["fault"]) for one in record["parts"]] == [("logs", "skipped", None)]
+    assert [(part["name"], part["verdict"], part["fault"]) for part in record["parts"]] == [("logs", "skipped", None)]
 
 
 def test_drill_waits_until_its_own_alerts_resolve(site: DrillLab, tmp_path: Path) -> None:
     run = site.drill_playbook(dr_drill_records=str(tmp_path)).start("--tags", "logs,alerting")
-    run.wait_for_task(INJECTED)
-    ends = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 15))
-    alert = {"labels": {"alertname": "LokiNotReady", "severity": "critical"}, "endsAt": ends}
+    run.wait_for_task(AFTER_INJECTION_TASK)
+    ends_at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 15))
+    alert = {"labels": {"alertname": "LokiNotReady", "severity": "critical"}, "endsAt": ends_at}
     assert requests.post(f"{site.alertmanager.url}/api/v2/alerts", json=[alert], timeout=5).ok
     finished = run.finish()
     assert finished.rc == 0, finished.output
-    logs, alerting = newest(tmp_path)["parts"]
+    logs, alerting = read_newest_record(tmp_path)["parts"]
     assert (logs["verdict"], alerting["verdict"]) == ("passed", "passed")
-    assert alerting["started_at"][:19] >= ends[:19]
+    assert alerting["started_at"][:19] >= ends_at[:19]
 
 
 def test_second_drill_is_refused(site: DrillLab, tmp_path: Path) -> None:
@@ -336,17 +340,17 @@ def test_all_parts(site: DrillLab, tmp_path: Path, capsys: pytest.CaptureFixture
     started = time.monotonic()
     hooks = {name: {"url": f"{site.lab.receiver.http}/hook-{name}"} for name in ("start", "end")}
     folder = tmp_path / "records"
-    changed = {"dr_drill_metrics_file": str(metrics), "dr_drill_hooks": hooks, "dr_drill_records": str(folder)}
-    run = site.drill_playbook(**changed).run(timeout=600)
-    took = time.monotonic() - started
+    overrides = {"dr_drill_metrics_file": str(metrics), "dr_drill_hooks": hooks, "dr_drill_records": str(folder)}
+    run = site.drill_playbook(**overrides).run(timeout=600)
+    duration = time.monotonic() - started
     assert run.rc == 0, run.output
-    record = newest(folder)
+    record = read_newest_record(folder)
     assert (record["mode"], record["outcome"], record["verdict"]) == ("drill", "completed", "passed")
-    assert [one["verdict"] for one in record["parts"]] == ["passed"] * len(site.parts)
+    assert [part["verdict"] for part in record["parts"]] == ["passed"] * len(site.parts)
     with capsys.disabled():
-        measured = {one["name"]: round(one["measured"], 1) for one in record["parts"]}
-        sys.stdout.write(f"\nduration of the drill in seconds: {took:.0f}; measured: {measured}\n")
-    faults = [one["fault"] for one in record["parts"] if one["fault"]]
+        measured = {part["name"]: round(part["measured"], 1) for part in record["parts"]}
+        sys.stdout.write(f"\nduration of the drill in seconds: {duration:.0f}; measured: {measured}\n")
+    faults = [part["fault"] for part in record["parts"] if part["fault"]]
     assert [fault["rolled_back_by"] for fault in faults] == ["drill"] * len(faults)
     assert len(faults) == len(site.parts) - 2
     assert "2 of 2 canary reads" not in str(find_part(record, "vault")["evidence"]), (

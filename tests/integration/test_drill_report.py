@@ -21,11 +21,11 @@ WHITE = "rgb(255, 255, 255)"
 @pytest.fixture(scope="module")
 def browser() -> Iterator[Browser]:
     try:
-        opened = Browser()
+        instance = Browser()
     except LabError as error:
         pytest.skip(str(error))
-    with opened:
-        yield opened
+    with instance:
+        yield instance
 
 
 @pytest.fixture(scope="module")
@@ -67,7 +67,7 @@ def test_nothing_exceeds_the_page_width(browser: Browser, report: Path, width: i
     browser.open(report, width=width)
     assert browser.value("document.documentElement.scrollWidth") <= width
     # Content that is too wide for a phone scrolls within its own element.
-    wide = (
+    overflow_query = (
         "[...document.querySelectorAll('body > *')].filter(one => one.getBoundingClientRect().right > innerWidth + 1)"
     )
-    assert browser.value(f"{wide}.length") == 0
+    assert browser.value(f"{overflow_query}.length") == 0

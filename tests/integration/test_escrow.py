@@ -68,7 +68,7 @@ def seal(lab: Lab) -> dict[str, str]:
     return {"region": lab.moto.region, "endpoint": lab.moto.endpoint, "kms_key_id": lab.moto.key_id}
 
 
-def vaults_of(work: str) -> list[int]:
+def find_vault_pids(work: str) -> list[int]:
     """Return the IDs of the Vault processes whose configuration is under this folder."""
     return [
         int(file.parent.name)
@@ -86,21 +86,26 @@ def _read(file: Path) -> bytes:
 
 def assert_nothing_left(options: dict[str, Any], kept: int = 0) -> None:
     """Check that the ephemeral nodes and their data are removed, and that the store has `kept` files."""
-    assert vaults_of(options["work_directory"]) == []
+    assert find_vault_pids(options["work_directory"]) == []
     assert list(Path(options["work_directory"]).iterdir()) == []
     assert len(list(Path(options["stores"][0]["path"]).iterdir())) == kept
 
 
 def test_a_host_that_reaches_a_database_is_refused(lab: Lab, options: dict[str, Any], ansible: Ansible) -> None:
-    reached = lab.moto.endpoint.removeprefix("http://")
+    reachable_address = lab.moto.endpoint.removeprefix("http://")
     results = ansible.run(
         [
-            task("vault_escrow_snapshot", check=check, **options, must_not_reach=[f"127.0.0.1:{free_port()}", reached])
+            task(
+                "vault_escrow_snapshot",
+                check=check,
+                **options,
+                must_not_reach=[f"127.0.0.1:{free_port()}", reachable_address],
+            )
             for check in (True, False)
         ]
     )
     for result in results:
-        assert f"This host can reach {reached}: " in result["msg"]
+        assert f"This host can reach {reachable_address}: " in result["msg"]
     assert_nothing_left(options)
 
 
@@ -123,14 +128,14 @@ def test_a_killed_run_leaves_no_process_and_the_next_run_removes_its_data(
     lab: Lab, origin: Origin, options: dict[str, Any], ansible: Ansible, tmp_path: Path, number: str
 ) -> None:
     run = playbook(lab, origin, options).start()
-    wait_for("an ephemeral node runs", lambda: bool(vaults_of(options["work_directory"])))
-    [vault] = vaults_of(options["work_directory"])
+    wait_for("an ephemeral node runs", lambda: bool(find_vault_pids(options["work_directory"])))
+    [vault] = find_vault_pids(options["work_directory"])
     module = int(Path(f"/proc/{vault}/stat").read_text().rpartition(")")[2].split()[1])
     os.kill(module, signal.Signals[number])
     assert run.finish().rc != 0
-    assert vaults_of(options["work_directory"]) == []
-    left = list(Path(options["work_directory"]).iterdir())
-    assert len(left) == (number == "SIGKILL")
+    assert find_vault_pids(options["work_directory"]) == []
+    leftovers = list(Path(options["work_directory"]).iterdir())
+    assert len(leftovers) == (number == "SIGKILL")
     result = ansible.one("vault_escrow_snapshot", **{**options, "key_shares": list(origin.keys[:1])})
     assert "2 are needed" in result["msg"]
     assert_nothing_left(options)
@@ -158,11 +163,11 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
     lab: Lab, origin: Origin, options: dict[str, Any], ansible: Ansible, tmp_path: Path
 ) -> None:
     escrow = Path(options["stores"][0]["path"])
-    made = playbook(lab, origin, options).run("-vvv")
-    assert made.rc == 0, made.output
-    assert [word for word in (*options["key_shares"], SECRET_KEY) if word in made.output] == []
+    escrow_run = playbook(lab, origin, options).run("-vvv")
+    assert escrow_run.rc == 0, escrow_run.output
+    assert [word for word in (*options["key_shares"], SECRET_KEY) if word in escrow_run.output] == []
     assert_nothing_left(options, kept=2)
-    assert "This host may reach other systems" in made.words
+    assert "This host may reach other systems" in escrow_run.words
 
     # The time is that of the source, and the name contains "-escrow". A second run changes nothing.
     [snapshot] = escrow.glob("*.snap")
@@ -172,9 +177,9 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
     assert manifest["taken_at"] == source["taken_at"]
     assert (manifest["seal_type"], source["seal_type"]) == ("shamir", "awskms")
     assert manifest["escrow_of"] == {name: source[name] for name in ("sha256", "index")}
-    checked, again = ansible.run([task("vault_escrow_snapshot", check=check, **options) for check in (True, False)])
-    assert [checked["changed"], again["changed"], again["name"]] == [False, False, snapshot.name]
-    assert [one["path"] for one in again["canaries"]] == options["canaries"], "verified again"
+    check_run, rerun = ansible.run([task("vault_escrow_snapshot", check=check, **options) for check in (True, False)])
+    assert [check_run["changed"], rerun["changed"], rerun["name"]] == [False, False, snapshot.name]
+    assert [canary["path"] for canary in rerun["canaries"]] == options["canaries"], "verified again"
 
     # Every node and the KMS are lost.
     origin.cluster.stop()
@@ -200,9 +205,9 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
     refused = recovery.run(vault_recovery_seal="")
     assert refused.rc != 0
     assert "restore an escrow snapshot instead (vault_recovery_seal=shamir)" in refused.words
-    done = recovery.run()
-    assert done.rc == 0, done.output
-    assert done.record["snapshot"]["path"] == str(snapshot)
+    result = recovery.run()
+    assert result.rc == 0, result.output
+    assert result.record["snapshot"]["path"] == str(snapshot)
     for node in shamir.nodes:
         client = shamir.client(node, origin.root_token)
         assert client.read("secret/data/dr/canary")["data"]["data"] == origin.seed.value

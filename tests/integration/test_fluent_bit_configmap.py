@@ -32,10 +32,10 @@ def test_applies_the_manifest_only_if_it_exists(tmp_path: Path) -> None:
     play = {"hosts": "localhost", "gather_facts": False, "tasks": [{"name": "Apply", "include_role": role}]}
     (tmp_path / "play.json").write_text(json.dumps([play]))
     variables = {"ansible_python_interpreter": sys.executable, "__fluent_bit_manifest": "manifest.yml"}
-    ours = Path(next(iter(collection.__path__))).parents[2]
-    env = {"ANSIBLE_COLLECTIONS_PATH": f"{tmp_path / 'collections'}:{ours}"}
+    collections_path = Path(next(iter(collection.__path__))).parents[2]
+    env = {"ANSIBLE_COLLECTIONS_PATH": f"{tmp_path / 'collections'}:{collections_path}"}
     playbook = Playbook(variables, tmp_path / "run", None, str(tmp_path / "play.json"), env)
     for arguments, state in (((), "present"), ((), "absent"), (("--check",), "present")):
-        done = playbook.run(*arguments, fluent_bit_state=state)
-        assert done.rc == 0, done.output
+        result = playbook.run(*arguments, fluent_bit_state=state)
+        assert result.rc == 0, result.output
     assert record.read_text().split() == ["manifest.yml", "absent"]

@@ -59,10 +59,10 @@ class Fleet:
         collection = folder / "collections" / "ansible_collections" / "custodes" / "security_dr"
         actions = collection / "plugins" / "action"
         actions.mkdir(parents=True)
-        for where, leave in ((Path(), "plugins"), (Path("plugins"), "action"), (Path("plugins", "action"), "")):
-            for path in (ROOT / where).iterdir():
-                if path.name not in (leave, ".venv", ".git", "__pycache__"):
-                    (collection / where / path.name).symlink_to(path)
+        for subfolder, excluded in ((Path(), "plugins"), (Path("plugins"), "action"), (Path("plugins", "action"), "")):
+            for path in (ROOT / subfolder).iterdir():
+                if path.name not in (excluded, ".venv", ".git", "__pycache__"):
+                    (collection / subfolder / path.name).symlink_to(path)
         (actions / "agent_service.py").write_text(SIMULATED_ACTION)
         self.playbook = collection / "playbooks" / "deploy_host_detection.yml"
 
@@ -70,8 +70,16 @@ class Fleet:
         hosts = {f"app-{number:02}": {"outcome": outcome} for number, outcome in enumerate(outcomes, 1)}
         inventory = self.folder / "inventory.json"
         inventory.write_text(json.dumps({"all": {"hosts": hosts, "vars": {"ansible_connection": "local"}}}))
-        given = {"host_detection_rollout_directory": str(self.directory), **variables}
-        command = [*ansible_playbook(), "-i", str(inventory), "-e", json.dumps(given), *arguments, str(self.playbook)]
+        extra_vars = {"host_detection_rollout_directory": str(self.directory), **variables}
+        command = [
+            *ansible_playbook(),
+            "-i",
+            str(inventory),
+            "-e",
+            json.dumps(extra_vars),
+            *arguments,
+            str(self.playbook),
+        ]
         environment = {
             "PATH": "/usr/bin:/bin",
             "HOME": str(self.folder),
@@ -81,14 +89,19 @@ class Fleet:
             "ANSIBLE_NOCOLOR": "true",
             "ANSIBLE_LOCALHOST_WARNING": "false",
         }
-        done = subprocess.run(command, capture_output=True, text=True, check=False, cwd=self.folder, env=environment)
-        output = done.stdout + done.stderr
-        on_file: dict[str, Any] = {"hosts": {}}
+        result = subprocess.run(command, capture_output=True, text=True, check=False, cwd=self.folder, env=environment)
+        output = result.stdout + result.stderr
+        summary: dict[str, Any] = {"hosts": {}}
         if self.directory.exists():
-            on_file = json.loads((self.directory / "summary.json").read_text())
+            summary = json.loads((self.directory / "summary.json").read_text())
         unfinished = self.directory / "unfinished"
-        left = unfinished.read_text().split() if unfinished.exists() else []
-        return Rollout(done.returncode, output, {name: one["state"] for name, one in on_file["hosts"].items()}, left)
+        unfinished_hosts = unfinished.read_text().split() if unfinished.exists() else []
+        return Rollout(
+            result.returncode,
+            output,
+            {name: host["state"] for name, host in summary["hosts"].items()},
+            unfinished_hosts,
+        )
 
 
 @pytest.fixture
@@ -97,69 +110,69 @@ def fleet(tmp_path: Path) -> Fleet:
 
 
 def test_successful_rollout_runs_in_batches(fleet: Fleet) -> None:
-    done = fleet.run(["good"] * 10)
-    assert done.rc == 0, done.output
-    assert done.hosts == {f"app-{number:02}": "changed" for number in range(1, 11)}
-    assert done.unfinished == []
+    result = fleet.run(["good"] * 10)
+    assert result.rc == 0, result.output
+    assert result.hosts == {f"app-{number:02}": "changed" for number in range(1, 11)}
+    assert result.unfinished == []
     # The batches are one host, then 10 %, then 25 % each.
     progress = re.findall(
-        r"10 hosts: (\d+) done \(\d+ changed\), 0 failed, 0 unreachable, (\d+) not tried yet", done.output
+        r"10 hosts: (\d+) done \(\d+ changed\), 0 failed, 0 unreachable, (\d+) not tried yet", result.output
     )
     assert progress == [("1", "9"), ("2", "8"), ("4", "6"), ("6", "4"), ("8", "2"), ("10", "0")]
-    assert "Findings: 10 high, 10 info." in done.output
+    assert "Findings: 10 high, 10 info." in result.output
 
 
 def test_failed_first_host_stops_the_rollout_after_its_summary(fleet: Fleet) -> None:
-    done = fleet.run(["failed", *["good"] * 9])
-    assert done.rc != 0
-    assert "app-01  failed" in done.output
-    assert "The first run failed: no room" in done.output
-    assert "10 hosts: 0 done (0 changed), 1 failed, 0 unreachable, 9 not tried yet" in done.output
-    assert done.hosts == {"app-01": "failed"}
-    assert len(done.unfinished) == 10
+    result = fleet.run(["failed", *["good"] * 9])
+    assert result.rc != 0
+    assert "app-01  failed" in result.output
+    assert "The first run failed: no room" in result.output
+    assert "10 hosts: 0 done (0 changed), 1 failed, 0 unreachable, 9 not tried yet" in result.output
+    assert result.hosts == {"app-01": "failed"}
+    assert len(result.unfinished) == 10
 
 
 def test_continues_after_few_failures_and_repeats_them_with_limit(fleet: Fleet) -> None:
     outcomes = ["good", "good", "failed", "good", "unreachable", "good", "good", "good", "good", "good"]
-    done = fleet.run(outcomes, host_detection_batches=[1, "100%"], host_detection_max_fail_percentage=30)
-    assert done.rc != 0
-    assert "10 hosts: 8 done (8 changed), 1 failed, 1 unreachable, 0 not tried yet" in done.output
-    assert "Connection timed out" in done.output
-    assert done.unfinished == ["app-03", "app-05"]
-    rest = fleet.run(["good"] * 10, f"--limit=@{fleet.directory / 'unfinished'}")
-    assert rest.rc == 0, rest.output
-    assert rest.hosts == {"app-03": "changed", "app-05": "changed"}
-    assert rest.unfinished == []
+    result = fleet.run(outcomes, host_detection_batches=[1, "100%"], host_detection_max_fail_percentage=30)
+    assert result.rc != 0
+    assert "10 hosts: 8 done (8 changed), 1 failed, 1 unreachable, 0 not tried yet" in result.output
+    assert "Connection timed out" in result.output
+    assert result.unfinished == ["app-03", "app-05"]
+    retry = fleet.run(["good"] * 10, f"--limit=@{fleet.directory / 'unfinished'}")
+    assert retry.rc == 0, retry.output
+    assert retry.hosts == {"app-03": "changed", "app-05": "changed"}
+    assert retry.unfinished == []
 
 
 @pytest.mark.parametrize("outcome", ["failed", "unreachable"])
 def test_stops_after_a_batch_with_too_many_failures(fleet: Fleet, outcome: str) -> None:
     outcomes = ["good", outcome, "good", "good", outcome, "good", "good", "good", "good"]
-    done = fleet.run(outcomes, host_detection_batches=[1, 4], host_detection_max_fail_percentage=40)
-    assert done.rc != 0
-    counted = {"failed": 0, "unreachable": 0, outcome: 2}
-    summed = ", ".join(f"{count} {name}" for name, count in counted.items())
-    assert f"9 hosts: 3 done (3 changed), {summed}, 4 not tried yet" in done.output
+    result = fleet.run(outcomes, host_detection_batches=[1, 4], host_detection_max_fail_percentage=40)
+    assert result.rc != 0
+    counts = {"failed": 0, "unreachable": 0, outcome: 2}
+    summary = ", ".join(f"{count} {name}" for name, count in counts.items())
+    assert f"9 hosts: 3 done (3 changed), {summary}, 4 not tried yet" in result.output
     # The other hosts of the batch are done, and no host of a later batch was changed.
-    assert done.unfinished == ["app-02", "app-05", "app-06", "app-07", "app-08", "app-09"]
-    assert list(done.hosts) == [f"app-0{number}" for number in range(1, 6)]
+    assert result.unfinished == ["app-02", "app-05", "app-06", "app-07", "app-08", "app-09"]
+    assert list(result.hosts) == [f"app-0{number}" for number in range(1, 6)]
 
 
 def test_reports_an_invalid_option(fleet: Fleet) -> None:
-    done = fleet.run(["good"], host_detection_state="away")
-    assert done.rc != 0
-    assert done.hosts == {"app-01": "failed"}
-    assert "value of host_detection_state must be one of: present, absent" in done.output
+    result = fleet.run(["good"], host_detection_state="away")
+    assert result.rc != 0
+    assert result.hosts == {"app-01": "failed"}
+    assert "value of host_detection_state must be one of: present, absent" in result.output
 
 
 def test_check_mode_writes_nothing(fleet: Fleet) -> None:
-    done = fleet.run(["good"] * 2, "--check")
-    assert done.rc == 0, done.output
-    assert "2 hosts" in done.output
+    result = fleet.run(["good"] * 2, "--check")
+    assert result.rc == 0, result.output
+    assert "2 hosts" in result.output
     assert not fleet.directory.exists()
 
 
 def test_runs_few_tasks_per_host(fleet: Fleet) -> None:
-    done = fleet.run(["good"])
-    tasks = re.findall(r"^TASK \[(.*?)\]", done.output, re.MULTILINE)
+    result = fleet.run(["good"])
+    tasks = re.findall(r"^TASK \[(.*?)\]", result.output, re.MULTILINE)
     assert len(tasks) <= 6, tasks

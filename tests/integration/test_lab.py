@@ -27,7 +27,7 @@ from lab.seed import Seed, fill, seed
 from lab.vault import VaultCluster
 
 # A parent process that starts servers in a thread, like some tests, and then hangs.
-_PARENT = """
+_PARENT_SCRIPT = """
 import json, sys, threading, time
 from lab import Lab
 lab = Lab()
@@ -89,9 +89,9 @@ def test_recovery_login_cannot_read_other_secrets(cluster: VaultCluster, seeded:
 def test_snapshot_login_can_take_snapshots_but_not_read_secrets(cluster: VaultCluster, seeded: Seed) -> None:
     client = cluster.leader().client()
     client.auth.approle.login(seeded.snapshot.role_id, seeded.snapshot.secret_id)
-    answer = cluster.leader().request("GET", "sys/storage/raft/snapshot", token=client.token)
-    assert answer.status_code == 200
-    assert answer.content[:2] == b"\x1f\x8b"
+    response = cluster.leader().request("GET", "sys/storage/raft/snapshot", token=client.token)
+    assert response.status_code == 200
+    assert response.content[:2] == b"\x1f\x8b"
     with pytest.raises(hvac.exceptions.Forbidden):
         client.read("secret/data/dr/canary")
 
@@ -107,10 +107,10 @@ def test_database_credentials_work_until_they_are_revoked(lab: Lab, cluster: Vau
 
 @pytest.mark.parametrize("service", ["s3", "kms"])
 def test_another_account_cannot_use_the_cloud(lab: Lab, service: str) -> None:
-    stranger = Moto(lab.folder / "stranger")
-    stranger.endpoint = lab.moto.endpoint
+    other_account = Moto(lab.folder / "stranger")
+    other_account.endpoint = lab.moto.endpoint
     with pytest.raises(ClientError, match=r"InvalidAccessKeyId|403"):
-        stranger.s3().list_buckets() if service == "s3" else stranger.create_kms_key()
+        other_account.s3().list_buckets() if service == "s3" else other_account.create_kms_key()
 
 
 def test_vault_is_not_a_database_superuser(lab: Lab) -> None:
@@ -132,8 +132,8 @@ def test_database_runs_without_privileges(lab: Lab) -> None:
 
 
 def test_lab_removes_the_folder_of_the_database() -> None:
-    with Lab() as own:
-        data = Path(own.postgres.query("SHOW data_directory")[0][0])
+    with Lab() as separate_lab:
+        data = Path(separate_lab.postgres.query("SHOW data_directory")[0][0])
         assert data.stat().st_mode & 0o777 == data.parent.stat().st_mode & 0o777 == 0o700
     assert not data.parent.exists()
 
@@ -229,27 +229,27 @@ def test_error_names_a_missing_program(tmp_path: Path) -> None:
 
 def test_servers_end_with_a_killed_parent() -> None:
     tests = Path(__file__).parents[1]
-    with subprocess.Popen([sys.executable, "-c", _PARENT], cwd=tests, stdout=subprocess.PIPE) as parent:
+    with subprocess.Popen([sys.executable, "-c", _PARENT_SCRIPT], cwd=tests, stdout=subprocess.PIPE) as parent:
         assert parent.stdout is not None
         started = json.loads(parent.stdout.readline())
         try:
-            assert all(_alive(pid) for pid in started["pids"])
+            assert all(_is_alive(pid) for pid in started["pids"])
         finally:
             parent.send_signal(signal.SIGKILL)
-    wait_for("every server has ended", lambda: not any(_alive(pid) for pid in started["pids"]), timeout=20)
+    wait_for("every server has ended", lambda: not any(_is_alive(pid) for pid in started["pids"]), timeout=20)
     for folder in started["folders"]:
         shutil.rmtree(folder, ignore_errors=True)
 
 
 def test_folder_is_private_and_is_removed_with_the_lab() -> None:
-    with Lab() as own:
-        key_file = own.authority.issue("someone")[1]
-        assert own.folder.stat().st_mode & 0o777 == 0o700
+    with Lab() as separate_lab:
+        key_file = separate_lab.authority.issue("someone")[1]
+        assert separate_lab.folder.stat().st_mode & 0o777 == 0o700
         assert key_file.stat().st_mode & 0o777 == 0o600
-    assert not own.folder.exists()
+    assert not separate_lab.folder.exists()
 
 
-def _alive(pid: int) -> bool:
+def _is_alive(pid: int) -> bool:
     """Return True if the process is running. A zombie is not."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"

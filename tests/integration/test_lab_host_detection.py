@@ -52,9 +52,9 @@ def test_loki_can_hang_stop_and_restart(lab: Lab) -> None:
 
 
 def test_receiver_records_requests_without_secrets(lab: Lab) -> None:
-    answer = send(lab, "seen", {"events": [1]}, headers={"Authorization": "Bearer s3cret", "X-Token": "s3cret"})
+    response = send(lab, "seen", {"events": [1]}, headers={"Authorization": "Bearer s3cret", "X-Token": "s3cret"})
 
-    assert answer.status_code == 200
+    assert response.status_code == 200
     recorded = control(lab, "GET", "seen").json()
     (arrived,) = recorded["arrived"]
     assert (arrived["path"], arrived["body"], arrived["status"]) == ("/seen", {"events": [1]}, 200)
@@ -70,8 +70,8 @@ def test_receiver_repeats_a_configured_answer(lab: Lab) -> None:
 
     answers = [send(lab, "busy") for _unused in range(3)]
 
-    assert [answer.status_code for answer in answers] == [429, 429, 200]
-    assert [answer.headers.get("Retry-After") for answer in answers] == ["1", "1", None]
+    assert [response.status_code for response in answers] == [429, 429, 200]
+    assert [response.headers.get("Retry-After") for response in answers] == ["1", "1", None]
 
 
 def test_receiver_can_hang_and_close_connections(lab: Lab) -> None:

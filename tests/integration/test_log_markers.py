@@ -44,11 +44,11 @@ def push(loki: Loki, ca_file: str, line: str, job: str = "fluent-bit") -> None:
     requests.post(f"{loki.url}/loki/api/v1/push", json=body, verify=ca_file, timeout=5).raise_for_status()
 
 
-def queries(loki: Loki, ca_file: str) -> float:
+def count_queries(loki: Loki, ca_file: str) -> float:
     """Return the number of range queries that Loki has answered."""
     metrics = requests.get(f"{loki.url}/metrics", verify=ca_file, timeout=5).text
-    counted = r'^loki_request_duration_seconds_count\{[^}]*route="loki_api_v1_query_range"[^}]*\} (\S+)$'
-    return sum(float(count) for count in re.findall(counted, metrics, re.MULTILINE))
+    count_pattern = r'^loki_request_duration_seconds_count\{[^}]*route="loki_api_v1_query_range"[^}]*\} (\S+)$'
+    return sum(float(count) for count in re.findall(count_pattern, metrics, re.MULTILINE))
 
 
 def backend(name: str, loki: Loki, ca_file: str) -> dict[str, Any]:
@@ -58,12 +58,12 @@ def backend(name: str, loki: Loki, ca_file: str) -> dict[str, Any]:
 def test_removing_the_pipeline_verifies_no_delivery(tmp_path: Path) -> None:
     inventory = tmp_path / "hosts.json"
     inventory.write_text(json.dumps({"all": {"hosts": {"one": {"ansible_connection": "local"}}}}))
-    given = {
+    variables = {
         "ansible_python_interpreter": sys.executable,
         "ansible_become": False,
         "fluent_bit_config_directory": str(tmp_path / "etc"),
     }
-    playbook = Playbook(given, tmp_path / "run", inventory, "playbooks/deploy_log_pipeline.yml")
+    playbook = Playbook(variables, tmp_path / "run", inventory, "playbooks/deploy_log_pipeline.yml")
     removed = playbook.run("--check", fluent_bit_state="absent")
     assert removed.rc == 0, removed.output
     assert "Search for the marker line in every backend" in removed.output
@@ -77,40 +77,46 @@ def test_removing_the_pipeline_verifies_no_delivery(tmp_path: Path) -> None:
         for name, host in (("primary", "10.0.0.1"), ("secondary", "10.0.0.2"))
     }
     # Values from -e are strings. Half an hour needs 180 MB.
-    done = playbook.run(
+    result = playbook.run(
         "--check", "-e", "fluent_bit_outage_hours=0.5", "-e", "fluent_bit_install=false",
         log_pipeline_backends=backends, fluent_bit_queue_max_bytes=170_000_000, **outputs,
     )  # fmt: skip
-    assert "an outage of 1800 s at 100000 bytes per second needs 180000000" in done.words
+    assert "an outage of 1800 s at 100000 bytes per second needs 180000000" in result.words
 
 
 def test_the_module_waits_for_a_late_line(loki_servers: tuple[Loki, Loki, str], ansible: Ansible) -> None:
-    one, two, ca_file = loki_servers
+    primary, secondary, ca_file = loki_servers
     marker = f"drill-{uuid.uuid4()}"
-    push(one, ca_file, f"a line with {marker} in it")
-    before = queries(two, ca_file)
+    push(primary, ca_file, f"a line with {marker} in it")
+    before = count_queries(secondary, ca_file)
 
     def push_after_the_first_query() -> None:
-        wait_for("a query without a match", lambda: queries(two, ca_file) > before)
-        push(two, ca_file, marker)
+        wait_for("a query without a match", lambda: count_queries(secondary, ca_file) > before)
+        push(secondary, ca_file, marker)
 
-    later = threading.Thread(target=push_after_the_first_query)
-    later.start()
+    push_thread = threading.Thread(target=push_after_the_first_query)
+    push_thread.start()
     (result,) = ansible.run(
-        [task("log_marker_info", marker=marker, backends=[backend("one", one, ca_file), backend("two", two, ca_file)])]
+        [
+            task(
+                "log_marker_info",
+                marker=marker,
+                backends=[backend("one", primary, ca_file), backend("two", secondary, ca_file)],
+            )
+        ]
     )
-    later.join()
-    assert {name: one["found"] for name, one in result["backends"].items()} == {"one": True, "two": True}
-    assert queries(two, ca_file) >= before + 2
+    push_thread.join()
+    assert {name: status["found"] for name, status in result["backends"].items()} == {"one": True, "two": True}
+    assert count_queries(secondary, ca_file) >= before + 2
 
 
 def test_a_missing_line_and_an_unavailable_backend(loki_servers: tuple[Loki, Loki, str], ansible: Ansible) -> None:
-    one, _two, ca_file = loki_servers
+    primary, _secondary, ca_file = loki_servers
     down = {"name": "down", "type": "loki", "url": "https://127.0.0.1:1", "ca_cert": ca_file}
     marker = f"drill-{uuid.uuid4()}"
     failed, optional = ansible.run(
         [
-            task("log_marker_info", marker=marker, wait=0, backends=[backend("one", one, ca_file), down]),
+            task("log_marker_info", marker=marker, wait=0, backends=[backend("one", primary, ca_file), down]),
             task("log_marker_info", marker=marker, wait=0, required=False, backends=[down]),
         ]
     )
@@ -123,13 +129,13 @@ def test_a_missing_line_and_an_unavailable_backend(loki_servers: tuple[Loki, Lok
 
 
 def test_a_slow_backend_does_not_delay_the_others(loki_servers: tuple[Loki, Loki, str], ansible: Ansible) -> None:
-    one, two, ca_file = loki_servers
+    primary, secondary, ca_file = loki_servers
     marker = f"drill-{uuid.uuid4()}"
-    push(one, ca_file, marker)
-    two.pause()
-    both = [backend("two", two, ca_file), backend("one", one, ca_file)]
+    push(primary, ca_file, marker)
+    secondary.pause()
+    both = [backend("two", secondary, ca_file), backend("one", primary, ca_file)]
     (result,) = ansible.run([task("log_marker_info", marker=marker, wait=8, required=False, backends=both)])
-    two.resume()
+    secondary.resume()
     assert result["backends"]["one"]["found"]
     assert not result["backends"]["two"]["found"]
     assert "timed out" in result["backends"]["two"]["problem"]
@@ -137,30 +143,35 @@ def test_a_slow_backend_does_not_delay_the_others(loki_servers: tuple[Loki, Loki
 
 def test_a_logged_query_does_not_match(loki_servers: tuple[Loki, Loki, str], ansible: Ansible) -> None:
     """Loki logs its queries, and its own log is shipped to it."""
-    one, _two, ca_file = loki_servers
+    primary, _secondary, ca_file = loki_servers
     marker = f"drill-{uuid.uuid4()}"
     logged = f'level=info msg=query query="{{job=\\"fluent-bit\\"}} |~ `{pattern(marker)}`"'
-    push(one, ca_file, logged)
-    given = backend("one", one, ca_file)
-    (first,) = ansible.run([task("log_marker_info", marker=marker, wait=0, required=False, backends=[given])])
-    push(one, ca_file, marker, job="other")
-    (second,) = ansible.run([task("log_marker_info", marker=marker, wait=0, required=False, backends=[given])])
-    given["query"] = '{job="other"}'
-    (third,) = ansible.run([task("log_marker_info", marker=marker, wait=10, backends=[given])])
+    push(primary, ca_file, logged)
+    backend_options = backend("one", primary, ca_file)
+    (first,) = ansible.run([task("log_marker_info", marker=marker, wait=0, required=False, backends=[backend_options])])
+    push(primary, ca_file, marker, job="other")
+    (second,) = ansible.run(
+        [task("log_marker_info", marker=marker, wait=0, required=False, backends=[backend_options])]
+    )
+    backend_options["query"] = '{job="other"}'
+    (third,) = ansible.run([task("log_marker_info", marker=marker, wait=10, backends=[backend_options])])
     assert [run["backends"]["one"]["found"] for run in (first, second, third)] == [False, False, True]
 
 
 def test_an_unknown_certificate_authority_and_a_wrong_address(
     loki_servers: tuple[Loki, Loki, str], ansible: Ansible
 ) -> None:
-    one, _two, ca_file = loki_servers
+    primary, _secondary, ca_file = loki_servers
     marker, token = f"drill-{uuid.uuid4()}", "t0ken-of-the-test"
-    unknown = {**backend("one", one, ca_file), "token": token}
+    unknown = {**backend("one", primary, ca_file), "token": token}
     del unknown["ca_cert"]
-    elsewhere = {**backend("one", one, ca_file), "url": f"{one.url}/elsewhere", "token": token}
-    search = {**backend("one", one, ca_file), "type": "elasticsearch", "token": token}
+    wrong_url = {**backend("one", primary, ca_file), "url": f"{primary.url}/elsewhere", "token": token}
+    search = {**backend("one", primary, ca_file), "type": "elasticsearch", "token": token}
     runs = ansible.run(
-        [task("log_marker_info", marker=marker, wait=0, backends=[given]) for given in (unknown, elsewhere, search)]
+        [
+            task("log_marker_info", marker=marker, wait=0, backends=[backend_options])
+            for backend_options in (unknown, wrong_url, search)
+        ]
     )
     messages = [run["msg"] for run in runs]
     assert "certificate verify failed" in messages[0]
@@ -171,15 +182,15 @@ def test_an_unknown_certificate_authority_and_a_wrong_address(
 def test_responses_that_do_not_prove_a_delivery(ansible: Ansible) -> None:
     marker = f"drill-{uuid.uuid4()}"
 
-    def own(**changed: Any) -> Task:
-        given = {
+    def make_task(**changed: Any) -> Task:
+        backend_options = {
             "name": "own",
             "type": "http",
             "url": f"{receiver.http}/own?q={{marker}}",
             "token": "t0ken-x",
             **changed,
         }
-        return task("log_marker_info", marker=marker, wait=0, backends=[given])
+        return task("log_marker_info", marker=marker, wait=0, backends=[backend_options])
 
     class Echo(BaseHTTPRequestHandler):
         """Repeats the query in the response, as many APIs do."""
@@ -195,10 +206,10 @@ def test_responses_that_do_not_prove_a_delivery(ansible: Ansible) -> None:
     echo = ThreadingHTTPServer(("127.0.0.1", 0), Echo)
     threading.Thread(target=echo.serve_forever, args=(0.05,), daemon=True).start()
     with Receiver() as receiver:
-        runs = ansible.run([own(url=f"http://127.0.0.1:{echo.server_port}/?q={{marker}}")])
-        for answer in (302, 401, 429, 503, "close"):
-            receiver.answer("own", answer)
-            runs += ansible.run([own()])
+        runs = ansible.run([make_task(url=f"http://127.0.0.1:{echo.server_port}/?q={{marker}}")])
+        for response in (302, 401, 429, 503, "close"):
+            receiver.answer("own", response)
+            runs += ansible.run([make_task()])
     echo.shutdown()
     echo.server_close()
     for run, message in zip(
@@ -218,8 +229,8 @@ def test_responses_that_do_not_prove_a_delivery(ansible: Ansible) -> None:
 
 def test_a_line_is_appended_to_a_file(tmp_path: Path, ansible: Ansible) -> None:
     file = tmp_path / "app.log"
-    began = time.time()
-    checked, sent, again, refused = ansible.run(
+    start_time = time.time()
+    check_run, sent, rerun, refused = ansible.run(
         [
             task("log_marker", check=True, file=str(file)),
             task("log_marker", file=str(file)),
@@ -227,21 +238,23 @@ def test_a_line_is_appended_to_a_file(tmp_path: Path, ansible: Ansible) -> None:
             task("log_marker", file=str(tmp_path / "none" / "app.log")),
         ]
     )
-    assert checked["changed"]
-    assert "marker" not in checked
+    assert check_run["changed"]
+    assert "marker" not in check_run
     first, second = file.read_text().splitlines()
     assert first.endswith(f" {sent['marker']}")
-    assert second.endswith(f" {again['marker']}")
-    assert began <= sent["time"] <= time.time()
+    assert second.endswith(f" {rerun['marker']}")
+    assert start_time <= sent["time"] <= time.time()
     assert "Set a regular file in an existing directory" in refused["msg"]
-    given = {"name": "file", "type": "file", "url": str(file)}
-    (result,) = ansible.run([task("log_marker_info", marker=sent["marker"], since=sent["time"], backends=[given])])
+    backend_options = {"name": "file", "type": "file", "url": str(file)}
+    (result,) = ansible.run(
+        [task("log_marker_info", marker=sent["marker"], since=sent["time"], backends=[backend_options])]
+    )
     assert result["summary"].startswith("file after ")
 
 
 def test_an_invalid_marker_is_refused(ansible: Ansible) -> None:
-    given = {"name": "x", "type": "file", "url": "/none"}
-    (result,) = ansible.run([task("log_marker_info", marker="a` or `", backends=[given])])
+    backend_options = {"name": "x", "type": "file", "url": "/none"}
+    (result,) = ansible.run([task("log_marker_info", marker="a` or `", backends=[backend_options])])
     assert "is not a valid marker" in result["msg"]
 
 
@@ -271,7 +284,7 @@ def test_a_file_an_index_and_a_custom_query(tmp_path: Path, ansible: Ansible) ->
                 )
             ]
         )
-        assert all(one["found"] for one in result["backends"].values()), result
+        assert all(status["found"] for status in result["backends"].values()), result
         (request,) = receiver.arrived("logs/_search")
         assert request.body["query"] == {"query_string": {"query": f'"{marker}"'}}
         assert receiver.arrived("query")[0].body == {"q": marker}

@@ -121,28 +121,28 @@ class Pipeline:
     @staticmethod
     def lines(loki: Loki) -> Counter[int]:
         """Return the numbers of the delivered lines, with the number of copies."""
-        found: Counter[int] = Counter()
+        counts: Counter[int] = Counter()
         start = time.time_ns() - 3600 * 10**9
         while True:
             # Remove the padding, which would slow down the query.
             query = '{job="fluent-bit"} | line_format `{{ regexReplaceAll "x{9,}" __line__ "" }}`'
             parameters: dict[str, Any] = {"query": query, "start": start, "limit": 4000}
-            answer = requests.get(
+            response = requests.get(
                 f"{loki.url}/loki/api/v1/query_range", params={**parameters, "direction": "forward"}, timeout=10
             )
-            answer.raise_for_status()
-            values = [value for stream in answer.json()["data"]["result"] for value in stream["values"]]
-            found.update(int(number) for _time, text in values for number in re.findall(r"line=(\d+) ", text))
+            response.raise_for_status()
+            values = [value for stream in response.json()["data"]["result"] for value in stream["values"]]
+            counts.update(int(number) for _time, text in values for number in re.findall(r"line=(\d+) ", text))
             if len(values) < 4000:
-                return found
+                return counts
             start = max(int(value[0]) for value in values) + 1
 
-    def wait_complete(self, loki: Loki, count: int, longest: float = 60) -> float:
+    def wait_complete(self, loki: Loki, count: int, timeout: float = 60) -> float:
         """Wait until Loki has all lines, and return the seconds. Raises LabError."""
-        began = time.monotonic()
-        wait_for(f"{count} lines in {loki.folder.name}", lambda: len(self.lines(loki)) >= count, longest)
+        start_time = time.monotonic()
+        wait_for(f"{count} lines in {loki.folder.name}", lambda: len(self.lines(loki)) >= count, timeout)
         assert set(self.lines(loki)) == set(range(count))
-        return time.monotonic() - began
+        return time.monotonic() - start_time
 
     def duplicates(self) -> list[int]:
         """Return the number of duplicate lines in each Loki."""
@@ -165,8 +165,8 @@ class Pipeline:
 
 @pytest.fixture
 def pipeline(tmp_path: Path) -> Iterator[Pipeline]:
-    with Pipeline(tmp_path) as made:
-        yield made
+    with Pipeline(tmp_path) as new_pipeline:
+        yield new_pipeline
 
 
 def show(capsys: pytest.CaptureFixture[str], text: str) -> None:
@@ -189,7 +189,7 @@ def test_fluent_bit_accepts_every_output_in_both_formats(tmp_path: Path, config_
     file = tmp_path / ("fluent-bit.yaml" if config_format == "yaml" else "fluent-bit.conf")
     file.write_text(fluent_bit.render(options, config_format))
     (tmp_path / fluent_bit.PARSERS_FILE).write_text(fluent_bit.parsers(options))
-    done = subprocess.run(
+    result = subprocess.run(
         [str(fluent_bit_binary()), "--dry-run", "-c", str(file)],
         cwd=tmp_path,
         env={"TOKEN": "x"},
@@ -197,17 +197,17 @@ def test_fluent_bit_accepts_every_output_in_both_formats(tmp_path: Path, config_
         text=True,
         check=False,
     )
-    assert done.returncode == 0, done.stdout + done.stderr
-    assert "configuration test is successful" in done.stdout + done.stderr
+    assert result.returncode == 0, result.stdout + result.stderr
+    assert "configuration test is successful" in result.stdout + result.stderr
 
 
 @pytest.mark.parametrize("state", ["down", "hung"])
 def test_an_outage_of_the_primary(pipeline: Pipeline, state: str, capsys: pytest.CaptureFixture[str]) -> None:
     writer = pipeline.write()
     pipeline.primary.become(state)
-    began, last = time.monotonic(), writer.count
+    start_time, last = time.monotonic(), writer.count
     wait_for("new lines in the secondary", lambda: max(pipeline.lines(pipeline.secondary)) > last, 15)
-    fresh = time.monotonic() - began
+    delay = time.monotonic() - start_time
     time.sleep(15)
     wait_for(
         "the newest lines in the secondary",
@@ -216,15 +216,15 @@ def test_an_outage_of_the_primary(pipeline: Pipeline, state: str, capsys: pytest
     )
     pipeline.primary.become("up")
     count = writer.stop()
-    complete = pipeline.wait_complete(pipeline.primary, count)
+    catch_up = pipeline.wait_complete(pipeline.primary, count)
     pipeline.wait_complete(pipeline.secondary, count, 10)
     show(
         capsys,
-        f"primary {state}: secondary has new lines after {fresh:.1f} s, primary is complete {complete:.1f} s after its "
+        f"primary {state}: secondary has new lines after {delay:.1f} s, primary is complete {catch_up:.1f} s after its "
         f"return, duplicates {pipeline.duplicates()}",
     )
-    assert fresh <= 5
-    assert complete <= 30
+    assert delay <= 5
+    assert catch_up <= 30
 
 
 def test_many_files_and_a_long_outage_of_one_backend(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -233,20 +233,20 @@ def test_many_files_and_a_long_outage_of_one_backend(tmp_path: Path, capsys: pyt
     files[0].parent.mkdir()
     with Pipeline(tmp_path, inputs=[{"type": "files", "path": str(tmp_path / "many" / "*.log")}]) as pipeline:
         pipeline.primary.kill()
-        began, count = time.monotonic(), 0
-        while time.monotonic() < began + 20:
+        start_time, count = time.monotonic(), 0
+        while time.monotonic() < start_time + 20:
             for file in files:
                 with file.open("a") as log:
                     log.write(f"line={count} of the test\n")
                 count += 1
             time.sleep(0.5)
-        late = pipeline.wait_complete(pipeline.secondary, count, 5)
+        lag = pipeline.wait_complete(pipeline.secondary, count, 5)
         pipeline.primary.start()
-        complete = pipeline.wait_complete(pipeline.primary, count, 30)
+        catch_up = pipeline.wait_complete(pipeline.primary, count, 30)
         show(
             capsys,
-            f"60 files, primary down for 20 s: secondary is complete {late:.1f} s after the last of {count} lines, "
-            f"primary {complete:.1f} s after its return",
+            f"60 files, primary down for 20 s: secondary is complete {lag:.1f} s after the last of {count} lines, "
+            f"primary {catch_up:.1f} s after its return",
         )
 
 
@@ -258,14 +258,14 @@ def test_an_outage_of_both_backends_loses_no_line(pipeline: Pipeline, capsys: py
     for loki in pipeline.loki_servers:
         loki.start()
     count = writer.stop()
-    complete = [round(pipeline.wait_complete(loki, count), 1) for loki in pipeline.loki_servers]
+    catch_up = [round(pipeline.wait_complete(loki, count), 1) for loki in pipeline.loki_servers]
     wait_for("all lines in the local file", lambda: set(pipeline.local_lines()) == set(range(count)), 10)
     duplicates = pipeline.duplicates()
     show(
         capsys,
-        f"both down for {OUTAGE:g} s: {count} lines, complete {complete} s after the return, duplicates {duplicates}",
+        f"both down for {OUTAGE:g} s: {count} lines, complete {catch_up} s after the return, duplicates {duplicates}",
     )
-    assert max(complete) <= 30
+    assert max(catch_up) <= 30
     # Delivery is at least once: only the requests in progress when the backends were killed may be repeated.
     assert max(duplicates) <= 5 * RATE
 
@@ -273,27 +273,27 @@ def test_an_outage_of_both_backends_loses_no_line(pipeline: Pipeline, capsys: py
 def test_killing_fluent_bit_loses_no_line(pipeline: Pipeline, capsys: pytest.CaptureFixture[str]) -> None:
     writer = pipeline.write()
     pipeline.primary.kill()
-    away = writer.count
+    count_at_outage = writer.count
     # Each kill interrupts a chunk at a different position.
     for seconds in (3.1, 2.4, 2.8):
         time.sleep(seconds)
         pipeline.fluent_bit.kill()
         time.sleep(1)
         pipeline.fluent_bit.start()
-    back = writer.count
+    count_at_recovery = writer.count
     pipeline.primary.start()
     time.sleep(2)
     count = writer.stop()
-    complete = [round(pipeline.wait_complete(loki, count), 1) for loki in pipeline.loki_servers]
+    catch_up = [round(pipeline.wait_complete(loki, count), 1) for loki in pipeline.loki_servers]
     wait_for("all lines in the local file", lambda: set(pipeline.local_lines()) == set(range(count)), 10)
     duplicates = pipeline.duplicates()
     show(
         capsys,
-        f"Fluent Bit killed three times: {count} lines, complete {complete} s after its return, duplicates "
+        f"Fluent Bit killed three times: {count} lines, complete {catch_up} s after its return, duplicates "
         f"{duplicates}",
     )
     # Delivery is at least once: after a restart, Fluent Bit sends the chunks that wait for the primary to every output.
-    assert max(duplicates) <= 3 * (back - away + 5 * RATE)
+    assert max(duplicates) <= 3 * (count_at_recovery - count_at_outage + 5 * RATE)
 
 
 def test_a_full_queue_drops_the_oldest_lines(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -308,23 +308,23 @@ def test_a_full_queue_drops_the_oldest_lines(tmp_path: Path, capsys: pytest.Capt
             90,
         )
         # Long enough for twice the limit.
-        most = 0
+        peak_bytes = 0
         for _second in range(20):
             time.sleep(1)
-            most = max(most, pipeline.stored())
+            peak_bytes = max(peak_bytes, pipeline.stored())
         wait_for("an alert", lambda: "secondary" in pipeline.firing("LogPipeline.*Dropped"), 60)
         last = writer.count
         pipeline.secondary.start()
         wait_for("the newest lines", lambda: max(pipeline.lines(pipeline.secondary)) >= last, 60)
         count = writer.stop()
         pipeline.wait_complete(pipeline.primary, count)
-        has = pipeline.lines(pipeline.secondary)
-        lost = sorted(set(range(count)) - set(has))
+        delivered = pipeline.lines(pipeline.secondary)
+        lost = sorted(set(range(count)) - set(delivered))
         show(
             capsys,
-            f"limit of {limit}: at most {most} bytes on disk, {len(lost)} of {count} lines lost",
+            f"limit of {limit}: at most {peak_bytes} bytes on disk, {len(lost)} of {count} lines lost",
         )
-        assert most <= 1.5 * limit
+        assert peak_bytes <= 1.5 * limit
         assert lost
         # Only the oldest waiting lines are lost.
         assert max(lost) < last - 100
@@ -338,21 +338,21 @@ def test_the_secondary_rejects_the_token(tmp_path: Path, capsys: pytest.CaptureF
         with Pipeline(tmp_path, {**secondary, "token_env": "TOKEN"}) as pipeline:
             pipeline.prometheus.start()
             writer = pipeline.write()
-            began = time.monotonic()
+            start_time = time.monotonic()
             wait_for("an alert", lambda: "secondary" in pipeline.firing("LogPipelineDown"), 120)
-            alerted = time.monotonic() - began
-            fresh = max(pipeline.lines(pipeline.primary)) > writer.count - 5 * RATE
+            alert_seconds = time.monotonic() - start_time
+            is_current = max(pipeline.lines(pipeline.primary)) > writer.count - 5 * RATE
             assert pipeline.firing("LogPipelineDown") == {"secondary"}
             # For the type http, Fluent Bit drops the lines after this response.
             wait_for("an alert on dropped lines", lambda: pipeline.firing("LogPipeline.*Dropped") == {"secondary"}, 60)
             count = writer.stop()
             pipeline.wait_complete(pipeline.primary, count, 10)
             wait_for("all lines in the local file", lambda: set(pipeline.local_lines()) == set(range(count)), 10)
-            requested = receiver.arrived("ingest")
-            assert requested
-            assert all(arrival.authorization_sha256 for arrival in requested)
-        show(capsys, f"401 from the secondary: LogPipelineDown after {alerted:.0f} s")
-        assert fresh
+            arrivals = receiver.arrived("ingest")
+            assert arrivals
+            assert all(arrival.authorization_sha256 for arrival in arrivals)
+        show(capsys, f"401 from the secondary: LogPipelineDown after {alert_seconds:.0f} s")
+        assert is_current
 
 
 def verify_delivery(pipeline: Pipeline, **variables: Any) -> Finished:
@@ -360,7 +360,7 @@ def verify_delivery(pipeline: Pipeline, **variables: Any) -> Finished:
         {"name": name, "type": "loki", "url": loki.url}
         for name, loki in (("primary", pipeline.primary), ("secondary", pipeline.secondary))
     ]
-    given = {
+    defaults = {
         "log_pipeline_backends": backends,
         "log_pipeline_marker_file": str(pipeline.log),
         "ansible_python_interpreter": sys.executable,
@@ -369,25 +369,25 @@ def verify_delivery(pipeline: Pipeline, **variables: Any) -> Finished:
     inventory = pipeline.folder / "hosts.json"
     hosts = {"one": {"ansible_connection": "local"}, "two": {"ansible_connection": "local"}}
     inventory.write_text(json.dumps({"all": {"hosts": hosts}}))
-    playbook = Playbook(given, pipeline.folder / "runs", inventory, "playbooks/prove_log_pipeline.yml")
+    playbook = Playbook(defaults, pipeline.folder / "runs", inventory, "playbooks/prove_log_pipeline.yml")
     return playbook.run(**variables)
 
 
 def test_a_line_of_every_host_reaches_both_backends(pipeline: Pipeline, capsys: pytest.CaptureFixture[str]) -> None:
-    done = verify_delivery(pipeline)
-    assert done.rc == 0, done.output
-    found = re.findall(r"primary after ([\d.]+) s, secondary after ([\d.]+) s", done.output)
-    assert len(found) == 2, done.output
-    show(capsys, f"a line of each host is in both backends after {found} s")
+    result = verify_delivery(pipeline)
+    assert result.rc == 0, result.output
+    delays = re.findall(r"primary after ([\d.]+) s, secondary after ([\d.]+) s", result.output)
+    assert len(delays) == 2, result.output
+    show(capsys, f"a line of each host is in both backends after {delays} s")
 
     pipeline.secondary.kill()
-    done = verify_delivery(pipeline, log_pipeline_wait=5)
-    assert done.rc != 0
-    assert done.output.count("FAILED! =>") == 2, done.output
-    assert re.search(r"secondary did not return the line \S+ within 5 seconds\. secondary \(http://127", done.words)
-    assert "is not responding: [Errno 111] Connection refused." in done.words
+    result = verify_delivery(pipeline, log_pipeline_wait=5)
+    assert result.rc != 0
+    assert result.output.count("FAILED! =>") == 2, result.output
+    assert re.search(r"secondary did not return the line \S+ within 5 seconds\. secondary \(http://127", result.words)
+    assert "is not responding: [Errno 111] Connection refused." in result.words
 
     primary = {"name": "primary", "type": "loki", "url": pipeline.primary.url}
-    done = verify_delivery(pipeline, log_pipeline_backends=[primary])
-    assert done.rc != 0
-    assert "a list of at least two backends" in done.words
+    result = verify_delivery(pipeline, log_pipeline_backends=[primary])
+    assert result.rc != 0
+    assert "a list of at least two backends" in result.words

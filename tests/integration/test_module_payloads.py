@@ -32,14 +32,18 @@ def test_every_module_starts_and_rejects_unknown_options(ansible: Ansible) -> No
 
 
 def test_module_starts_no_process_if_it_uses_the_controller_python(ansible: Ansible) -> None:
-    one = task("vault_cluster_info", nodes=["http://127.0.0.1:1"], token="hvs.of-no-server")
+    base_task = task("vault_cluster_info", nodes=["http://127.0.0.1:1"], token="hvs.of-no-server")
     variables = {"ansible_python_interpreter": sys.executable}
-    here, elsewhere = (
-        one._replace(keywords={**one.keywords, "vars": variables, "environment": environment})
+    same_env_task, other_env_task = (
+        base_task._replace(keywords={**base_task.keywords, "vars": variables, "environment": environment})
         for environment in ({}, {"VAULT_NAMESPACE": "another"})
     )
     no_shell = {"ANSIBLE_EXECUTABLE": "/nonexistent/sh"}
-    inside, outside = ansible.run_by_playbook([here, elsewhere], env=no_shell, typed_failures=False)
-    assert inside["nodes"][0]["problem"].startswith("GET sys/health at http://127.0.0.1:1: connection refused")
+    in_process_result, subprocess_result = ansible.run_by_playbook(
+        [same_env_task, other_env_task], env=no_shell, typed_failures=False
+    )
+    assert in_process_result["nodes"][0]["problem"].startswith(
+        "GET sys/health at http://127.0.0.1:1: connection refused"
+    )
     # A different environment requires a separate process.
-    assert "/nonexistent/sh" in outside["msg"]
+    assert "/nonexistent/sh" in subprocess_result["msg"]

@@ -30,7 +30,7 @@ ROOT = Path(__file__).resolve().parents[2]
 RULES = ROOT / "roles" / "monitoring_rules" / "files" / "monitoring-health.rules.yml"
 INTERVALS = {"scrape_interval": "10s", "scrape_timeout": "5s", "evaluation_interval": "10s"}
 """The same values that the monitoring_rules role configures."""
-GOAL, GOAL_OF_UP = 120.0, 90.0
+GOAL, TARGET_DOWN_GOAL = 120.0, 90.0
 """Maximum seconds from the fault to the receiver. The second value applies to alerts on `up`: 60 s, which
 test_monitoring_rules calculates, and 30 s for a busy machine."""
 
@@ -56,7 +56,7 @@ class Site:
         self.sealed = lab.cluster("monitored-sealed", nodes=1, awskms=False)
         self.killed = lab.cluster("monitored-killed", nodes=1, awskms=False)
         exporter = stack.enter_context(Exporter(self._metrics))
-        addresses = [one.address for one in self.alertmanagers]
+        addresses = [alertmanager.address for alertmanager in self.alertmanagers]
         targets = {
             "alertmanager": addresses,
             "loki": [exporter.address],
@@ -64,8 +64,8 @@ class Site:
             "cert-manager": [exporter.address],
             "vault": self._vault(self.sealed, self.killed),
         }
-        for one, other in ((self.primary, self.secondary), (self.secondary, self.primary)):
-            one.configure({"prometheus": [f"127.0.0.1:{other.port}"], **targets}, [RULES], addresses, **INTERVALS)
+        for prometheus, peer in ((self.primary, self.secondary), (self.secondary, self.primary)):
+            prometheus.configure({"prometheus": [f"127.0.0.1:{peer.port}"], **targets}, [RULES], addresses, **INTERVALS)
         for server in (*self.alertmanagers, self.primary, self.secondary):
             stack.callback(server.kill)
             server.start()
@@ -81,7 +81,7 @@ class Site:
             "params": {"format": ["prometheus"]},
             "tls_config": {"ca_file": str(clusters[0].ca_file)},
             "static_configs": [
-                {"targets": [address.removeprefix("https://") for one in clusters for address in one.addresses]}
+                {"targets": [address.removeprefix("https://") for cluster in clusters for address in cluster.addresses]}
             ],
         }
 
@@ -98,7 +98,7 @@ class Site:
 
     def arrived(self) -> set[str]:
         """Return the names of the firing alerts that arrived."""
-        bodies = [one.body for one in self.receiver.arrived("alerts")]
+        bodies = [request.body for request in self.receiver.arrived("alerts")]
         return {
             alert["labels"]["alertname"] for body in bodies for alert in body["alerts"] if alert["status"] == "firing"
         }
@@ -110,12 +110,12 @@ def site(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         yield Site(tmp_path_factory.mktemp("monitoring"), lab, stack)
 
 
-def seconds_until(site: Site, wanted: set[str], began: float) -> dict[str, float]:
+def seconds_until(site: Site, wanted: set[str], start_time: float) -> dict[str, float]:
     """Return the seconds until each alert arrived. Alerts that did not arrive within GOAL are missing."""
     arrived: dict[str, float] = {}
-    while wanted - arrived.keys() and time.monotonic() < began + GOAL:
+    while wanted - arrived.keys() and time.monotonic() < start_time + GOAL:
         for name in (site.arrived() & wanted) - arrived.keys():
-            arrived[name] = time.monotonic() - began
+            arrived[name] = time.monotonic() - start_time
         time.sleep(0.2)
     return arrived
 
@@ -123,29 +123,31 @@ def seconds_until(site: Site, wanted: set[str], began: float) -> dict[str, float
 def test_every_alert_arrives_in_time(site: Site, capsys: pytest.CaptureFixture[str]) -> None:
     def healthy() -> bool:
         return all(
-            one.firing() <= {"Watchdog", "VaultNoFailureTolerance"}
-            and len(one.query("up == 1")) == len(one.query("up")) > 0
-            for one in (site.primary, site.secondary)
+            prometheus.firing() <= {"Watchdog", "VaultNoFailureTolerance"}
+            and len(prometheus.query("up == 1")) == len(prometheus.query("up")) > 0
+            for prometheus in (site.primary, site.secondary)
         )
 
     wait_for("all targets are up on both Prometheus servers", healthy, 90)
     time.sleep(60)  # The rates need data. Also verifies that no alert fires meanwhile.
     # Each of the two Vault clusters has one node.
     assert site.arrived() <= {"VaultNoFailureTolerance"}
-    began = site.stopped_at = time.monotonic()
+    start_time = site.stopped_at = time.monotonic()
     site.overdue = True
     site.killed.nodes[0].kill()
     site.sealed.client(token=site.sealed.root_token).sys.seal()
     site.alertmanagers[0].kill()
     arrived = seconds_until(
-        site, {"VaultDown", "VaultSealed", "LogPipelineDown", "CertificateRenewalFailing", "AlertmanagerDown"}, began
+        site,
+        {"VaultDown", "VaultSealed", "LogPipelineDown", "CertificateRenewalFailing", "AlertmanagerDown"},
+        start_time,
     )
-    began = time.monotonic()
+    start_time = time.monotonic()
     site.primary.kill()
-    arrived.update(seconds_until(site, {"PrometheusDown"}, began))
+    arrived.update(seconds_until(site, {"PrometheusDown"}, start_time))
     with capsys.disabled():
         rounded = {name: round(seconds) for name, seconds in arrived.items()}
         sys.stdout.write(f"\nseconds from the fault to the receiver: {rounded}\n")
-    of_up = {"PrometheusDown", "AlertmanagerDown", "VaultDown", "VaultSealed"}
-    assert set(arrived) == of_up | {"LogPipelineDown", "CertificateRenewalFailing"}
-    assert {name: arrived[name] for name in of_up if arrived[name] > GOAL_OF_UP} == {}
+    target_down_alerts = {"PrometheusDown", "AlertmanagerDown", "VaultDown", "VaultSealed"}
+    assert set(arrived) == target_down_alerts | {"LogPipelineDown", "CertificateRenewalFailing"}
+    assert {name: arrived[name] for name in target_down_alerts if arrived[name] > TARGET_DOWN_GOAL} == {}

@@ -30,11 +30,11 @@ SECRET = "scrape-password-7f3a"
 
 def alerts(prometheus: Prometheus) -> dict[str, list[str]]:
     """Return the names of the evaluated alerts, by rule file."""
-    found: dict[str, list[str]] = {}
+    alerts_by_file: dict[str, list[str]] = {}
     for group in prometheus.rules():
         names = [rule["name"] for rule in group["rules"] if rule["type"] == "alerting"]
-        found.setdefault(Path(group["file"]).name, []).extend(names)
-    return found
+        alerts_by_file.setdefault(Path(group["file"]).name, []).extend(names)
+    return alerts_by_file
 
 
 @dataclass
@@ -44,9 +44,9 @@ class Site:
     playbook: Playbook
 
     def converge(self, *arguments: str, **changed: Any) -> Finished:
-        done = self.playbook.run(*arguments, timeout=120, **changed)
-        assert SECRET not in done.output
-        return done
+        result = self.playbook.run(*arguments, timeout=120, **changed)
+        assert SECRET not in result.output
+        return result
 
     def files(self) -> dict[str, str]:
         folder = self.rules
@@ -79,27 +79,27 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
 
 @pytest.fixture(scope="module")
 def installed(site: Site) -> Site:
-    checked = site.converge("--check", "--diff")
-    assert checked.rc == 0, checked.output
+    check_run = site.converge("--check", "--diff")
+    assert check_run.rc == 0, check_run.output
     assert not site.files()
-    done = site.converge()
-    assert done.rc == 0, done.output
+    result = site.converge()
+    assert result.rc == 0, result.output
     return site
 
 
-def changes(done: Finished) -> int:
-    assert done.rc == 0, done.output
-    return sum(map(int, re.findall(r"changed=(\d+)", done.output)))
+def count_changes(result: Finished) -> int:
+    assert result.rc == 0, result.output
+    return sum(map(int, re.findall(r"changed=(\d+)", result.output)))
 
 
 def test_prometheus_evaluates_the_rules_without_a_restart(installed: Site) -> None:
     pid = installed.prometheus.pid
-    found = alerts(installed.prometheus)
-    assert set(found) == {"monitoring-health.yml", "vault-snapshot.yml", "host-detection.yml", "dr-drill.yml"}
+    alerts_by_file = alerts(installed.prometheus)
+    assert set(alerts_by_file) == {"monitoring-health.yml", "vault-snapshot.yml", "host-detection.yml", "dr-drill.yml"}
     assert {"Watchdog", "PrometheusDown", "AlertmanagerDown", "VaultDown", "VaultSealed", "LogPipelineDown"} <= set(
-        found["monitoring-health.yml"]
+        alerts_by_file["monitoring-health.yml"]
     )
-    assert "CertificateRenewalFailing" in found["monitoring-health.yml"]
+    assert "CertificateRenewalFailing" in alerts_by_file["monitoring-health.yml"]
     assert installed.prometheus.pid == pid
     watchdog = yaml.safe_load(installed.files()["monitoring-health.yml"])["groups"][0]["rules"][2]
     assert watchdog["labels"] == {"severity": "none", "component": "prometheus", "prometheus": "primary"}
@@ -117,7 +117,7 @@ def secondary(installed: Site) -> Site:
         "tls_config": {"ca_file": "/etc/prometheus/ca.pem"},
         "static_configs": [{"targets": ["v:8200"], "labels": {"cluster": "prod"}}],
     }
-    less = {
+    overrides = {
         "monitoring_rules_components": ["alertmanager"],
         "monitoring_rules_jobs": {"prometheus": "prom.main", "node": "node.all"},
         "monitoring_rules_scrape_file": str(installed.rules.with_name("scrape.yml")),
@@ -125,10 +125,10 @@ def secondary(installed: Site) -> Site:
         "monitoring_rules_scrape_options": {"vault": vault},
         "monitoring_rules_blackbox": "127.0.0.1:9115",
     }
-    playbook = replace(installed.playbook, variables={**installed.playbook.variables, **less})
+    playbook = replace(installed.playbook, variables={**installed.playbook.variables, **overrides})
     site = replace(installed, playbook=playbook)
-    done = site.converge()
-    assert done.rc == 0, done.output
+    result = site.converge()
+    assert result.rc == 0, result.output
     return site
 
 
@@ -152,7 +152,7 @@ def test_a_secondary_monitors_the_primary_with_fewer_rules(secondary: Site) -> N
 
 def test_a_second_run_changes_nothing_and_does_not_reload(secondary: Site) -> None:
     before = secondary.prometheus.loaded_at()
-    assert changes(secondary.converge()) == 0
+    assert count_changes(secondary.converge()) == 0
     assert secondary.prometheus.loaded_at() == before
 
 
@@ -166,8 +166,8 @@ def test_a_run_interrupted_before_the_reload_is_completed(secondary: Site) -> No
     assert "PrometheusOther" in alerts(secondary.prometheus)["monitoring-health.yml"]
     # The file is correct again, but Prometheus has not reloaded it.
     file.write_text(text)
-    assert changes(secondary.converge("--check")) == 1
-    assert changes(secondary.converge()) == 1
+    assert count_changes(secondary.converge("--check")) == 1
+    assert count_changes(secondary.converge()) == 1
     assert "PrometheusDown" in alerts(secondary.prometheus)["monitoring-health.yml"]
 
 
@@ -195,14 +195,14 @@ def test_refused_options_change_neither_files_nor_prometheus(secondary: Site, tm
         "template": ({"labels": {"team": "{{ '{{' }} $nothing }}"}}, "undefined variable"),
     }
     changed = {
-        case: {f"monitoring_rules_{name}": value for name, value in given.items()}
-        for case, (given, _message) in cases.items()
+        case: {f"monitoring_rules_{name}": value for name, value in overrides.items()}
+        for case, (overrides, _message) in cases.items()
     }
     try:
         messages = refusals(secondary.playbook, "monitoring_rules", changed)
     finally:
         without_lifecycle.kill()
-    assert [case for case, (_given, message) in cases.items() if message not in messages[case]] == [], messages
+    assert [case for case, (_overrides, message) in cases.items() if message not in messages[case]] == [], messages
     assert SECRET not in str(messages)
     assert secondary.files() == before
     assert secondary.prometheus.loaded_at() == loaded
@@ -210,18 +210,18 @@ def test_refused_options_change_neither_files_nor_prometheus(secondary: Site, tm
 
 
 def test_rules_that_prometheus_does_not_load_are_reported(secondary: Site, tmp_path: Path) -> None:
-    done = secondary.converge(monitoring_rules_directory=str(tmp_path / "elsewhere"))
-    assert done.rc != 0
-    assert f"Add this to its rule_files: {tmp_path / 'elsewhere'}/*.yml" in done.words
+    result = secondary.converge(monitoring_rules_directory=str(tmp_path / "elsewhere"))
+    assert result.rc != 0
+    assert f"Add this to its rule_files: {tmp_path / 'elsewhere'}/*.yml" in result.words
     assert not list((tmp_path / "elsewhere").iterdir())
 
 
 def test_files_that_prometheus_rejects_are_rolled_back(secondary: Site) -> None:
     before, scrape = secondary.files(), secondary.rules.with_name("scrape.yml")
     jobs = scrape.read_text()
-    theirs = secondary.rules / "theirs.yml"
+    operator_file = secondary.rules / "theirs.yml"
     # The operator's own file, which is not loaded yet. promtool checks only the role's files.
-    theirs.write_text("groups: {}")
+    operator_file.write_text("groups: {}")
     changed = {
         "monitoring_rules_labels": {"team": "a"},
         "monitoring_rules_components": ["dr_drill"],
@@ -229,28 +229,28 @@ def test_files_that_prometheus_rejects_are_rolled_back(secondary: Site) -> None:
     }
     try:
         # Changed, new and removed files.
-        for given in (changed, {"monitoring_rules_state": "absent"}):
-            done = secondary.converge(**given)
-            assert done.rc != 0
-            assert "returned HTTP 500: failed to reload config" in done.words
-            assert "The previous files were restored" in done.words
+        for overrides in (changed, {"monitoring_rules_state": "absent"}):
+            result = secondary.converge(**overrides)
+            assert result.rc != 0
+            assert "returned HTTP 500: failed to reload config" in result.words
+            assert "The previous files were restored" in result.words
             assert secondary.files() == {**before, "theirs.yml": "groups: {}"}
             assert scrape.read_text() == jobs
     finally:
-        theirs.unlink()
+        operator_file.unlink()
     assert "PrometheusDown" in alerts(secondary.prometheus)["monitoring-health.yml"]
     # Prometheus reports the failed reload until the next successful one.
-    assert changes(secondary.converge()) == 1
-    assert changes(secondary.converge("--check")) == 0
+    assert count_changes(secondary.converge()) == 1
+    assert count_changes(secondary.converge("--check")) == 0
 
 
 def test_the_role_removes_its_files(secondary: Site) -> None:
-    done = secondary.converge(monitoring_rules_state="absent")
-    assert done.rc == 0, done.output
+    result = secondary.converge(monitoring_rules_state="absent")
+    assert result.rc == 0, result.output
     assert not secondary.files()
     assert not secondary.rules.with_name("scrape.yml").exists()
     assert alerts(secondary.prometheus) == {}
-    assert changes(secondary.converge(monitoring_rules_state="absent")) == 0
+    assert count_changes(secondary.converge(monitoring_rules_state="absent")) == 0
 
 
 def test_the_manifest_for_kubernetes_has_the_same_rules(site: Site, tmp_path: Path) -> None:
@@ -265,39 +265,39 @@ def test_the_manifest_for_kubernetes_has_the_same_rules(site: Site, tmp_path: Pa
         "monitoring_rules_labels": {"team": "security"},
     }
     run = replace(site.playbook, variables=variables, name=str(play))
-    assert changes(run.run()) == 1
-    assert changes(run.run()) == 0
-    made = yaml.safe_load(manifest.read_text())
-    assert (made["kind"], made["metadata"]["namespace"]) == ("PrometheusRule", "monitoring")
-    assert [group["name"] for group in made["spec"]["groups"]] == [
+    assert count_changes(run.run()) == 1
+    assert count_changes(run.run()) == 0
+    resource = yaml.safe_load(manifest.read_text())
+    assert (resource["kind"], resource["metadata"]["namespace"]) == ("PrometheusRule", "monitoring")
+    assert [group["name"] for group in resource["spec"]["groups"]] == [
         "monitoring-health",
         "vault-snapshot",
         "host-detection",
         "dr-drill",
     ]
-    every = [rule for group in made["spec"]["groups"] for rule in group["rules"] if "alert" in rule]
-    assert {rule["labels"].get("team") for rule in every} == {"security"}
-    (missing,) = [rule for rule in every if rule["alert"] == "HostDetectionMissing"]
+    alert_rules = [rule for group in resource["spec"]["groups"] for rule in group["rules"] if "alert" in rule]
+    assert {rule["labels"].get("team") for rule in alert_rules} == {"security"}
+    (missing,) = [rule for rule in alert_rules if rule["alert"] == "HostDetectionMissing"]
     assert missing["expr"].startswith('up{job="node-exporter"} == 1')
     rules = tmp_path / "rules.yml"
-    rules.write_text(json.dumps({"groups": made["spec"]["groups"]}))
-    checked = subprocess.run([PROMTOOL, "check", "rules", rules], capture_output=True, text=True, check=False)
-    assert checked.returncode == 0, checked.stderr
+    rules.write_text(json.dumps({"groups": resource["spec"]["groups"]}))
+    check_run = subprocess.run([PROMTOOL, "check", "rules", rules], capture_output=True, text=True, check=False)
+    assert check_run.returncode == 0, check_run.stderr
 
 
-def seconds(text: str) -> int:
+def parse_duration(text: str) -> int:
     number, unit = re.fullmatch(r"(\d+)([smhd])", text).groups()  # type: ignore[union-attr]
     return int(number) * {"s": 1, "m": 60, "h": 3600, "d": 86400}[unit]
 
 
-REPEATED = {"PrometheusNotificationsFailing": 60, "AlertmanagerDeliveryFailing": 20}
+RETRY_SECONDS = {"PrometheusNotificationsFailing": 60, "AlertmanagerDeliveryFailing": 20}
 """Seconds until the failure repeats often enough: Prometheus retries after a minute, Alertmanager after seconds."""
 
 
-THEIRS = f"scrape_configs: [{{job_name: theirs, basic_auth: {{username: a, password: {SECRET}}}}}]\n"
+OPERATOR_CONFIG = f"scrape_configs: [{{job_name: theirs, basic_auth: {{username: a, password: {SECRET}}}}}]\n"
 
 
-def configuring(site: Site, folder: Path) -> Playbook:
+def make_configure_playbook(site: Site, folder: Path) -> Playbook:
     """Return a playbook that writes the files of monitoring_rules_install, and does nothing else."""
     play = folder / "play.json"
     role = {"name": "custodes.security_dr.monitoring_rules", "tasks_from": "configure"}
@@ -321,30 +321,30 @@ def configuring(site: Site, folder: Path) -> Playbook:
 def rendered(site: Site, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return the directory with prometheus.yml and the rules that the role writes with monitoring_rules_install."""
     folder = tmp_path_factory.mktemp("rendered")
-    run = configuring(site, folder)
+    run = make_configure_playbook(site, folder)
     # The second run changes nothing.
-    assert [changes(run.run()) > 0, changes(run.run())] == [True, 0]
+    assert [count_changes(run.run()) > 0, count_changes(run.run())] == [True, 0]
     assert not (folder / "prometheus.yml.orig").exists()
     return folder
 
 
 def test_the_operators_configuration_is_kept_and_not_shown(site: Site, tmp_path: Path) -> None:
-    config, kept = tmp_path / "prometheus.yml", tmp_path / "prometheus.yml.orig"
-    config.write_text(THEIRS)
+    config, backup = tmp_path / "prometheus.yml", tmp_path / "prometheus.yml.orig"
+    config.write_text(OPERATOR_CONFIG)
     config.chmod(0o640)
-    run = configuring(site, tmp_path)
+    run = make_configure_playbook(site, tmp_path)
     for arguments in (("--check", "--diff"), ("--diff",)):
-        done = run.run(*arguments)
-        assert changes(done) > 0
-        assert SECRET not in done.output
-    assert kept.read_text() == THEIRS
-    assert [stat.S_IMODE(file.stat().st_mode) for file in (config, kept)] == [0o640, 0o640]
+        result = run.run(*arguments)
+        assert count_changes(result) > 0
+        assert SECRET not in result.output
+    assert backup.read_text() == OPERATOR_CONFIG
+    assert [stat.S_IMODE(file.stat().st_mode) for file in (config, backup)] == [0o640, 0o640]
     # The diff shows changes of the role's own file. A later manual change does not replace the first copy.
     changed = run.run("--diff", monitoring_rules_alertmanagers=["b:9093"])
     assert "+      - b:9093" in changed.output
     config.write_text("scrape_configs: []\n")
-    assert changes(run.run()) > 0
-    assert kept.read_text() == THEIRS
+    assert count_changes(run.run()) > 0
+    assert backup.read_text() == OPERATOR_CONFIG
 
 
 def test_packaged_prometheus_gets_a_complete_configuration(rendered: Path) -> None:
@@ -365,22 +365,22 @@ def test_all_alerts_arrive_within_two_minutes_and_target_down_alerts_within_one(
     backups and host detection have no such limit, because their metrics are hours old.
     """
     (group,) = yaml.safe_load((rendered / "rules" / "monitoring-health.yml").read_text())["groups"]
-    every = seconds(group["interval"])
+    interval = parse_duration(group["interval"])
     jobs = yaml.safe_load((rendered / "prometheus.yml").read_text())["scrape_configs"]
     assert jobs
-    scrape = max(seconds(job["scrape_interval"]) + seconds(job["scrape_timeout"]) for job in jobs)
-    spent = {}
+    scrape = max(parse_duration(job["scrape_interval"]) + parse_duration(job["scrape_timeout"]) for job in jobs)
+    latencies = {}
     for rule in group["rules"]:
         if "alert" not in rule or rule["expr"] == "vector(1)":
             continue
-        window = max(map(seconds, re.findall(r"\brate\([^\[]*\[(\w+)\]", rule["expr"])), default=0)
-        wait = seconds(GROUP_WAIT[rule["labels"]["severity"]])
-        pending = -(-seconds(rule.get("for", "0s")) // every) * every
-        repeated = REPEATED.get(rule["alert"], 0)
-        spent[rule["alert"]] = scrape + window + repeated + every + pending + wait
+        window = max(map(parse_duration, re.findall(r"\brate\([^\[]*\[(\w+)\]", rule["expr"])), default=0)
+        wait = parse_duration(GROUP_WAIT[rule["labels"]["severity"]])
+        pending = -(-parse_duration(rule.get("for", "0s")) // interval) * interval
+        repeated = RETRY_SECONDS.get(rule["alert"], 0)
+        latencies[rule["alert"]] = scrape + window + repeated + interval + pending + wait
         if "up{" in rule["expr"]:
             # Two failed scrapes must not fire an alert.
-            assert pending > seconds(jobs[0]["scrape_interval"]), rule["alert"]
-    assert len(spent) > 20
-    assert {name: total for name, total in spent.items() if total > 120} == {}
-    assert max(spent[name] for name in ("PrometheusDown", "AlertmanagerDown", "VaultDown", "VaultSealed")) <= 60
+            assert pending > parse_duration(jobs[0]["scrape_interval"]), rule["alert"]
+    assert len(latencies) > 20
+    assert {name: total for name, total in latencies.items() if total > 120} == {}
+    assert max(latencies[name] for name in ("PrometheusDown", "AlertmanagerDown", "VaultDown", "VaultSealed")) <= 60

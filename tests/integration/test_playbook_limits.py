@@ -22,7 +22,7 @@ ROLES = sorted(path.name for path in (ROOT / "roles").iterdir() if path.is_dir()
 RUN_BY_A_PLAYBOOK = {"vault_recovery", "vault_quorum", "ca_rotation", "dr_drill"}
 
 
-def inventory(folder: Path) -> Path:
+def write_inventory(folder: Path) -> Path:
     """Write an inventory of unreachable hosts: every task on one of them fails."""
     unreachable = {"ansible_host": "127.0.0.1", "ansible_port": 9, "ansible_ssh_common_args": "-o ConnectTimeout=1"}
     hosts = {group: {"hosts": {f"host-of-{group.replace('_', '-')}": unreachable}} for group in GROUPS}
@@ -33,8 +33,8 @@ def inventory(folder: Path) -> Path:
 
 
 def run(folder: Path, *arguments: str) -> tuple[int, str]:
-    done = subprocess.run(
-        [*ansible_playbook(), "-i", str(inventory(folder)), *arguments],
+    result = subprocess.run(
+        [*ansible_playbook(), "-i", str(write_inventory(folder)), *arguments],
         cwd=folder,
         # The playbooks write relative paths here.
         env={**os.environ, "PWD": str(folder)},
@@ -43,10 +43,10 @@ def run(folder: Path, *arguments: str) -> tuple[int, str]:
         text=True,
         check=False,
     )
-    return done.returncode, " ".join((done.stdout + done.stderr).split())
+    return result.returncode, " ".join((result.stdout + result.stderr).split())
 
 
-def groups_of(playbook: str) -> set[str]:
+def find_target_groups(playbook: str) -> set[str]:
     """Return the groups that the plays of a playbook target."""
     hosts = " ".join(str(play.get("hosts")) for play in yaml.safe_load((ROOT / "playbooks" / playbook).read_text()))
     return {group for group in GROUPS if re.search(rf"\b{group}\b", hosts)}
@@ -55,49 +55,49 @@ def groups_of(playbook: str) -> set[str]:
 @pytest.mark.parametrize("playbook", PLAYBOOKS)
 def test_limited_run_fails_if_it_does_nothing(playbook: str, tmp_path: Path) -> None:
     # Test each of the playbook's groups and one unrelated group.
-    groups = [*sorted(groups_of(playbook)), "roles"]
+    groups = [*sorted(find_target_groups(playbook)), "roles"]
     for group in groups:
         (tmp_path / group).mkdir()
 
-    def limited(group: str) -> tuple[int, str]:
+    def run_with_limit(group: str) -> tuple[int, str]:
         return run(tmp_path / group, str(ROOT / "playbooks" / playbook), "--limit", group)
 
     with ThreadPoolExecutor(2) as pool:
-        results = dict(zip(groups, pool.map(limited, groups), strict=True))
-    for group, (code, words) in results.items():
-        assert code != 0, (group, words)
-        if "Cannot run this playbook" not in words:
-            assert re.search(r"(unreachable|failed)=[1-9]", words), (group, words)
+        results = dict(zip(groups, pool.map(run_with_limit, groups), strict=True))
+    for group, (code, output) in results.items():
+        assert code != 0, (group, output)
+        if "Cannot run this playbook" not in output:
+            assert re.search(r"(unreachable|failed)=[1-9]", output), (group, output)
         else:
-            assert f"with --limit {group}: it needs" in words
-            assert "Nothing was done. Run it again" in words
+            assert f"with --limit {group}: it needs" in output
+            assert "Nothing was done. Run it again" in output
     if "all" not in re.findall(r"default\('(\w+)'\)", (ROOT / "playbooks" / playbook).read_text()):
         assert "Cannot run this playbook" in results["roles"][1]
 
 
 def test_snapshots_are_not_reported_as_deployed_without_hosts(tmp_path: Path) -> None:
-    code, words = run(tmp_path, str(ROOT / "playbooks/deploy_vault_snapshots.yml"), "-e", "vault_snapshot_hosts=typo")
+    code, output = run(tmp_path, str(ROOT / "playbooks/deploy_vault_snapshots.yml"), "-e", "vault_snapshot_hosts=typo")
     assert code != 0
-    assert "it needs a host of typo" in words
+    assert "it needs a host of typo" in output
 
 
 def test_role_fails_without_its_playbook(tmp_path: Path) -> None:
     # Use one play for all roles, because Ansible stops after a play in which every host failed.
     role = {"ansible.builtin.include_role": {"name": "custodes.security_dr.{{ inventory_hostname.split('-', 1)[1] }}"}}
     (tmp_path / "play.json").write_text(json.dumps([{"hosts": "roles", "gather_facts": False, "tasks": [role]}]))
-    code, words = run(tmp_path, "play.json")
+    code, output = run(tmp_path, "play.json")
     assert code != 0
     for role in ROLES:
-        recap = re.search(rf"role-{role} : ok=\d+ changed=(\d+) unreachable=(\d+) failed=(\d+)", words)
-        assert recap is not None, words
+        recap = re.search(rf"role-{role} : ok=\d+ changed=(\d+) unreachable=(\d+) failed=(\d+)", output)
+        assert recap is not None, output
         assert recap[1] == "0", role
         assert "0" in (recap[2], recap[3]), role
         assert (recap[2], recap[3]) != ("0", "0"), role
-        assert (f"Cannot run the role custodes.security_dr.{role} alone" in words) is (role in RUN_BY_A_PLAYBOOK)
+        assert (f"Cannot run the role custodes.security_dr.{role} alone" in output) is (role in RUN_BY_A_PLAYBOOK)
 
 
 def test_hosts_can_be_selected_in_the_inventory(tmp_path: Path) -> None:
     (tmp_path / "group_vars").mkdir()
     (tmp_path / "group_vars" / "all.yml").write_text("vault_snapshot_hosts: watchdog\n")
-    _code, words = run(tmp_path, str(ROOT / "playbooks/deploy_vault_snapshots.yml"))
-    assert re.findall(r"fatal: \[(\S+)\]: UNREACHABLE", words) == ["host-of-watchdog"], words
+    _code, output = run(tmp_path, str(ROOT / "playbooks/deploy_vault_snapshots.yml"))
+    assert re.findall(r"fatal: \[(\S+)\]: UNREACHABLE", output) == ["host-of-watchdog"], output

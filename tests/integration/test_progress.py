@@ -68,17 +68,17 @@ def test_failure_shows_the_full_output_the_task_and_the_reason(
     playbook: Playbook, capsys: pytest.CaptureFixture[str]
 ) -> None:
     failing = Playbook({"third": False}, playbook.directory, playbook.inventory, playbook.name)
-    with pytest.raises(LabError) as caught:
+    with pytest.raises(LabError) as excinfo:
         Progress(1, verbose=False).play(failing)
-    assert str(caught.value).endswith("exited with 2: the task 'Work' failed on localhost:\nIt does not work.")
-    shown = capsys.readouterr().out
-    assert "  Step 1 - Do the work" in shown
-    assert "PLAY RECAP" in shown
-    assert "TASK [work : Work]" in shown
+    assert str(excinfo.value).endswith("exited with 2: the task 'Work' failed on localhost:\nIt does not work.")
+    output = capsys.readouterr().out
+    assert "  Step 1 - Do the work" in output
+    assert "PLAY RECAP" in output
+    assert "TASK [work : Work]" in output
 
 
 def test_verbose_shows_the_ansible_output(playbook: Playbook, capfd: pytest.CaptureFixture[str]) -> None:
     Progress(1, verbose=True).play(playbook)
-    shown = capfd.readouterr().out
-    assert "TASK [work : Work more]" in shown
-    assert "  Step 1 - Do the work  " not in shown
+    output = capfd.readouterr().out
+    assert "TASK [work : Work more]" in output
+    assert "  Step 1 - Do the work  " not in output

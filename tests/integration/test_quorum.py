@@ -85,7 +85,7 @@ class Loss:
         cluster = self.origin.cluster
         folders = [data if data and node in lost else str(node.data) for node in cluster.nodes]
         urls = [node.address for node in cluster.nodes]
-        found = ansible.run([task("vault_raft_peers_info", path=folder, urls=urls) for folder in folders])
+        surveys = ansible.run([task("vault_raft_peers_info", path=folder, urls=urls) for folder in folders])
         nodes = [
             {
                 "name": name,
@@ -93,10 +93,10 @@ class Loss:
                 "node_id": node.name,
                 "data": {"unreachable": True} if node in unseen else survey,
             }
-            for name, node, survey in zip(self.names(*cluster.nodes), cluster.nodes, found, strict=True)
+            for name, node, survey in zip(self.names(*cluster.nodes), cluster.nodes, surveys, strict=True)
         ]
-        given = {"nodes": nodes, "lost": self.names(*lost), "timeout": 2, "retries": 0, **options}
-        return ansible.one("vault_quorum_preflight", ca_cert=str(cluster.ca_file), **given)
+        module_args = {"nodes": nodes, "lost": self.names(*lost), "timeout": 2, "retries": 0, **options}
+        return ansible.one("vault_quorum_preflight", ca_cert=str(cluster.ca_file), **module_args)
 
     def assert_untouched(self, pid: int | None) -> None:
         """Check that the survivor was not restarted and its data was not copied."""
@@ -161,32 +161,38 @@ def test_nodes_that_return_after_the_preflight_are_not_stopped(unsealed_by_kms: 
 def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_nodes(
     unsealed_by_kms: Loss, ansible: Ansible, tmp_path: Path
 ) -> None:
-    loss, (one, two) = unsealed_by_kms, unsealed_by_kms.lost
+    loss, (first_lost, second_lost) = unsealed_by_kms, unsealed_by_kms.lost
     pid = loss.survivor.pid
-    one.stop()
+    first_lost.stop()
     loss.origin.cluster.wait_active()
-    assert "The quorum is not lost: " in loss.decision(ansible, one)["msg"]
+    assert "The quorum is not lost: " in loss.decision(ansible, first_lost)["msg"]
     # A node that hangs may be alive behind a broken network.
-    two.pause()
+    second_lost.pause()
     wait_for("the survivor is not the leader", lambda: loss.survivor.health() != 200)
-    hangs = loss.decision(ansible, one, two)["msg"]
-    assert f"{loss.names(two)[0]} does not answer this controller, but may be alive: Vault runs there" in hangs
-    hangs = loss.decision(ansible, one, two, unseen=[one, two])["msg"]
-    assert f"may be alive: {loss.names(loss.survivor)[0]} reaches " in hangs
-    two.kill()
-    nowhere = loss.decision(ansible, one, two, data="/nowhere")["msg"]
-    assert f"{loss.names(one)[0]} is reachable, but its data was not found: Cannot read Vault's data folder" in nowhere
-    assert "In vault_quorum_lost: " + loss.names(one)[0] in loss.decision(ansible, one)["msg"]
-    assert loss.decision(ansible, one, two)["action"] == "recover"
+    hang_message = loss.decision(ansible, first_lost, second_lost)["msg"]
+    assert (
+        f"{loss.names(second_lost)[0]} does not answer this controller, but may be alive: Vault runs there"
+        in hang_message
+    )
+    hang_message = loss.decision(ansible, first_lost, second_lost, unseen=[first_lost, second_lost])["msg"]
+    assert f"may be alive: {loss.names(loss.survivor)[0]} reaches " in hang_message
+    second_lost.kill()
+    no_data_message = loss.decision(ansible, first_lost, second_lost, data="/nowhere")["msg"]
+    assert (
+        f"{loss.names(first_lost)[0]} is reachable, but its data was not found: Cannot read Vault's data folder"
+        in no_data_message
+    )
+    assert "In vault_quorum_lost: " + loss.names(first_lost)[0] in loss.decision(ansible, first_lost)["msg"]
+    assert loss.decision(ansible, first_lost, second_lost)["action"] == "recover"
 
     refused = loss.playbook(tmp_path, env=FORKED_VAULT_MODULES).run("-v")
     assert refused.rc == 2, refused.output
     assert "In vault_quorum_lost: nothing" in refused.words
-    first, second = sorted(loss.names(one, two))
+    first, second = sorted(loss.names(first_lost, second_lost))
     assert f"Nodes that do not answer: {first}, {second}." in refused.words
     loss.assert_untouched(pid)
-    checked = loss.playbook(tmp_path, one, two, env=FORKED_VAULT_MODULES).run("--check")
-    assert checked.rc == 0, checked.output
+    check_run = loss.playbook(tmp_path, first_lost, second_lost, env=FORKED_VAULT_MODULES).run("--check")
+    assert check_run.rc == 0, check_run.output
     loss.assert_untouched(pid)
 
 
@@ -195,35 +201,35 @@ def test_recover_after_the_loss_of_two_nodes_and_their_data(unsealed_by_kms: Los
     loss, origin = unsealed_by_kms, unsealed_by_kms.origin
     loss.lose()
     run = loss.playbook(tmp_path, *loss.lost)
-    done = run.run()
-    assert done.rc == 0, done.output
-    assert [key for key in (*origin.keys, origin.root_token) if key in done.output] == []
+    result = run.run()
+    assert result.rc == 0, result.output
+    assert [key for key in (*origin.keys, origin.root_token) if key in result.output] == []
     loss.assert_whole()
     assert accessors(origin.cluster, origin.root_token) == list(origin.accessors)
-    assert done.record["redundant"] is True
-    [kept] = loss.survivor.data.glob("aside-*")
-    assert (kept / "vault.db").is_file()
+    assert result.record["redundant"] is True
+    [backup] = loss.survivor.data.glob("aside-*")
+    assert (backup / "vault.db").is_file()
     assert not (loss.survivor.data / "raft" / "peers.json").exists()
-    again = run.run()
-    assert again.rc == 0, again.output
-    assert "Every node is serving requests. There is nothing to recover." in again.words
+    rerun = run.run()
+    assert rerun.rc == 0, rerun.output
+    assert "Every node is serving requests. There is nothing to recover." in rerun.words
 
 
 def test_a_sealed_majority_has_not_lost_the_quorum(shamir: Loss, ansible: Ansible) -> None:
     cluster, lost = shamir.origin.cluster, shamir.lost[0]
     # Two nodes are alive, but the controller reaches neither their API nor their hosts.
-    alive = shamir.decision(ansible, *shamir.lost, unseen=shamir.lost)["msg"]
+    message = shamir.decision(ansible, *shamir.lost, unseen=shamir.lost)["msg"]
     for name in shamir.names(*shamir.lost):
         assert (
-            f"{name} does not answer this controller, but may be alive: {shamir.names(shamir.survivor)[0]} r" in alive
+            f"{name} does not answer this controller, but may be alive: {shamir.names(shamir.survivor)[0]} r" in message
         )
     lost.kill()
     sealed = [node for node in cluster.nodes if node is not lost]
     for node in sealed:
         node.stop()
         node.start()
-    living = ", ".join(f"{name} is sealed" for name in shamir.names(*sealed))
-    assert f"A majority of the 3 voters is alive ({living})" in shamir.decision(ansible, lost)["msg"]
+    sealed_summary = ", ".join(f"{name} is sealed" for name in shamir.names(*sealed))
+    assert f"A majority of the 3 voters is alive ({sealed_summary})" in shamir.decision(ansible, lost)["msg"]
 
 
 def test_a_recovery_that_is_killed_at_every_step_continues(shamir: Loss, ansible: Ansible, tmp_path: Path) -> None:
@@ -239,13 +245,13 @@ def test_a_recovery_that_is_killed_at_every_step_continues(shamir: Loss, ansible
         started.wait_for_task(step)
         started.kill_all()
     earlier_plan = json.loads((run.directory / "journal.json").read_text())["quorum"]
-    other = shamir.decision(ansible, shamir.lost[0], earlier_plan=earlier_plan)["msg"]
-    assert f"An earlier run started with vault_quorum_lost {', '.join(earlier_plan['lost'])}, but now it is " in other
-    done = run.run()
-    assert done.rc == 0, done.output
+    message = shamir.decision(ansible, shamir.lost[0], earlier_plan=earlier_plan)["msg"]
+    assert f"An earlier run started with vault_quorum_lost {', '.join(earlier_plan['lost'])}, but now it is " in message
+    result = run.run()
+    assert result.rc == 0, result.output
     shamir.assert_whole()
-    assert done.record["runs"] == len(STEPS) + 1
+    assert result.record["runs"] == len(STEPS) + 1
     # The old data is kept on each host.
     for node in cluster.nodes:
-        [kept] = node.data.glob("aside-*")
-        assert (kept / "vault.db").is_file(), node.name
+        [backup] = node.data.glob("aside-*")
+        assert (backup / "vault.db").is_file(), node.name

@@ -42,7 +42,7 @@ STEPS = [
     "Issue the dynamic canaries",
     "Tolerates the loss of a node",
 ]
-QUICK = {"vault_recovery_redundant_timeout": 0}
+SKIP_REDUNDANCY_WAIT = {"vault_recovery_redundant_timeout": 0}
 """Variables for tests that do not check fault tolerance."""
 
 SECRET_KEY = "store-secret-key"
@@ -84,7 +84,7 @@ def store(lab: Lab, origin: Origin) -> dict[str, Any]:
     manifest = json.loads(origin.snapshot.with_name(f"{origin.snapshot.name}.json").read_text())
     damaged = bytearray(content)
     damaged[len(damaged) // 2] ^= 0xFF
-    for name, body in ((origin.snapshot.name, content), (newest(origin), bytes(damaged))):
+    for name, body in ((origin.snapshot.name, content), (damaged_snapshot_name(origin), bytes(damaged))):
         s3.put_object(Bucket=bucket, Key=f"prod/{name}", Body=body)
         s3.put_object(Bucket=bucket, Key=f"prod/{name}.json", Body=json.dumps({**manifest, "name": name}).encode())
     return {
@@ -99,14 +99,14 @@ def store(lab: Lab, origin: Origin) -> dict[str, Any]:
     }
 
 
-def newest(origin: Origin) -> str:
+def damaged_snapshot_name(origin: Origin) -> str:
     """Return the name of the damaged snapshot."""
-    taken = datetime.strptime(origin.snapshot.stem.rpartition("-")[2] + "+0000", "%Y%m%dT%H%M%SZ%z")
-    return f"prod-{taken + timedelta(minutes=1):%Y%m%dT%H%M%SZ}.snap"
+    taken_at = datetime.strptime(origin.snapshot.stem.rpartition("-")[2] + "+0000", "%Y%m%dT%H%M%SZ%z")
+    return f"prod-{taken_at + timedelta(minutes=1):%Y%m%dT%H%M%SZ}.snap"
 
 
 @dataclass
-class Total:
+class TotalLossRecovery:
     """A recovery after a total loss, with its verbose output, its logs and its files."""
 
     origin: Origin
@@ -123,7 +123,9 @@ class Total:
 
 
 @pytest.fixture(scope="module")
-def total(lab: Lab, origin: Origin, store: dict[str, Any], tmp_path_factory: pytest.TempPathFactory) -> Total:
+def total(
+    lab: Lab, origin: Origin, store: dict[str, Any], tmp_path_factory: pytest.TempPathFactory
+) -> TotalLossRecovery:
     """Run check mode, kill a run during the download and one after it, and then recover."""
     folder = tmp_path_factory.mktemp("total")
     if origin.seed.dynamic_canaries:
@@ -134,7 +136,7 @@ def total(lab: Lab, origin: Origin, store: dict[str, Any], tmp_path_factory: pyt
         folder, login=origin.seed.recovery, vault_recovery_snapshot="latest", vault_recovery_store=store
     )
     playbook.env = FORKED_VAULT_MODULES
-    checked = playbook.run("--check")
+    check_run = playbook.run("--check")
     checked_health, checked_left = [node.health() for node in origin.cluster.nodes], playbook.directory.exists()
 
     for task in ("Fetch and verify the snapshot from its store", "Check every node and plan the recovery"):
@@ -153,9 +155,9 @@ def total(lab: Lab, origin: Origin, store: dict[str, Any], tmp_path_factory: pyt
     finished = run.finish()
     home = playbook.directory.with_name("recovery-home")
     logged = lab.postgres.log_file.read_text() if origin.seed.dynamic_canaries else ""
-    return Total(
+    return TotalLossRecovery(
         origin=origin,
-        checked=checked,
+        checked=check_run,
         checked_health=checked_health,
         checked_left=checked_left,
         finished=finished,
@@ -177,11 +179,11 @@ def total(lab: Lab, origin: Origin, store: dict[str, Any], tmp_path_factory: pyt
 
 
 @pytest.mark.both
-def test_check_mode_reports_the_plan_and_changes_nothing(total: Total) -> None:
+def test_check_mode_reports_the_plan_and_changes_nothing(total: TotalLossRecovery) -> None:
     assert total.checked.rc == 0, total.checked.output
     assert "initialize a temporary cluster on the fresh nodes" in total.checked.words
     # Check mode cannot detect that the newest snapshot is damaged.
-    assert f"Snapshot: s3://{BUCKET}/prod/{newest(total.origin)} (cluster prod)" in total.checked.words
+    assert f"Snapshot: s3://{BUCKET}/prod/{damaged_snapshot_name(total.origin)} (cluster prod)" in total.checked.words
     assert "If it is damaged, the recovery uses an older one" in total.checked.words
     assert "Login: approle" in total.checked.words
     assert set(re.findall(r"changed=(\d+)", total.checked.words)) == {"0"}
@@ -190,30 +192,30 @@ def test_check_mode_reports_the_plan_and_changes_nothing(total: Total) -> None:
 
 
 @pytest.mark.both
-def test_recovers_all_secrets_of_a_lost_cluster(total: Total) -> None:
+def test_recovers_all_secrets_of_a_lost_cluster(total: TotalLossRecovery) -> None:
     assert total.finished.rc == 0, total.finished.output
     assert_recovered(total.origin)
 
 
-def steps(total: Total) -> list[str]:
+def steps(total: TotalLossRecovery) -> list[str]:
     """Return the expected steps of the record."""
     skipped = () if total.origin.seed.dynamic_canaries else ("Issue the dynamic canaries",)
     return [step for step in STEPS if step not in skipped]
 
 
 @pytest.mark.both
-def test_skips_and_reports_the_damaged_snapshot(total: Total) -> None:
+def test_skips_and_reports_the_damaged_snapshot(total: TotalLossRecovery) -> None:
     record, fetched = total.finished.record, total.finished.directory / total.origin.snapshot.name
     assert record["snapshot"]["path"] == str(fetched)
     assert fetched.stat().st_mode & 0o777 == 0o600
     [rejected] = record["rejected_snapshots"]
-    assert rejected["path"] == f"s3://{BUCKET}/prod/{newest(total.origin)}"
+    assert rejected["path"] == f"s3://{BUCKET}/prod/{damaged_snapshot_name(total.origin)}"
     assert "state.bin" in rejected["problem"] or "gzip" in rejected["problem"], rejected
     assert f"Rejected snapshot {rejected['path']}" in total.finished.output
 
 
 @pytest.mark.both
-def test_record_has_all_steps_and_checks(total: Total) -> None:
+def test_record_has_all_steps_and_checks(total: TotalLossRecovery) -> None:
     record = total.finished.record
     assert (record["status"], record["problem"], record["runs"]) == ("recovered", None, 3)
     # A race in Vault can make a node miss the key change during a restore. The playbook then restarts Vault.
@@ -234,19 +236,19 @@ def test_record_has_all_steps_and_checks(total: Total) -> None:
 
 
 @pytest.mark.both
-def test_record_compares_the_times_with_the_objectives(total: Total) -> None:
+def test_record_compares_the_times_with_the_objectives(total: TotalLossRecovery) -> None:
     record = total.finished.record
     started = datetime.fromisoformat(record["started_at"])
-    taken = datetime.fromisoformat(record["snapshot"]["taken_at"])
-    assert record["rpo_seconds"] == pytest.approx((started - taken).total_seconds(), abs=0.01)
-    readable = next(step for step in record["steps"] if step["name"] == steps(total)[-2])
-    ended = (datetime.fromisoformat(readable["started_at"]) - started).total_seconds() + readable["seconds"]
+    taken_at = datetime.fromisoformat(record["snapshot"]["taken_at"])
+    assert record["rpo_seconds"] == pytest.approx((started - taken_at).total_seconds(), abs=0.01)
+    canary_step = next(step for step in record["steps"] if step["name"] == steps(total)[-2])
+    ended = (datetime.fromisoformat(canary_step["started_at"]) - started).total_seconds() + canary_step["seconds"]
     assert record["rto_seconds"] == pytest.approx(ended, abs=0.01)
     assert (record["rto_objective_seconds"], record["rto_met"]) == (900, True)
 
 
 @pytest.mark.both
-def test_record_has_every_canary(total: Total) -> None:
+def test_record_has_every_canary(total: TotalLossRecovery) -> None:
     seed, nodes = total.origin.seed, total.origin.cluster.addresses
     secrets = total.finished.record["secrets"]
     assert {(secret["path"], secret["node"]) for secret in secrets} == {
@@ -259,7 +261,7 @@ def test_record_has_every_canary(total: Total) -> None:
 
 
 @pytest.mark.both
-def test_record_is_private_and_also_in_markdown(total: Total) -> None:
+def test_record_is_private_and_also_in_markdown(total: TotalLossRecovery) -> None:
     record = total.finished.record_file
     page = record.with_suffix(".md")
     assert [file.stat().st_mode & 0o777 for file in (record, page)] == [0o600, 0o600]
@@ -269,17 +271,17 @@ def test_record_is_private_and_also_in_markdown(total: Total) -> None:
 
 
 @pytest.mark.both
-def test_removes_keys_and_token_of_the_temporary_cluster(total: Total) -> None:
-    left = {file.name for file in total.finished.directory.iterdir()}
+def test_removes_keys_and_token_of_the_temporary_cluster(total: TotalLossRecovery) -> None:
+    remaining_files = {file.name for file in total.finished.directory.iterdir()}
     record, snapshot = total.finished.record_file, total.origin.snapshot.name
     records = {file.name for file in total.finished.directory.glob(f"{record.stem}.*")}
-    assert left == {"recovery.lock", snapshot, f"{snapshot}.json"} | records
+    assert remaining_files == {"recovery.lock", snapshot, f"{snapshot}.json"} | records
     with pytest.raises(hvac.exceptions.Forbidden):
         total.origin.cluster.client(token=total.temporary["root_token"]).read("auth/token/lookup-self")
 
 
 @pytest.mark.both
-def test_output_logs_and_files_contain_no_secrets(total: Total) -> None:
+def test_output_logs_and_files_contain_no_secrets(total: TotalLossRecovery) -> None:
     origin, temporary = total.origin, total.temporary
     assert bool(total.database_passwords) is bool(origin.seed.dynamic_canaries), (
         "the log of the database has no passwords to search for"
@@ -294,24 +296,26 @@ def test_output_logs_and_files_contain_no_secrets(total: Total) -> None:
         *temporary["recovery_keys_b64"],
         *total.database_passwords,
     ]
-    places = {
+    sources = {
         "output": total.finished.output,
         "ansible.log": total.log,
         "journal": total.journal,
         "files of Ansible": total.left_open,
         **total.others,
     }
-    found = [(place, number) for place, text in places.items() for number, one in enumerate(secrets) if one in text]
-    assert found == []
+    leaks = [
+        (source, number) for source, text in sources.items() for number, secret in enumerate(secrets) if secret in text
+    ]
+    assert leaks == []
     # Search for unknown tokens, too.
-    assert [place for place, text in places.items() if re.search(r"\b(hv)?[sb]\.\w{20,}", text)] == []
+    assert [source for source, text in sources.items() if re.search(r"\b(hv)?[sb]\.\w{20,}", text)] == []
 
 
 # ---- a target with data: the recovered cluster
 
 
 @pytest.fixture
-def serving(total: Total) -> Origin:
+def serving(total: TotalLossRecovery) -> Origin:
     """Return a running cluster with a secret that is not in the snapshot."""
     later = {"written": "after the snapshot"}
     client = total.origin.cluster.client(token=total.origin.root_token)
@@ -320,7 +324,7 @@ def serving(total: Total) -> Origin:
 
 
 def test_repeated_command_has_nothing_to_do(
-    total: Total, serving: Origin, store: dict[str, Any], tmp_path: Path
+    total: TotalLossRecovery, serving: Origin, store: dict[str, Any], tmp_path: Path
 ) -> None:
     """The operator uses the recovery kit of the backup host, without an inventory."""
     folder, kit = total.finished.directory, tmp_path / "kit"
@@ -328,11 +332,11 @@ def test_repeated_command_has_nothing_to_do(
     variables = {"vault_recovery_nodes": serving.cluster.addresses, "vault_recovery_directory": str(folder)}
     playbook = Playbook(variables, folder, env={**FORKED_VAULT_MODULES, "PWD": str(kit)})
     before = sorted(folder.iterdir())
-    again = playbook.run("-e", f"@{kit}/recovery.yml", "custodes.security_dr.list_vault_snapshots")
-    assert again.rc == 0, again.output
-    assert re.search(rf"{serving.snapshot.name} 0h \d+m \d+ KiB \w+ verified", again.words)
-    assert again.words.count("Nothing to do: this cluster was recovered from this snapshot") == 1
-    assert "host pattern" not in again.words
+    rerun = playbook.run("-e", f"@{kit}/recovery.yml", "custodes.security_dr.list_vault_snapshots")
+    assert rerun.rc == 0, rerun.output
+    assert re.search(rf"{serving.snapshot.name} 0h \d+m \d+ KiB \w+ verified", rerun.words)
+    assert rerun.words.count("Nothing to do: this cluster was recovered from this snapshot") == 1
+    assert "host pattern" not in rerun.words
     assert sorted(folder.iterdir()) == before
     assert serving.cluster.client(token=serving.root_token).read("kv1/later") is not None
 
@@ -378,7 +382,7 @@ def test_replaces_confirmed_data_after_a_safety_snapshot(serving: Origin, tmp_pa
         login=serving.seed.recovery,
         vault_recovery_confirm="prod",
         vault_recovery_target_token=serving.root_token,
-        **QUICK,
+        **SKIP_REDUNDANCY_WAIT,
     )
     playbook.env = FORKED_VAULT_MODULES
     assert_replaced(serving, playbook.run())
@@ -387,18 +391,18 @@ def test_replaces_confirmed_data_after_a_safety_snapshot(serving: Origin, tmp_pa
 @pytest.mark.vault
 def test_generates_root_tokens_from_key_shares_without_a_login(serving: Origin, tmp_path: Path) -> None:
     """The safety snapshot needs a token of the target, and the canaries need one of the restored cluster."""
-    wrong = [base64.b64encode(letter * 33).decode() for letter in (b"v", b"w")]
+    wrong_shares = [base64.b64encode(letter * 33).decode() for letter in (b"v", b"w")]
     playbook = serving.playbook(
         tmp_path,
         vault_recovery_confirm="prod",
         vault_recovery_target_key_shares=list(serving.keys[: serving.threshold]),
-        **QUICK,
+        **SKIP_REDUNDANCY_WAIT,
     )
     playbook.env = FORKED_VAULT_MODULES
-    failed = playbook.run("-vvv", vault_recovery_key_shares=wrong)
+    failed = playbook.run("-vvv", vault_recovery_key_shares=wrong_shares)
     assert failed.rc == 2, failed.output
     assert "refused key share" in failed.words
-    assert [share for share in wrong if share in failed.output] == []
+    assert [share for share in wrong_shares if share in failed.output] == []
     finished = playbook.run()
     assert_replaced(serving, finished)
     secrets = finished.record["secrets"]

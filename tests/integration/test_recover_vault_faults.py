@@ -34,11 +34,11 @@ from lab.playbook import (
 from lab.processes import free_port, wait_for
 from lab.vault import VaultNode
 
-QUICK = {"vault_recovery_redundant_timeout": 0}
+SKIP_REDUNDANCY_WAIT = {"vault_recovery_redundant_timeout": 0}
 """For the tests that do not check whether the cluster is fault-tolerant again."""
 PREFLIGHT = "Check every node and plan the recovery"
 INITIALISE = "Initialize the first node"
-NOTE = "Record the start of the restore"
+RECORD_RESTORE = "Record the start of the restore"
 RESTORE = "Wait for the Raft peers and restore the snapshot on the leader"
 UNSEAL = "Unseal every node with the key shares of the origin cluster"
 READ = "Read every canary at every node"
@@ -88,25 +88,25 @@ def restart_all(origin: Origin) -> None:
         node.start()
 
 
-def journal(playbook: Playbook) -> dict[str, object]:
+def read_journal(playbook: Playbook) -> dict[str, object]:
     """Return the state that a killed run recorded."""
-    noted: dict[str, object] = json.loads((playbook.directory / "journal.json").read_text())
-    return noted
+    state: dict[str, object] = json.loads((playbook.directory / "journal.json").read_text())
+    return state
 
 
-def has_origin(origin: Origin) -> bool:
+def has_origin_data(origin: Origin) -> bool:
     """Return whether the first node has the origin's data."""
-    return gives_origin(origin, origin.cluster.nodes[0])
+    return serves_origin_data(origin, origin.cluster.nodes[0])
 
 
-def gives_origin(origin: Origin, node: VaultNode) -> bool:
+def serves_origin_data(origin: Origin, node: VaultNode) -> bool:
     return bool(node.request("GET", "secret/data/dr/canary", token=origin.root_token, timeout=30).ok)
 
 
 def test_recovery_finishes_after_a_kill_at_every_step_and_a_wrong_login(single: Origin, tmp_path: Path) -> None:
     cluster, [node] = single.cluster, single.cluster.nodes
     cluster.wipe_and_start()
-    playbook = single.playbook(tmp_path, login=single.seed.recovery, **QUICK)
+    playbook = single.playbook(tmp_path, login=single.seed.recovery, **SKIP_REDUNDANCY_WAIT)
     playbook.env = FORKED_VAULT_MODULES
 
     # A concurrent recovery is refused, and the first one continues.
@@ -126,21 +126,21 @@ def test_recovery_finishes_after_a_kill_at_every_step_and_a_wrong_login(single: 
     # A task is shown before its module runs.
     wait_for("the module has initialized the node", lambda: node.health() != 501)
     first.kill()
-    temporary = json.loads((playbook.directory / "init.json").read_text())["root_token"]
-    assert "restore" not in journal(playbook)
+    temporary_token = json.loads((playbook.directory / "init.json").read_text())["root_token"]
+    assert "restore" not in read_journal(playbook)
     cluster.wait_active()
-    assert node.request("GET", "auth/token/lookup-self", token=temporary).ok
+    assert node.request("GET", "auth/token/lookup-self", token=temporary_token).ok
 
     # Kill all processes after Vault has accepted the snapshot, but before the module returns.
     run = playbook.start()
     run.wait_for_task(RESTORE)
-    wait_for("the restored cluster gives out the origin's secret", lambda: has_origin(single))
+    wait_for("the restored cluster serves the origin's secret", lambda: has_origin_data(single))
     run.kill_all()
-    assert journal(playbook)["restore"] == "begun"
-    assert not node.request("GET", "auth/token/lookup-self", token=temporary).ok
+    assert read_journal(playbook)["restore"] == "begun"
+    assert not node.request("GET", "auth/token/lookup-self", token=temporary_token).ok
 
-    wrong = {"auth_method": "approle", "role_id": single.seed.recovery.role_id, "secret_id": "wrong"}
-    failed = playbook.run(vault_recovery_auth=wrong)
+    wrong_login = {"auth_method": "approle", "role_id": single.seed.recovery.role_id, "secret_id": "wrong"}
+    failed = playbook.run(vault_recovery_auth=wrong_login)
     assert failed.rc == 2, failed.output
     assert "Login with auth_method approle (mount approle) was refused" in failed.words
     assert failed.record["status"] == "failed"
@@ -148,19 +148,19 @@ def test_recovery_finishes_after_a_kill_at_every_step_and_a_wrong_login(single: 
     run = playbook.start()
     run.wait_for_task(READ)
     run.kill_all()
-    again = playbook.run()
-    assert again.rc == 0, again.output
-    assert "skip the restore: a previous run did it" in again.words
+    rerun = playbook.run()
+    assert rerun.rc == 0, rerun.output
+    assert "skip the restore: a previous run did it" in rerun.words
     assert_recovered(single)
-    assert again.record["runs"] == 5
-    assert "init.json" not in [file.name for file in again.directory.iterdir()]
+    assert rerun.record["runs"] == 5
+    assert "init.json" not in [file.name for file in rerun.directory.iterdir()]
 
 
 def test_shamir_recovery_without_inventory_finishes_after_a_kill(shamir: Origin, tmp_path: Path) -> None:
     """Recover without an inventory, as on Kubernetes, and with more key shares than the origin's threshold."""
     cluster = shamir.cluster
     cluster.wipe_and_start()
-    known = shamir.playbook(
+    base_playbook = shamir.playbook(
         tmp_path,
         login=shamir.seed.recovery,
         vault_recovery_nodes=cluster.addresses,
@@ -168,15 +168,15 @@ def test_shamir_recovery_without_inventory_finishes_after_a_kill(shamir: Origin,
         vault_recovery_key_shares=list(shamir.keys),
     )
     assert len(shamir.keys) > shamir.threshold
-    playbook = Playbook(known.variables, known.directory, env=FORKED_VAULT_MODULES)
+    playbook = Playbook(base_playbook.variables, base_playbook.directory, env=FORKED_VAULT_MODULES)
     too_few = playbook.run(vault_recovery_key_shares=[shamir.keys[0]] * 2)
     assert "Cannot recover with 1 distinct key shares: the snapshot needs at least 2." in too_few.words
     assert {node.health() for node in cluster.nodes} == {501}
-    for task, restored in ((NOTE, False), (UNSEAL, True)):
+    for task, restored in ((RECORD_RESTORE, False), (UNSEAL, True)):
         run = playbook.start()
         run.wait_for_task(task)
         run.kill_all()
-        assert (journal(playbook).get("restore") == "done") is restored
+        assert (read_journal(playbook).get("restore") == "done") is restored
     finished = playbook.run()
     assert finished.rc == 0, finished.output
     assert_recovered(shamir)
@@ -191,24 +191,24 @@ def test_node_that_missed_the_key_change_is_reported_even_if_it_serves_requests(
     """Vault lets a node that was down during the restore join the restored cluster with its old keys."""
     cluster = lost.cluster
     cluster.initialize(shares=1, threshold=1, wait_voters=False)
-    late = cluster.nodes[2]
-    late.kill()
-    answer = cluster.leader().request(
+    late_node = cluster.nodes[2]
+    late_node.kill()
+    response = cluster.leader().request(
         "POST",
         "sys/storage/raft/snapshot-force",
         token=cluster.root_token,
         data=lost.snapshot.read_bytes(),
         timeout=60,
     )
-    assert answer.status_code == 204
-    wait_for("the restored cluster gives out the origin's secret", lambda: has_origin(lost))
-    late.start()
+    assert response.status_code == 204
+    wait_for("the restored cluster serves the origin's secret", lambda: has_origin_data(lost))
+    late_node.start()
     clients = [VaultClient(Connection(url, ca_cert=str(cluster.ca_file))) for url in cluster.addresses]
     # The same race has another outcome: the node cannot reach the leader and never gets the data.
     with suppress(LabError, requests.RequestException):
-        wait_for("it has the restored data", lambda: gives_origin(lost, late), 30)
+        wait_for("it has the restored data", lambda: serves_origin_data(lost, late_node), 30)
     with pytest.raises(
-        VaultMissedRestoreError, match=f"{late.address} (missed the restored keys|is standby without a path)"
+        VaultMissedRestoreError, match=f"{late_node.address} (missed the restored keys|is standby without a path)"
     ):
         wait_until(clients, "serving", 3)
     # Restart all nodes together. In such a new cluster, a node that restarts alone sometimes loses its Raft connection.
@@ -218,23 +218,23 @@ def test_node_that_missed_the_key_change_is_reported_even_if_it_serves_requests(
 
 @pytest.mark.vault
 def test_node_that_missed_the_key_change_is_restarted(lost: Origin, tmp_path: Path) -> None:
-    late = lost.cluster.nodes[2]
+    late_node = lost.cluster.nodes[2]
     playbook = lost.playbook(tmp_path, login=lost.seed.recovery)
     playbook.env = FORKED_VAULT_MODULES
     run = playbook.start()
     run.wait_for_task("Record the start of the restore")
     run.pause()
-    wait_for("it has joined", lambda: late.health() == 429)
-    late.kill()
+    wait_for("it has joined", lambda: late_node.health() == 429)
+    late_node.kill()
     run.resume()
-    wait_for("the restored cluster gives out the origin's secret", lambda: has_origin(lost))
-    late.start()
+    wait_for("the restored cluster serves the origin's secret", lambda: has_origin_data(lost))
+    late_node.start()
     finished = run.finish(600)
     if finished.rc != 0 and RESTART in [step["name"] for step in finished.record["steps"]]:
         # The same race can still leave the node stale or disconnected. The fix in the error message recovers it.
         restart_all(lost)
-        again = playbook.run()
-        assert again.rc == 0, again.output
+        rerun = playbook.run()
+        assert rerun.rc == 0, rerun.output
         assert_recovered(lost)
         return
     assert finished.rc == 0, finished.output
@@ -248,24 +248,24 @@ def test_node_that_missed_the_key_change_is_restarted(lost: Origin, tmp_path: Pa
 def test_node_that_stays_down_is_excluded_and_joins_later(lost: Origin, tmp_path: Path) -> None:
     cluster = lost.cluster
     first, second, dead = cluster.nodes
-    playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **QUICK)
+    playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **SKIP_REDUNDANCY_WAIT)
     run = playbook.start()
-    run.wait_for_task(NOTE)
+    run.wait_for_task(RECORD_RESTORE)
     run.kill_all()
     dead.kill()
     shutil.rmtree(dead.data)
 
     refused = playbook.run("--check")
     assert refused.rc == 2, refused.output
-    fewer = playbook.run(vault_recovery_nodes=[first.address, second.address])
-    assert fewer.rc == 0, fewer.output
+    partial_run = playbook.run(vault_recovery_nodes=[first.address, second.address])
+    assert partial_run.rc == 0, partial_run.output
     for node in (first, second):
-        assert gives_origin(lost, node), node.name
+        assert serves_origin_data(lost, node), node.name
     # Simulate the node joining days later, on a new host with an empty data folder.
     dead.data.mkdir(mode=0o700)
     dead.start()
     wait_for("the node that was left out joins and serves", lambda: dead.health() in (200, 429, 473), 60)
-    wait_for("it gives the secret of the snapshot", lambda: gives_origin(lost, dead), 30)
+    wait_for("the node serves the restored secret", lambda: serves_origin_data(lost, dead), 30)
 
 
 def test_openbao_standbys_use_the_restored_mounts(lost: Origin, tmp_path: Path) -> None:
@@ -279,7 +279,7 @@ def test_openbao_standbys_use_the_restored_mounts(lost: Origin, tmp_path: Path) 
         del config["disable_standby_reads"]
         node.config_file.write_text(json.dumps(config))
     cluster.wipe_and_start()
-    playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **QUICK)
+    playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **SKIP_REDUNDANCY_WAIT)
     # An address with a trailing slash refers to the same node.
     playbook.inventory = tmp_path / "inventory.json"
     hosts = re.sub(r'("vault_api_addr": "[^"]+)"', r'\1/"', lost.inventory.read_text())
@@ -290,7 +290,7 @@ def test_openbao_standbys_use_the_restored_mounts(lost: Origin, tmp_path: Path) 
         # A separate race can also make a node miss the key change. The record then gives that as the reason.
         steps = [step["name"] for step in finished.record["steps"]]
         assert {RESTART, RESTART_STANDBYS} & set(steps), steps[-4:]
-        assert [gives_origin(lost, node) for node in cluster.nodes] == [True] * 3
+        assert [serves_origin_data(lost, node) for node in cluster.nodes] == [True] * 3
     finally:
         for node in cluster.nodes:
             node.config_file.write_text(configs[node])
@@ -342,9 +342,9 @@ def test_latest_snapshot_without_a_store_is_refused(tmp_path: Path) -> None:
 
 
 def test_all_three_playbook_names_list_the_same_tasks(tmp_path: Path) -> None:
-    asked = ["custodes.security_dr.recover_vault", "playbooks/recover_vault.yml", "playbooks/recover-vault.yml"]
-    listed = subprocess.run(
-        [*ansible_playbook(), "--list-tasks", *asked],
+    names = ["custodes.security_dr.recover_vault", "playbooks/recover_vault.yml", "playbooks/recover-vault.yml"]
+    listing = subprocess.run(
+        [*ansible_playbook(), "--list-tasks", *names],
         cwd=ROOT,
         env=Playbook({}, tmp_path / "names").environment,
         capture_output=True,
@@ -352,7 +352,7 @@ def test_all_three_playbook_names_list_the_same_tasks(tmp_path: Path) -> None:
         check=True,
     )
     # Compare the task lists without the line that names the playbook.
-    tasks = [one.partition("\n\n")[2].strip() for one in listed.stdout.split("\nplaybook: ")[1:]]
+    tasks = [section.partition("\n\n")[2].strip() for section in listing.stdout.split("\nplaybook: ")[1:]]
     assert len(tasks) == 3
     assert "play #1" in tasks[0]
     assert tasks == tasks[:1] * 3

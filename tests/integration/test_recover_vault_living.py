@@ -19,29 +19,29 @@ from lab.vault import VaultNode
 
 pytestmark = pytest.mark.both
 
-NEWER = {"value": "written after the snapshot"}
-PLANNED = "Show the recovery plan"
+NEWER_SECRET = {"value": "written after the snapshot"}
+PLAN_TASK = "Show the recovery plan"
 
 
 @pytest.fixture(scope="module")
 def origin(lab: Lab) -> Iterator[Origin]:
     """A cluster of three nodes with a secret that is newer than its snapshot."""
     origin = make_origin(lab, "living", database=False, wait_voters=True)
-    write_newer(origin)
+    write_newer_secret(origin)
     yield origin
     origin.cluster.stop()
 
 
-def write_newer(origin: Origin) -> None:
-    origin.cluster.client().secrets.kv.v2.create_or_update_secret("dr/newer", secret=NEWER)
+def write_newer_secret(origin: Origin) -> None:
+    origin.cluster.client().secrets.kv.v2.create_or_update_secret("dr/newer", secret=NEWER_SECRET)
 
 
-def has_newer(origin: Origin, node: VaultNode) -> bool:
-    answer = node.request("GET", "secret/data/dr/newer", token=origin.root_token)
-    return bool(answer.ok and answer.json()["data"]["data"] == NEWER)
+def has_newer_secret(origin: Origin, node: VaultNode) -> bool:
+    response = node.request("GET", "secret/data/dr/newer", token=origin.root_token)
+    return bool(response.ok and response.json()["data"]["data"] == NEWER_SECRET)
 
 
-def emptied(origin: Origin) -> VaultNode:
+def wipe_standby(origin: Origin) -> VaultNode:
     """Wipe a standby node and keep it stopped. The other two nodes keep running."""
     leader = origin.cluster.wait_active()
     node = next(node for node in reversed(origin.cluster.nodes) if node is not leader)
@@ -65,7 +65,7 @@ def recovery(origin: Origin, node: VaultNode, folder: Path, **variables: Any) ->
 
 
 def test_node_that_joins_the_live_cluster_after_the_preflight_is_not_restored(origin: Origin, tmp_path: Path) -> None:
-    node = emptied(origin)
+    node = wipe_standby(origin)
     others = [other for other in origin.cluster.nodes if other is not node]
     for other in others:
         other.stop()
@@ -73,7 +73,7 @@ def test_node_that_joins_the_live_cluster_after_the_preflight_is_not_restored(or
     assert node.health() == 501
 
     run = recovery(origin, node, tmp_path).start()
-    run.wait_for_task(PLANNED)
+    run.wait_for_task(PLAN_TASK)
     run.pause()
     # The network works again while the operator looks for key shares.
     for other in others:
@@ -86,16 +86,16 @@ def test_node_that_joins_the_live_cluster_after_the_preflight_is_not_restored(or
     assert f"Cannot initialize {node.address}: the node was empty during the preflight" in failed.words
     assert "Nothing was restored, and no data was changed" in failed.words
     assert failed.record["status"] == "failed"
-    assert all(has_newer(origin, one) for one in origin.cluster.nodes)
+    assert all(has_newer_secret(origin, member) for member in origin.cluster.nodes)
     assert not (failed.directory / "init.json").exists()
 
 
 def test_snapshot_is_not_restored_while_its_origin_is_live(origin: Origin, tmp_path: Path) -> None:
-    node = emptied(origin)
+    node = wipe_standby(origin)
     others = [other for other in origin.cluster.nodes if other is not node]
-    isolated = node.config_file.read_text()
+    original_config = node.config_file.read_text()
     node.config_file.write_text(
-        isolated.replace('"leader_api_addr": "https://', '"leader_api_addr": "https://nowhere.invalid')
+        original_config.replace('"leader_api_addr": "https://', '"leader_api_addr": "https://nowhere.invalid')
     )
     node.start()
     try:
@@ -109,18 +109,20 @@ def test_snapshot_is_not_restored_while_its_origin_is_live(origin: Origin, tmp_p
         assert "queried from the controller" not in refused.words
 
         # Without an inventory, the controller queries the nodes of the origin. Check mode does the same.
-        alone = recovery(origin, node, tmp_path / "alone", vault_recovery_ca_cert=str(origin.cluster.ca_file))
-        alone.inventory = None
-        refused = alone.run("--check")
+        standalone_playbook = recovery(
+            origin, node, tmp_path / "alone", vault_recovery_ca_cert=str(origin.cluster.ca_file)
+        )
+        standalone_playbook.inventory = None
+        refused = standalone_playbook.run("--check")
         assert refused.rc == 2, refused.output
         assert "(queried from the controller)" in refused.words
 
-        checked = recovery(origin, node, tmp_path / "isolated", vault_recovery_origin_isolated="true").run("--check")
-        assert checked.rc == 0, checked.output
-        assert all(has_newer(origin, other) for other in others)
+        check_run = recovery(origin, node, tmp_path / "isolated", vault_recovery_origin_isolated="true").run("--check")
+        assert check_run.rc == 0, check_run.output
+        assert all(has_newer_secret(origin, other) for other in others)
     finally:
         node.stop()
-        node.config_file.write_text(isolated)
+        node.config_file.write_text(original_config)
         node.start()
 
 
@@ -128,7 +130,7 @@ def test_origin_that_returns_after_the_preflight_stops_the_restore(lab: Lab, ori
     copy = lab.cluster("late", nodes=1)
     origin.cluster.stop()
     run = recovery(origin, copy.nodes[0], tmp_path).start()
-    run.wait_for_task(PLANNED)
+    run.wait_for_task(PLAN_TASK)
     run.pause()
     origin.cluster.start()
     origin.cluster.wait_active()
@@ -158,8 +160,8 @@ def test_restore_targets_the_copy_even_if_it_advertises_the_origin_address(
     )
     prepared.inventory = None
     prepared.env = FORKED_VAULT_MODULES
-    made = prepared.run()
-    assert made.rc == 0, made.output
+    result = prepared.run()
+    assert result.rc == 0, result.output
     node.stop()
     node.config_file.write_text(json.dumps({**config, "api_addr": origin.cluster.leader().address}))
     node.start()
@@ -172,7 +174,7 @@ def test_restore_targets_the_copy_even_if_it_advertises_the_origin_address(
         vault_recovery_target_token=origin.root_token,
     )
     assert replaced.rc == 0, replaced.output
-    assert all(has_newer(origin, one) for one in origin.cluster.nodes)
+    assert all(has_newer_secret(origin, member) for member in origin.cluster.nodes)
     wait_for("the copy is active again", lambda: node.health() == 200)
     assert node.request("GET", "kv1/mark", token=origin.root_token).status_code == 404
     copy.stop()

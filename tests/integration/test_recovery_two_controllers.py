@@ -16,20 +16,20 @@ import pytest
 from lab import archives
 from lab.playbook import FORKED_MODULES, Playbook
 
-HANGS = "Check every node and plan the recovery"
+PREFLIGHT_TASK = "Check every node and plan the recovery"
 
 
 @pytest.fixture
 def inventory(tmp_path: Path) -> Iterator[Path]:
     """Return an inventory of two hosts whose Vault accepts connections but never answers, so the preflight hangs."""
     with ExitStack() as stack:
-        listening = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _node in range(2)]
+        listeners = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _node in range(2)]
         hosts = {
             f"vault-{number}": {
                 "vault_api_addr": f"https://127.0.0.1:{server.getsockname()[1]}",
                 "vault_recovery_lock_path": str(tmp_path / f"lock-{number}"),
             }
-            for number, server in enumerate(listening, start=1)
+            for number, server in enumerate(listeners, start=1)
         }
         host = {
             "ansible_connection": "local",
@@ -43,8 +43,8 @@ def inventory(tmp_path: Path) -> Iterator[Path]:
 
 def controller(name: str, inventory: Path, **variables: Any) -> Playbook:
     folder = inventory.parent / name
-    given = {"vault_recovery_directory": str(folder), "vault_recovery_key_shares": ["a"], **variables}
-    return Playbook(given, folder, inventory, env={**FORKED_MODULES, "USER": name, "LOGNAME": name})
+    extra_vars = {"vault_recovery_directory": str(folder), "vault_recovery_key_shares": ["a"], **variables}
+    return Playbook(extra_vars, folder, inventory, env={**FORKED_MODULES, "USER": name, "LOGNAME": name})
 
 
 def holders(inventory: Path) -> list[str]:
@@ -60,7 +60,7 @@ def test_refuses_a_recovery_from_another_controller(inventory: Path, tmp_path: P
     bob = controller("bob", inventory, vault_recovery_snapshot=str(tmp_path / "none.snap"))
 
     first = alice.start()
-    first.wait_for_task(HANGS)
+    first.wait_for_task(PREFLIGHT_TASK)
     first.pause()
     assert holders(inventory) == ["alice", "alice"]
     for arguments in (["--check"], []):
@@ -74,7 +74,7 @@ def test_refuses_a_recovery_from_another_controller(inventory: Path, tmp_path: P
     # A killed recovery can continue in the same folder.
     first.kill_all()
     second = alice.start()
-    second.wait_for_task(HANGS)
+    second.wait_for_task(PREFLIGHT_TASK)
     second.kill_all()
 
     (identity,) = {file.name for file in tmp_path.glob("lock-*/*")}

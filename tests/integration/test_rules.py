@@ -26,8 +26,8 @@ def promtool() -> str:
 
 
 def run(*command: str) -> None:
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
 
 
 def test_there_are_rules_and_tests() -> None:
@@ -51,13 +51,13 @@ def split(file: Path, folder: Path) -> Iterator[Path]:
     (group,) = yaml.safe_load((file.parent / source).read_text())["groups"]
     for number, test in enumerate(tests["tests"]):
         assert set(test) == {"name", "interval", "input_series", "alert_rule_test"}, test["name"]
-        named = {one["alertname"] for one in test["alert_rule_test"]}
-        rules = [rule for rule in group["rules"] if rule.get("alert", "") in {"", *named}]
-        assert named <= {rule.get("alert") for rule in rules}, test["name"]
+        alert_names = {case["alertname"] for case in test["alert_rule_test"]}
+        rules = [rule for rule in group["rules"] if rule.get("alert", "") in {"", *alert_names}]
+        assert alert_names <= {rule.get("alert") for rule in rules}, test["name"]
         (folder / f"{number}.rules.yml").write_text(json.dumps({"groups": [{**group, "rules": rules}]}))
-        made = folder / f"{number}.test.yml"
-        made.write_text(json.dumps({**tests, "rule_files": [f"{number}.rules.yml"], "tests": [test]}))
-        yield made
+        test_file = folder / f"{number}.test.yml"
+        test_file.write_text(json.dumps({**tests, "rule_files": [f"{number}.rules.yml"], "tests": [test]}))
+        yield test_file
 
 
 @pytest.mark.parametrize("file", TESTS, ids=lambda path: path.name)
@@ -67,13 +67,13 @@ def test_alerts_fire_when_they_should(promtool: str, file: Path, tmp_path: Path)
 
 @pytest.mark.parametrize("file", RULES, ids=lambda path: path.name)
 def test_each_alert_is_tested_and_links_to_its_runbook(file: Path) -> None:
-    tested = "".join(path.read_text() for path in TESTS)
+    tests_text = "".join(path.read_text() for path in TESTS)
     alerts = [
         rule for group in yaml.safe_load(file.read_text())["groups"] for rule in group["rules"] if "alert" in rule
     ]
     assert alerts
     for rule in alerts:
-        assert f"alertname: {rule['alert']}\n" in tested, "no test in which the alert fires"
+        assert f"alertname: {rule['alert']}\n" in tests_text, "no test in which the alert fires"
         # An alert that always fires goes to a heartbeat, and must not notify on-call.
         assert rule["labels"]["severity"] in (("none",) if rule["alert"] == "Watchdog" else ("critical", "warning"))
         assert {"summary", "description", "runbook_url"} == set(rule["annotations"])
@@ -84,8 +84,8 @@ def test_each_alert_is_tested_and_links_to_its_runbook(file: Path) -> None:
 
 
 def test_each_runbook_of_an_alert_belongs_to_an_existing_alert() -> None:
-    named = "".join(file.read_text() for file in RULES)
+    rules_text = "".join(file.read_text() for file in RULES)
     pages = sorted((ROOT / "docs" / "runbooks" / "alerts").glob("*.md"))
     assert pages
     for page in pages:
-        assert f"/docs/runbooks/alerts/{page.name}\n" in named, page
+        assert f"/docs/runbooks/alerts/{page.name}\n" in rules_text, page

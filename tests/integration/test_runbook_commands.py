@@ -8,16 +8,16 @@ from __future__ import annotations
 import pytest
 from lab.documented import ROOT, UNCHECKED, Command, MissingProgramError, commands, pages, problems, programs
 
-COMMANDS = [one for page in pages() for one in commands(page.read_text(), str(page.relative_to(ROOT)))]
+COMMANDS = [command for page in pages() for command in commands(page.read_text(), str(page.relative_to(ROOT)))]
 
 
-@pytest.mark.parametrize("command", COMMANDS, ids=lambda one: f"{one.page}:{one.line}")
+@pytest.mark.parametrize("command", COMMANDS, ids=lambda command: f"{command.page}:{command.line}")
 def test_documented_command_is_valid(command: Command) -> None:
     try:
-        found = problems(command.text)
+        errors = problems(command.text)
     except MissingProgramError as missing:
         pytest.skip(f"{command}: {missing}")
-    assert found == [], str(command)
+    assert errors == [], str(command)
 
 
 @pytest.mark.parametrize(
@@ -55,10 +55,10 @@ def test_documented_command_is_valid(command: Command) -> None:
 )
 def test_invalid_command_is_detected(text: str, why: str) -> None:
     try:
-        found = problems(text)
+        errors = problems(text)
     except MissingProgramError as missing:
         pytest.skip(str(missing))
-    assert why in " ".join(found)
+    assert why in " ".join(errors)
 
 
 def test_every_unchecked_program_appears_in_the_docs() -> None:

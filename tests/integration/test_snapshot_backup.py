@@ -31,10 +31,10 @@ from lab.pki import write_private
 from lab.seed import AppRole, fill, seed
 from lab.vault import VaultCluster
 
-LARGE = 20 * 2**20
+LARGE_SNAPSHOT_BYTES = 20 * 2**20
 """Minimum size in bytes of a snapshot of the large cluster, more than the socket buffers hold."""
 
-TWO_PARTS = 8 * 2**20
+TWO_PART_BYTES = 8 * 2**20
 """Minimum size in bytes of a snapshot of the small cluster, so that its upload has two parts."""
 
 BUCKET = "nightly"
@@ -42,7 +42,7 @@ RETENTION = {"max_age_days": 0, "min_count": 1}
 """Deletes everything except the newest valid snapshot."""
 
 KILLS = 30
-KEPT = 3
+MIN_RETAINED = 3
 
 
 @pytest.fixture(scope="module")
@@ -51,7 +51,7 @@ def large(lab: Lab) -> VaultCluster:
     cluster = lab.cluster("nightly-large", nodes=1, awskms=False)
     cluster.initialize(wait_voters=False)
     cluster.client().sys.enable_secrets_engine("kv", path="kv1", options={"version": "1"})
-    fill(cluster, LARGE // 2**20 + 4)
+    fill(cluster, LARGE_SNAPSHOT_BYTES // 2**20 + 4)
     return cluster
 
 
@@ -75,7 +75,7 @@ def _as_root(cluster: VaultCluster) -> dict[str, Any]:
 
 
 @dataclass
-class Nightly:
+class BackupJob:
     """A backup with its configuration, its stores and its metrics."""
 
     config: dict[str, Any]
@@ -94,7 +94,7 @@ class Nightly:
 
     def destinations(self, **by_type: dict[str, Any]) -> list[dict[str, Any]]:
         """Return the destinations, with additional options by type."""
-        return [{**one, **by_type.get(one["type"], {})} for one in self.config["destinations"]]
+        return [{**destination, **by_type.get(destination["type"], {})} for destination in self.config["destinations"]]
 
     def metric(self, sample: str) -> float | None:
         for line in self.metrics.read_text().splitlines():
@@ -103,15 +103,15 @@ class Nightly:
         return None
 
 
-Make = Callable[[Path, FaultyS3], Nightly]
+BackupFactory = Callable[[Path, FaultyS3], BackupJob]
 
 
 @pytest.fixture(scope="module")
-def make(lab: Lab, small: VaultCluster, login: AppRole) -> Make:
+def make(lab: Lab, small: VaultCluster, login: AppRole) -> BackupFactory:
     """Return a function that configures a backup to a folder and, through a proxy, to a bucket."""
     lab.moto.create_bucket(BUCKET)
 
-    def configure(folder: Path, proxy: FaultyS3) -> Nightly:
+    def configure(folder: Path, proxy: FaultyS3) -> BackupJob:
         metrics = folder / "vault_snapshot.prom"
         config = {
             "vault": {
@@ -140,19 +140,19 @@ def make(lab: Lab, small: VaultCluster, login: AppRole) -> Make:
             "state_directory": str(folder / "state"),
             "metrics_file": str(metrics),
         }
-        return Nightly(config, metrics)
+        return BackupJob(config, metrics)
 
     return configure
 
 
 @pytest.fixture
-def run(lab: Lab, make: Make, tmp_path: Path) -> Iterator[Nightly]:
+def run(lab: Lab, make: BackupFactory, tmp_path: Path) -> Iterator[BackupJob]:
     """Return a backup that has not run yet."""
     with FaultyS3(lab.moto.endpoint) as proxy:
         yield make(tmp_path, proxy)
 
 
-def _later(minutes: int) -> Callable[[], datetime]:
+def _make_future_clock(minutes: int) -> Callable[[], datetime]:
     """Return a clock that runs ahead, because two runs in the same second would use the same snapshot name."""
     return lambda: datetime.now(timezone.utc) + timedelta(minutes=minutes)
 
@@ -162,17 +162,17 @@ def _read(store: Store, name: str) -> bytes:
         return b"".join(chunks)
 
 
-def _assert_all_valid(stores: list[Store], seen: set[tuple[str, Stored]]) -> list[int]:
+def _assert_all_valid(stores: list[Store], verified: set[tuple[str, Stored]]) -> list[int]:
     """Check all snapshots and their manifests. Return the number of verified snapshots in each store."""
     counts = []
     for store in stores:
         entries = store.listing()
         for entry in entries:
-            if (store.label, entry) not in seen:
+            if (store.label, entry) not in verified:
                 data, reader = _read(store, entry.name), SnapshotReader()
                 reader.feed(data)
                 assert reader.finish().size == entry.size
-                seen.add((store.label, entry))
+                verified.add((store.label, entry))
                 if entry.has_manifest:
                     manifest = store.read_manifest(entry.name)
                     assert manifest is not None
@@ -185,13 +185,13 @@ def _assert_all_valid(stores: list[Store], seen: set[tuple[str, Stored]]) -> lis
 
 
 @pytest.mark.both
-def test_every_destination_has_the_same_verified_snapshot(lab: Lab, run: Nightly, small: VaultCluster) -> None:
+def test_every_destination_has_the_same_verified_snapshot(lab: Lab, run: BackupJob, small: VaultCluster) -> None:
     report = run.run(seal_key_id="none, it is Shamir's")
     assert (report.result, report.problem, report.warnings) == ("success", None, [])
     assert report.snapshot is not None
     name, folder, bucket = report.snapshot["name"], *run.stores
     assert run.names == [[name], [name]]
-    assert [one["proof"] for one in report.destinations] == ["read back", "checksum"]
+    assert [destination["proof"] for destination in report.destinations] == ["read back", "checksum"]
     assert _read(folder, name) == _read(bucket, name)
     assert verify_file(Path(folder.label, name)).sha256 == report.snapshot["sha256"]
     for store in (folder, bucket):
@@ -202,23 +202,23 @@ def test_every_destination_has_the_same_verified_snapshot(lab: Lab, run: Nightly
     stored = lab.moto.s3().head_object(Bucket=BUCKET, Key=f"{bucket.label.rpartition('/')[2]}/{name}")
     assert (stored["ServerSideEncryption"], stored["SSEKMSKeyId"]) == ("aws:kms", lab.moto.key_id)
     assert run.metric('last_run_result{result="success"}') == 1
-    assert run.metric("size_bytes") == report.snapshot["size"] > TWO_PARTS
+    assert run.metric("size_bytes") == report.snapshot["size"] > TWO_PART_BYTES
     assert run.metric(f'verified{{destination="{bucket.label}"}}') == 1
     assert run.metrics.stat().st_mode & 0o777 == 0o644
     assert small.client().lookup_token()["data"]["id"], "the backup revoked the root token"
 
 
-def test_deletes_old_snapshots_after_the_verification(run: Nightly) -> None:
-    taken = [run.run(_later(minutes)).snapshot for minutes in range(2)]
-    old, new = (one["name"] for one in taken if one is not None)
+def test_deletes_old_snapshots_after_the_verification(run: BackupJob) -> None:
+    snapshots = [run.run(_make_future_clock(minutes)).snapshot for minutes in range(2)]
+    old, new = (snapshot["name"] for snapshot in snapshots if snapshot is not None)
     assert run.names == [[new], [new]]
-    two = run.destinations(s3={"retention": {**RETENTION, "min_count": 2}})
-    report = run.run(_later(2), destinations=two)
-    assert [one["pruned"] for one in report.destinations] == [[new], []]
+    destinations = run.destinations(s3={"retention": {**RETENTION, "min_count": 2}})
+    report = run.run(_make_future_clock(2), destinations=destinations)
+    assert [destination["pruned"] for destination in report.destinations] == [[new], []]
     assert old not in run.names[1]
 
 
-def test_reads_back_every_copy_in_every_second_run(run: Nightly) -> None:
+def test_reads_back_every_copy_in_every_second_run(run: BackupJob) -> None:
     proofs = [run.run(read_back_every=2).destinations[1]["proof"] for _unused in range(3)]
     assert proofs == ["checksum", "read back", "checksum"]
 
@@ -227,19 +227,19 @@ def test_reads_back_every_copy_in_every_second_run(run: Nightly) -> None:
 
 
 @dataclass
-class Failing:
+class FaultyBackup:
     """A backup that has succeeded once, and a proxy that simulates failures of S3."""
 
-    run: Nightly
+    run: BackupJob
     proxy: FaultyS3
 
 
 @pytest.fixture(scope="module")
-def failing(lab: Lab, make: Make, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Failing]:
+def failing(lab: Lab, make: BackupFactory, tmp_path_factory: pytest.TempPathFactory) -> Iterator[FaultyBackup]:
     with FaultyS3(lab.moto.endpoint) as proxy:
         run = make(tmp_path_factory.mktemp("failing"), proxy)
         assert run.run().ok
-        yield Failing(run, proxy)
+        yield FaultyBackup(run, proxy)
 
 
 @pytest.mark.parametrize(
@@ -257,7 +257,7 @@ def failing(lab: Lab, make: Make, tmp_path_factory: pytest.TempPathFactory) -> I
     ],
 )
 def test_failure_of_s3_fails_the_run_and_deletes_nothing(
-    failing: Failing, kind: str, operation: str, part: int | None
+    failing: FaultyBackup, kind: str, operation: str, part: int | None
 ) -> None:
     run, proxy = failing.run, failing.proxy
     before = run.names
@@ -275,24 +275,24 @@ def test_failure_of_s3_fails_the_run_and_deletes_nothing(
     if kind != "corrupt":
         # Unlike S3, moto accepts a damaged part. The unverified copy stays in the bucket without a manifest.
         _assert_all_valid(run.stores, set())
-    assert _rejected(run) == []
+    assert _list_rejected(run) == []
 
 
-def test_next_run_succeeds_after_the_failures_of_s3(failing: Failing) -> None:
+def test_next_run_succeeds_after_the_failures_of_s3(failing: FaultyBackup) -> None:
     report = failing.run.run()
     assert (report.result, report.problem) == ("success", None)
-    assert [one["verified"] for one in report.destinations] == [True, True]
-    assert _rejected(failing.run) == []
+    assert [destination["verified"] for destination in report.destinations] == [True, True]
+    assert _list_rejected(failing.run) == []
 
 
-def _rejected(run: Nightly) -> list[dict[str, str]]:
+def _list_rejected(run: BackupJob) -> list[dict[str, str]]:
     """Return the snapshots that a download of the latest one from the bucket skips."""
     folder = Path(run.config["state_directory"]) / "fetched"
     folder.mkdir(exist_ok=True)
     return fetch(run.stores[1:], "latest", folder, 1, datetime.now(timezone.utc)).rejected
 
 
-def test_unavailable_optional_destination_is_a_warning(run: Nightly) -> None:
+def test_unavailable_optional_destination_is_a_warning(run: BackupJob) -> None:
     down = run.destinations(s3={"endpoint_url": "http://127.0.0.1:9", "required": False})
     report = run.run(destinations=down)
     assert (report.result, report.problem) == ("success", None)
@@ -303,16 +303,16 @@ def test_unavailable_optional_destination_is_a_warning(run: Nightly) -> None:
     assert (required.result, required.destinations[0]["verified"]) == ("failed", True)
 
 
-def test_full_disk_does_not_affect_the_copy_in_the_bucket(run: Nightly, tiny: Path) -> None:
+def test_full_disk_does_not_affect_the_copy_in_the_bucket(run: BackupJob, tiny: Path) -> None:
     report = run.run(destinations=run.destinations(filesystem={"path": str(tiny)}))
     assert report.result == "failed"
     assert f"[{tiny}] Cannot write {tiny}" in (report.problem or "")
     assert "No space left on device" in (report.problem or "")
-    assert [one["verified"] for one in report.destinations] == [False, True]
+    assert [destination["verified"] for destination in report.destinations] == [False, True]
     assert list(tiny.iterdir()) == []
 
 
-def test_full_disk_for_the_metrics_is_a_warning(run: Nightly, tiny: Path) -> None:
+def test_full_disk_for_the_metrics_is_a_warning(run: BackupJob, tiny: Path) -> None:
     (tiny / "fill").write_bytes(b"x" * 4 * 2**20)
     report = run.run(metrics_file=str(tiny / "x.prom"))
     assert report.result == "success"
@@ -322,34 +322,34 @@ def test_full_disk_for_the_metrics_is_a_warning(run: Nightly, tiny: Path) -> Non
 # ---- Vault fails
 
 
-def test_reports_a_destroyed_secret_id(run: Nightly, small: VaultCluster) -> None:
-    made = small.client().auth.approle.generate_secret_id("snapshot")["data"]
-    small.client().auth.approle.destroy_secret_id("snapshot", made["secret_id"])
-    vault = {**run.config["vault"], "secret_id": made["secret_id"]}
+def test_reports_a_destroyed_secret_id(run: BackupJob, small: VaultCluster) -> None:
+    credentials = small.client().auth.approle.generate_secret_id("snapshot")["data"]
+    small.client().auth.approle.destroy_secret_id("snapshot", credentials["secret_id"])
+    vault = {**run.config["vault"], "secret_id": credentials["secret_id"]}
     report = run.run(vault=vault)
     assert report.result == "failed"
     assert "Login with auth_method approle (mount approle) was refused" in (report.problem or "")
     assert small.nodes[0].address in (report.problem or "")
-    assert made["secret_id"] not in json.dumps(report.to_dict()) + run.metrics.read_text()
+    assert credentials["secret_id"] not in json.dumps(report.to_dict()) + run.metrics.read_text()
     assert run.names == [[], []]
     assert run.metric('last_run_result{result="failed"}') == 1
 
 
 def test_leader_is_killed_during_the_download(
-    run: Nightly, large: VaultCluster, monkeypatch: pytest.MonkeyPatch
+    run: BackupJob, large: VaultCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     node, vault = large.nodes[0], _as_root(large)
     before = run.run(vault=vault).snapshot
     assert before is not None
-    assert before["size"] > LARGE
+    assert before["size"] > LARGE_SNAPSHOT_BYTES
 
-    class Watched(SnapshotReader):
+    class KillingReader(SnapshotReader):
         def feed(self, data: bytes) -> None:
             node.kill()
             super().feed(data)
 
     with monkeypatch.context() as patch:
-        patch.setattr(backup, "SnapshotReader", Watched)
+        patch.setattr(backup, "SnapshotReader", KillingReader)
         report = run.run(vault=vault)
     large.start()
     large.unseal_all()
@@ -364,7 +364,7 @@ def test_leader_is_killed_during_the_download(
 # ---- the clock
 
 
-def test_clock_that_went_back_deletes_nothing(run: Nightly) -> None:
+def test_clock_that_went_back_deletes_nothing(run: BackupJob) -> None:
     assert run.run().ok
     before = run.names
     report = run.run(now=lambda: datetime.now(timezone.utc) - timedelta(days=400))
@@ -377,14 +377,14 @@ def test_clock_that_went_back_deletes_nothing(run: Nightly) -> None:
 # ---- the modules
 
 
-def test_modules_store_list_and_download_a_snapshot(ansible: Ansible, run: Nightly, tmp_path: Path) -> None:
+def test_modules_store_list_and_download_a_snapshot(ansible: Ansible, run: BackupJob, tmp_path: Path) -> None:
     stores = run.config["destinations"]
     settings = {name: run.config[name] for name in ("state_directory", "metrics_file")}
     dest = tmp_path / "fetched"
     dest.mkdir()
     backup_options = {"stores": stores, "min_interval": 600, **settings}
     ansible.secrets = [stores[1]["secret_key"]]
-    *four, listed, checked, fetched, again = ansible.run(
+    *backups, listed, check_run, fetched, rerun = ansible.run(
         [
             *(task("vault_snapshot_backup", check=check, **backup_options) for check in (True, False, True, False)),
             task("vault_snapshot_store_info", stores=stores),
@@ -394,22 +394,22 @@ def test_modules_store_list_and_download_a_snapshot(ansible: Ansible, run: Night
         ],
         **run.config["vault"],
     )
-    assert [result["changed"] for result in four] == [True, True, False, False]
-    assert [result["result"] for result in four] == ["success", "success", "skipped", "skipped"]
-    name = four[1]["snapshot"]["name"]
+    assert [result["changed"] for result in backups] == [True, True, False, False]
+    assert [result["result"] for result in backups] == ["success", "success", "skipped", "skipped"]
+    name = backups[1]["snapshot"]["name"]
     assert listed["latest"]["name"] == name
-    assert [(one["name"], one["verified"]) for one in listed["snapshots"]] == [(name, True)] * 2
+    assert [(snapshot["name"], snapshot["verified"]) for snapshot in listed["snapshots"]] == [(name, True)] * 2
     assert any("versioning" in sentence for sentence in listed["stores"][1]["warnings"])
-    assert [checked["changed"], fetched["changed"], again["changed"]] == [True, True, False]
+    assert [check_run["changed"], fetched["changed"], rerun["changed"]] == [True, True, False]
     path = Path(fetched["path"])
     assert (path, path.stat().st_mode & 0o777) == (dest / name, 0o600)
-    assert verify_file(path).sha256 == fetched["sha256"] == four[1]["snapshot"]["sha256"]
-    assert json.loads(Path(f"{path}.json").read_text()) == four[1]["snapshot"]
+    assert verify_file(path).sha256 == fetched["sha256"] == backups[1]["snapshot"]["sha256"]
+    assert json.loads(Path(f"{path}.json").read_text()) == backups[1]["snapshot"]
 
 
-def test_newest_snapshot_is_damaged_in_the_store(lab: Lab, ansible: Ansible, run: Nightly, tmp_path: Path) -> None:
-    keeps = {"destinations": run.destinations(s3={"retention": None})}
-    old, new = run.run(**keeps).snapshot, run.run(_later(1), **keeps).snapshot
+def test_newest_snapshot_is_damaged_in_the_store(lab: Lab, ansible: Ansible, run: BackupJob, tmp_path: Path) -> None:
+    overrides = {"destinations": run.destinations(s3={"retention": None})}
+    old, new = run.run(**overrides).snapshot, run.run(_make_future_clock(1), **overrides).snapshot
     assert old is not None
     assert new is not None
     folder, bucket = run.stores
@@ -428,7 +428,9 @@ def test_newest_snapshot_is_damaged_in_the_store(lab: Lab, ansible: Ansible, run
         ]
     )
     assert one_store["name"] == old["name"]
-    assert [(one["name"], one["store"]) for one in one_store["rejected"]] == [(new["name"], bucket.label)]
+    assert [(snapshot["name"], snapshot["store"]) for snapshot in one_store["rejected"]] == [
+        (new["name"], bucket.label)
+    ]
     assert json.loads((tmp_path / "1.snap.json").read_text())["sha256"] == old["sha256"]
     assert (both["name"], both["store"]) == (new["name"], folder.label)
     assert by_name["error_type"] == "SnapshotError"
@@ -441,7 +443,7 @@ def test_newest_snapshot_is_damaged_in_the_store(lab: Lab, ansible: Ansible, run
 # ---- killed runs
 
 
-_RUNS = """
+_RUNNER_SCRIPT = """
 import json, os, signal, sys, time
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import run_job
 import botocore.session, hvac, requests
@@ -460,50 +462,50 @@ for line in sys.stdin:
 """Fork a run for each input line. The line gives the seconds until the run is killed, or 0 for never."""
 
 
-def test_killed_runs_leave_only_valid_snapshots(run: Nightly, small: VaultCluster, tmp_path: Path) -> None:
+def test_killed_runs_leave_only_valid_snapshots(run: BackupJob, small: VaultCluster, tmp_path: Path) -> None:
     config = tmp_path / "config.json"
-    keeping = {"retention": {"max_age_days": 0, "min_count": KEPT}}
-    destinations = run.destinations(filesystem=keeping, s3=keeping)
+    retention = {"retention": {"max_age_days": 0, "min_count": MIN_RETAINED}}
+    destinations = run.destinations(filesystem=retention, s3=retention)
     write_private(config, json.dumps({**run.config, "vault": _as_root(small), "destinations": destinations}).encode())
-    dice = random.Random(20261124)  # noqa: S311
-    seen: set[tuple[str, Stored]] = set()
-    most, killed = [0, 0], 0
+    rng = random.Random(20261124)  # noqa: S311
+    verified: set[tuple[str, Stored]] = set()
+    max_counts, killed = [0, 0], 0
     with subprocess.Popen(
-        [sys.executable, "-c", _RUNS, str(config)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+        [sys.executable, "-c", _RUNNER_SCRIPT, str(config)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
     ) as runs:
         assert runs.stdin is not None
         assert runs.stdout is not None
 
-        def one(seconds: float) -> tuple[int, float]:
+        def run_and_kill(seconds: float) -> tuple[int, float]:
             runs.stdin.write(f"{seconds}\n")  # type: ignore[union-attr]
             runs.stdin.flush()  # type: ignore[union-attr]
-            status, took = runs.stdout.readline().split()  # type: ignore[union-attr]
-            return int(status), float(took)
+            status, duration = runs.stdout.readline().split()  # type: ignore[union-attr]
+            return int(status), float(duration)
 
-        status, whole = one(0)
+        status, run_seconds = run_and_kill(0)
         assert status == 0
         for number in range(KILLS):
-            status, took = one(0 if number % 10 == 9 else dice.uniform(0.01, whole))
+            status, duration = run_and_kill(0 if number % 10 == 9 else rng.uniform(0.01, run_seconds))
             killed += status == 9
             if status == 0:
                 # If the first run was slow, most of the others would end before they are killed.
-                whole = min(whole, took)
+                run_seconds = min(run_seconds, duration)
             assert status in (0, 9)
-            good = _assert_all_valid(run.stores, seen)
-            assert all(now >= min(before, KEPT) for now, before in zip(good, most))
-            most = [max(pair) for pair in zip(good, most)]
+            valid_counts = _assert_all_valid(run.stores, verified)
+            assert all(now >= min(before, MIN_RETAINED) for now, before in zip(valid_counts, max_counts))
+            max_counts = [max(pair) for pair in zip(valid_counts, max_counts)]
         runs.stdin.close()
     assert killed > KILLS // 2
     report = run.run(vault=_as_root(small))
     assert report.result == "success"
     assert not list(Path(run.stores[0].label).glob(".*"))
-    assert _rejected(run) == []
+    assert _list_rejected(run) == []
 
 
 # ---- new cluster
 
 
-def test_flags_the_snapshot_of_a_reinitialized_vault(run: Nightly, small: VaultCluster, tmp_path: Path) -> None:
+def test_flags_the_snapshot_of_a_reinitialized_vault(run: BackupJob, small: VaultCluster, tmp_path: Path) -> None:
     good = run.run(vault=_as_root(small)).snapshot
     assert good is not None
     small.wipe_and_start()
@@ -518,7 +520,7 @@ def test_flags_the_snapshot_of_a_reinitialized_vault(run: Nightly, small: VaultC
         assert set(names) == {*old, report.snapshot["name"]}
     fetched = fetch(run.stores, "latest", tmp_path, 1, datetime.now(timezone.utc))
     assert fetched.copy.entry.name == good["name"]
-    assert [one["name"] for one in fetched.rejected] == [report.snapshot["name"]] * 2
+    assert [snapshot["name"] for snapshot in fetched.rejected] == [report.snapshot["name"]] * 2
     by_name = fetch(run.stores, report.snapshot["name"], tmp_path, 1, datetime.now(timezone.utc))
     assert "is flagged" in by_name.warnings[0]
     accepted = run.run(vault=_as_root(small), accept_flagged=True)

@@ -30,7 +30,7 @@ from lab.processes import wait_for
 from lab.seed import Seed, fill
 from lab.vault import VaultCluster, VaultNode
 
-LARGE = 32 * 2**20
+LARGE_SNAPSHOT_BYTES = 32 * 2**20
 """Minimum size in bytes of a snapshot of the large cluster, far more than the socket buffers hold."""
 
 
@@ -92,7 +92,7 @@ def _read(data: bytes) -> archive.SnapshotInfo | None:
         return None
 
 
-def _accepted(data: bytes) -> bool:
+def _is_valid(data: bytes) -> bool:
     return _read(data) is not None
 
 
@@ -100,43 +100,43 @@ def _accepted(data: bytes) -> bool:
 
 
 def test_detects_every_damaged_byte(real: bytes) -> None:
-    intact, inside = _read(real), gzip.decompress(real)
+    intact, tar_bytes = _read(real), gzip.decompress(real)
     assert intact is not None
-    dice = random.Random(20261124)  # noqa: S311
+    rng = random.Random(20261124)  # noqa: S311
     for _unused in range(2000):
         # The first 10 bytes are the gzip header, which does not affect the content.
-        position = dice.randrange(10, len(real))
+        position = rng.randrange(10, len(real))
         damaged = bytearray(real)
         damaged[position] ^= 0xFF
         info = _read(bytes(damaged))
         if info is not None:
             # About 1 of 20,000 changes only alters the compression, for example which zeros are copied. The content for
             # Vault is intact, and the checksum in the manifest still detects the change.
-            assert gzip.decompress(bytes(damaged)) == inside, position
+            assert gzip.decompress(bytes(damaged)) == tar_bytes, position
             with pytest.raises(SnapshotMismatchError):
                 manifest.check_manifest(Path("x.snap"), info, {"sha256": intact.sha256})
 
 
 def test_detects_every_truncation(real: bytes) -> None:
-    dice = random.Random(1124)  # noqa: S311
-    lengths = [0, 1, 2, 9, 10, 11, len(real) - 8, len(real) - 1, *(dice.randrange(len(real)) for _unused in range(200))]
-    assert [length for length in lengths if _accepted(real[:length])] == []
+    rng = random.Random(1124)  # noqa: S311
+    lengths = [0, 1, 2, 9, 10, 11, len(real) - 8, len(real) - 1, *(rng.randrange(len(real)) for _unused in range(200))]
+    assert [length for length in lengths if _is_valid(real[:length])] == []
 
 
 def test_detects_a_truncation_between_members(real: bytes) -> None:
-    inside = gzip.decompress(real)
-    assert _accepted(gzip.compress(inside))
-    with tarfile.open(fileobj=BytesIO(inside)) as tar:
+    tar_bytes = gzip.decompress(real)
+    assert _is_valid(gzip.compress(tar_bytes))
+    with tarfile.open(fileobj=BytesIO(tar_bytes)) as tar:
         members = tar.getmembers()
     assert [member.name for member in members] == list(archive.ORDER)
     ends = [member.offset for member in members]
     ends += [member.offset_data for member in members]
     ends += [member.offset_data + member.size for member in members]
     ends += [-(-(member.offset_data + member.size) // 512) * 512 for member in members]
-    closing = bytes(1024)
-    cuts = [inside[:end] + tail for end in sorted(set(ends)) for tail in (b"", closing[:512], closing)]
+    trailer = bytes(1024)
+    cuts = [tar_bytes[:end] + tail for end in sorted(set(ends)) for tail in (b"", trailer[:512], trailer)]
     # The snapshot is only complete at the last boundary, with both end-of-archive blocks.
-    assert [len(cut) for cut in cuts if _accepted(gzip.compress(cut))] == [ends[-1] + 1024]
+    assert [len(cut) for cut in cuts if _is_valid(gzip.compress(cut))] == [ends[-1] + 1024]
 
 
 def test_modules_skip_damaged_snapshots(ansible: Ansible, real: bytes, folder: Path) -> None:
@@ -157,7 +157,7 @@ def test_modules_skip_damaged_snapshots(ansible: Ansible, real: bytes, folder: P
         ]
     )
     assert (chosen["path"], chosen["verified"]) == (str(good), True)
-    assert [one["name"] for one in chosen["rejected"]] == [flipped.name, cut.name]
+    assert [entry["name"] for entry in chosen["rejected"]] == [flipped.name, cut.name]
     assert chosen["taken_at"] == "2026-11-21T02:00:00+00:00"
     assert [too_few["error_type"], none["error_type"]] == [SnapshotError.__name__] * 2
     assert "Not tried: " in too_few["msg"]
@@ -174,22 +174,22 @@ def test_modules_skip_damaged_snapshots(ansible: Ansible, real: bytes, folder: P
 def _at_first_data(monkeypatch: pytest.MonkeyPatch, act: Callable[[], object]) -> None:
     """Call `act` when the first part of a snapshot arrives, and for each part that was already sent."""
 
-    class Watched(archive.SnapshotReader):
+    class HookedReader(archive.SnapshotReader):
         def feed(self, data: bytes) -> None:
             act()
             super().feed(data)
 
-    monkeypatch.setattr(download, "SnapshotReader", Watched)
+    monkeypatch.setattr(download, "SnapshotReader", HookedReader)
 
 
-def _successor(cluster: VaultCluster, standby: VaultNode) -> VaultNode:
+def _wait_for_successor(cluster: VaultCluster, standby: VaultNode) -> VaultNode:
     """Wait until a node is active and the standby knows which one, and return it."""
     successor = cluster.wait_active()
 
-    def known() -> bool:
+    def knows_leader() -> bool:
         return bool(standby.request("GET", "sys/leader").json().get("leader_address") == successor.address)
 
-    wait_for(f"{standby.name} knows its leader", known)
+    wait_for(f"{standby.name} knows its leader", knows_leader)
     return successor
 
 
@@ -198,16 +198,16 @@ def test_leader_is_killed_during_a_snapshot(whole: VaultCluster, folder: Path, m
     dest.write_bytes(b"previous content")
     with monkeypatch.context() as patch:
         _at_first_data(patch, leader.kill)
-        with pytest.raises(VaultUnreachableError) as caught:
+        with pytest.raises(VaultUnreachableError) as excinfo:
             download.take(_client(whole, standby), dest, 60)
-    assert f"at {leader.address}: the connection was lost" in str(caught.value)
+    assert f"at {leader.address}: the connection was lost" in str(excinfo.value)
     assert _names(folder) == ["x.snap"]
     assert dest.read_bytes() == b"previous content"
-    successor = _successor(whole, standby)
+    successor = _wait_for_successor(whole, standby)
     assert successor is not leader
-    taken = download.take(_client(whole, standby), dest, 60)
-    assert taken.manifest["node"] == successor.address
-    assert archive.verify_file(dest).size > LARGE
+    snapshot = download.take(_client(whole, standby), dest, 60)
+    assert snapshot.manifest["node"] == successor.address
+    assert archive.verify_file(dest).size > LARGE_SNAPSHOT_BYTES
     assert _names(folder) == ["x.snap", "x.snap.json"]
 
 
@@ -217,18 +217,18 @@ def test_leader_hangs_during_a_snapshot(
     leader, standby, dest = whole.leader(), _standby(whole), folder / "x.snap"
     with monkeypatch.context() as patch:
         _at_first_data(patch, leader.pause)
-        with pytest.raises(VaultUnreachableError) as caught:
+        with pytest.raises(VaultUnreachableError) as excinfo:
             download.take(_client(whole, standby), dest, first_byte_timeout=10)
-    assert f"at {leader.address}: connected, but no response within 10 s" in str(caught.value)
+    assert f"at {leader.address}: connected, but no response within 10 s" in str(excinfo.value)
     options: dict[str, Any] = {"ca_cert": str(whole.ca_file), "token": whole.root_token, "dest": str(dest)}
     (frozen,) = ansible.run([task("vault_raft_snapshot", url=leader.address, connect_timeout=1, **options)])
     assert frozen["error_type"] == "VaultUnreachableError"
     assert f"at {leader.address}: connected, but no TLS handshake within 1 s" in frozen["msg"]
     assert _names(folder) == []
     leader.kill()
-    _successor(whole, standby)
-    (taken,) = ansible.run([task("vault_raft_snapshot", url=standby.address, **options)])
-    assert taken["size"] == archive.verify_file(dest).size > LARGE
+    _wait_for_successor(whole, standby)
+    (snapshot,) = ansible.run([task("vault_raft_snapshot", url=standby.address, **options)])
+    assert snapshot["size"] == archive.verify_file(dest).size > LARGE_SNAPSHOT_BYTES
 
 
 # ---- the leader fails during a restore
@@ -254,10 +254,10 @@ def test_fails_if_the_leader_is_killed_after_the_upload(
 ) -> None:
     leader = whole.leader()
     _after_upload(monkeypatch, leader.kill)
-    with pytest.raises(VaultUnreachableError) as caught:
+    with pytest.raises(VaultUnreachableError) as excinfo:
         restore.restore(_client(whole, leader), stored, False, 60, reload_timeout=1)
-    assert f"{leader.address} received the snapshot, but has not loaded it after 1 s" in str(caught.value)
-    assert "Read its log before you restore again" in str(caught.value)
+    assert f"{leader.address} received the snapshot, but has not loaded it after 1 s" in str(excinfo.value)
+    assert "Read its log before you restore again" in str(excinfo.value)
 
 
 def test_fails_if_the_leader_restarts_as_a_standby(
@@ -272,10 +272,10 @@ def test_fails_if_the_leader_restarts_as_a_standby(
         leader.start()
 
     _after_upload(monkeypatch, lose_leadership)
-    with pytest.raises(VaultUnreachableError) as caught:
+    with pytest.raises(VaultUnreachableError) as excinfo:
         restore.restore(_client(whole, leader), stored, False, 60, reload_timeout=60)
-    assert f"The leadership changed from {leader.address} to {successors[0].address}" in str(caught.value)
-    assert "It is unknown whether the new leader has the snapshot" in str(caught.value)
+    assert f"The leadership changed from {leader.address} to {successors[0].address}" in str(excinfo.value)
+    assert "It is unknown whether the new leader has the snapshot" in str(excinfo.value)
 
 
 def test_fails_if_the_leader_is_killed_during_the_upload(
@@ -294,10 +294,10 @@ def test_fails_if_the_leader_is_killed_during_the_upload(
         original(self, path, cut_off(), timeout)
 
     monkeypatch.setattr(VaultClient, "upload", upload)
-    with pytest.raises(VaultUnreachableError) as caught:
+    with pytest.raises(VaultUnreachableError) as excinfo:
         restore.restore(_client(whole, leader), stored, False, 60, 60)
-    assert f"at {leader.address}" in str(caught.value)
-    assert "It is unknown whether the snapshot was restored" in str(caught.value)
+    assert f"at {leader.address}" in str(excinfo.value)
+    assert "It is unknown whether the snapshot was restored" in str(excinfo.value)
     assert whole.wait_active() is not leader
 
 
@@ -326,7 +326,7 @@ def test_full_disk_keeps_the_existing_snapshot(
         assert "Free disk space or choose another folder" in result["msg"]
     assert _names(tiny) == ["old.snap"]
     assert old.read_bytes() == real
-    assert archive.verify_file(elsewhere["path"]).size > LARGE
+    assert archive.verify_file(elsewhere["path"]).size > LARGE_SNAPSHOT_BYTES
 
 
 def test_reports_a_file_size_limit(whole: VaultCluster, folder: Path) -> None:
@@ -339,4 +339,4 @@ def test_reports_a_file_size_limit(whole: VaultCluster, folder: Path) -> None:
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
     assert _names(folder) == []
-    assert archive.verify_file(download.take(_client(whole, whole.leader()), dest, 60).path).size > LARGE
+    assert archive.verify_file(download.take(_client(whole, whole.leader()), dest, 60).path).size > LARGE_SNAPSHOT_BYTES

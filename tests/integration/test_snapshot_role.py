@@ -97,7 +97,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         ):
             hosts.run("vault-1", *command.split())
         client = hvac.Client(url=url, verify=str(authority.ca_file))
-        wait_for("Vault answers", lambda: answers(client))
+        wait_for("Vault answers", lambda: is_responding(client))
         keys = client.sys.initialize(1, 1)
         client.token = keys["root_token"]
         inventory = folder / "inventory.json"
@@ -127,7 +127,7 @@ def vault_config(url: str) -> dict[str, Any]:
     }
 
 
-def answers(client: hvac.Client) -> bool:
+def is_responding(client: hvac.Client) -> bool:
     try:
         client.sys.read_health_status(method="GET")
     except OSError:
@@ -135,7 +135,7 @@ def answers(client: hvac.Client) -> bool:
     return True
 
 
-PLACES = (
+WATCHED_DIRECTORIES = (
     "/etc",
     "/etc/systemd/system",
     "/opt",
@@ -147,11 +147,13 @@ PLACES = (
 
 
 def test_check_mode_changes_nothing_on_a_new_host(site: Site) -> None:
-    before = site.run("sh", "-c", f"ls -lA --time-style=full-iso {' '.join(PLACES)} 2>&1; getent passwd")
+    before = site.run("sh", "-c", f"ls -lA --time-style=full-iso {' '.join(WATCHED_DIRECTORIES)} 2>&1; getent passwd")
     finished = site.converge("--check", "--diff")
     assert finished.rc == 0, finished.output
     assert "custodes/agent/cli.py" in finished.output, "the diff has the files of the agent"
-    assert before == site.run("sh", "-c", f"ls -lA --time-style=full-iso {' '.join(PLACES)} 2>&1; getent passwd")
+    assert before == site.run(
+        "sh", "-c", f"ls -lA --time-style=full-iso {' '.join(WATCHED_DIRECTORIES)} 2>&1; getent passwd"
+    )
     assert "vault-snapshot" not in site.vault.sys.list_policies()["data"]["policies"]
     assert "approle/" not in site.vault.sys.list_auth_methods()
 
@@ -166,9 +168,9 @@ def test_first_run_takes_a_verified_snapshot_and_the_second_changes_nothing(site
     assert 'vault_snapshot_last_run_result{result="success"} 1' in site.run("cat", METRICS)
     assert site.run("stat", "-c", "%a %U", METRICS).split() == ["644", "custodes-snapshot"]
     for arguments in ([], ["--check", "--diff"]):
-        again = site.converge(*arguments)
-        assert again.rc == 0, again.output
-        assert "changed=0" in again.output, again.output
+        rerun = site.converge(*arguments)
+        assert rerun.rc == 0, rerun.output
+        assert "changed=0" in rerun.output, rerun.output
     assert site.snapshots() == [name]
 
 
@@ -239,7 +241,7 @@ def test_reports_a_failed_run_and_succeeds_after_the_repair(site: Site) -> None:
     assert failed.rc != 0
     assert "refused" in failed.words
     site.run("systemctl", "start", "vault")
-    wait_for("Vault answers", lambda: answers(site.vault))
+    wait_for("Vault answers", lambda: is_responding(site.vault))
     site.unseal()
     repaired = site.converge()
     assert repaired.rc == 0, repaired.output
@@ -258,13 +260,13 @@ def test_cronjob_has_the_same_agent_and_configuration(site: Site, tmp_path: Path
     )
     assert finished.rc == 0, finished.output
     account, config, job = yaml.safe_load_all(manifest.read_text())
-    assert [one["kind"] for one in (account, config, job)] == ["ServiceAccount", "ConfigMap", "CronJob"]
-    in_pod = json.loads(config["data"]["snapshot.json"])
-    assert in_pod == {**site.config(), "metrics_file": None, "only_on_leader": False}
+    assert [resource["kind"] for resource in (account, config, job)] == ["ServiceAccount", "ConfigMap", "CronJob"]
+    pod_config = json.loads(config["data"]["snapshot.json"])
+    assert pod_config == {**site.config(), "metrics_file": None, "only_on_leader": False}
     agent = base64.b64decode(config["binaryData"]["custodes"])
-    on_host = base64.b64decode(site.run("base64", "/usr/local/bin/custodes"))
+    host_agent = base64.b64decode(site.run("base64", "/usr/local/bin/custodes"))
     # The agent on the host also has bytecode for its Python.
-    sources = {name: code for name, code in members(on_host).items() if not name.endswith(".pyc")}
+    sources = {name: code for name, code in members(host_agent).items() if not name.endswith(".pyc")}
     assert members(agent) == sources
     pod = job["spec"]["jobTemplate"]["spec"]["template"]["spec"]
     (container,) = pod["containers"]

@@ -37,9 +37,9 @@ def bucket(s3: SeaweedFS) -> str:
     return s3.create_bucket(f"stores-{next(_numbers)}", versioned=True)
 
 
-def opened(s3: SeaweedFS, bucket: str, **options: Any) -> Store:
+def make_store(s3: SeaweedFS, bucket: str, **options: Any) -> Store:
     """Open the store. SSE-S3 is the encryption that SeaweedFS has without a KMS."""
-    known = {
+    defaults = {
         "type": "s3",
         "bucket": bucket,
         "prefix": PREFIX,
@@ -50,12 +50,12 @@ def opened(s3: SeaweedFS, bucket: str, **options: Any) -> Store:
         "server_side_encryption": "AES256",
         "timeout": 60,
     }
-    return open_store({**known, **options})
+    return open_store({**defaults, **options})
 
 
 def versions(s3: SeaweedFS, bucket: str) -> list[tuple[str, str]]:
-    listed = s3.s3().list_object_versions(Bucket=bucket).get("Versions", [])
-    return [(version["Key"], version["VersionId"]) for version in listed]
+    entries = s3.s3().list_object_versions(Bucket=bucket).get("Versions", [])
+    return [(version["Key"], version["VersionId"]) for version in entries]
 
 
 @pytest.fixture
@@ -66,7 +66,7 @@ def proxy(s3: SeaweedFS) -> Iterator[FaultyS3]:
 
 @both_sizes
 def test_snapshot_is_read_back_with_its_checksum(s3: SeaweedFS, bucket: str, data: bytes) -> None:
-    store = opened(s3, bucket)
+    store = make_store(s3, bucket)
 
     sha256 = put(store, data)
 
@@ -80,19 +80,19 @@ def test_snapshot_is_read_back_with_its_checksum(s3: SeaweedFS, bucket: str, dat
 
 @both_sizes
 def test_server_rejects_data_corrupted_in_transit(s3: SeaweedFS, bucket: str, proxy: FaultyS3, data: bytes) -> None:
-    store = opened(s3, bucket, endpoint_url=proxy.endpoint, retries=0)
+    store = make_store(s3, bucket, endpoint_url=proxy.endpoint, retries=0)
     proxy.fail("corrupt", "PutObject" if data is SMALL else "UploadPart")
 
     with pytest.raises(FileError, match="BadDigest"):
         put(store, data)
 
     proxy.heal()
-    assert opened(s3, bucket).listing() == []
+    assert make_store(s3, bucket).listing() == []
     assert versions(s3, bucket) == []
 
 
 def test_deleted_snapshot_can_be_restored_from_its_version(s3: SeaweedFS, bucket: str) -> None:
-    store = opened(s3, bucket)
+    store = make_store(s3, bucket)
     put(store, SMALL)
 
     store.delete(NAME)
@@ -106,15 +106,15 @@ def test_deleted_snapshot_can_be_restored_from_its_version(s3: SeaweedFS, bucket
 @both_sizes
 def test_locked_snapshot_and_manifest_versions_cannot_be_deleted(s3: SeaweedFS, data: bytes) -> None:
     bucket = s3.create_bucket(f"stores-{next(_numbers)}", locked=True)
-    store = opened(s3, bucket, object_lock_mode="COMPLIANCE", object_lock_days=3)
+    store = make_store(s3, bucket, object_lock_mode="COMPLIANCE", object_lock_days=3)
     put(store, data)
     store.write_manifest(NAME, {})
 
     store.delete(NAME)
 
-    kept = versions(s3, bucket)
-    assert sorted(key for key, _version in kept) == [f"{PREFIX}/{NAME}", f"{PREFIX}/{NAME}.json"]
-    for key, version in kept:
+    locked_versions = versions(s3, bucket)
+    assert sorted(key for key, _version in locked_versions) == [f"{PREFIX}/{NAME}", f"{PREFIX}/{NAME}.json"]
+    for key, version in locked_versions:
         until = s3.s3().get_object_retention(Bucket=bucket, Key=key, VersionId=version)["Retention"]["RetainUntilDate"]
         assert timedelta(days=2, hours=23) < until - datetime.now(timezone.utc) <= timedelta(days=3)
         with pytest.raises(ClientError, match="AccessDenied"):
@@ -122,7 +122,7 @@ def test_locked_snapshot_and_manifest_versions_cannot_be_deleted(s3: SeaweedFS, 
 
 
 def test_a_snapshot_is_not_overwritten(s3: SeaweedFS, bucket: str) -> None:
-    store = opened(s3, bucket)
+    store = make_store(s3, bucket)
     put(store, SMALL)
 
     with pytest.raises(FileError, match="already exists and was not overwritten"):
@@ -140,8 +140,8 @@ def test_listing_reads_every_page(s3: SeaweedFS, bucket: str, proxy: FaultyS3) -
             client.put_object(Bucket=bucket, Key=key, Body=b"{}")
     client.put_object(Bucket=bucket, Key=f"{PREFIX}-2/{OLD}", Body=b"{}")
 
-    found = opened(s3, bucket, endpoint_url=proxy.endpoint).listing()
+    entries = make_store(s3, bucket, endpoint_url=proxy.endpoint).listing()
 
-    assert [stored.name for stored in found] == names[::-1]
-    assert all(stored.has_manifest for stored in found)
+    assert [stored.name for stored in entries] == names[::-1]
+    assert all(stored.has_manifest for stored in entries)
     assert proxy.seen.count("ListObjectsV2") == 2

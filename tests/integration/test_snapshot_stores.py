@@ -54,8 +54,8 @@ def faulty(moto: Moto) -> Iterator[FaultyS3]:
         yield proxy
 
 
-def opened(moto: Moto, bucket: str, **options: Any) -> Store:
-    known = {
+def make_store(moto: Moto, bucket: str, **options: Any) -> Store:
+    defaults = {
         "type": "s3",
         "bucket": bucket,
         "prefix": PREFIX,
@@ -65,7 +65,7 @@ def opened(moto: Moto, bucket: str, **options: Any) -> Store:
         "secret_key": moto.secret_key,
         "timeout": 60,
     }
-    return open_store({**known, **options})
+    return open_store({**defaults, **options})
 
 
 def put(store: Store, data: bytes, name: str = NAME) -> str:
@@ -76,11 +76,11 @@ def put(store: Store, data: bytes, name: str = NAME) -> str:
     return hashlib.sha256(data).hexdigest()
 
 
-def refused(store: Store, data: bytes, name: str = NAME) -> str:
+def put_expecting_error(store: Store, data: bytes, name: str = NAME) -> str:
     """Try to store the data, expect a failure, and return the error message."""
-    with pytest.raises(FileError) as caught:
+    with pytest.raises(FileError) as excinfo:
         put(store, data, name)
-    return str(caught.value)
+    return str(excinfo.value)
 
 
 def content(store: Store, name: str = NAME) -> bytes:
@@ -89,8 +89,8 @@ def content(store: Store, name: str = NAME) -> bytes:
 
 
 def head(moto: Moto, bucket: str, name: str = NAME) -> dict[str, Any]:
-    found: dict[str, Any] = moto.s3().head_object(Bucket=bucket, Key=f"{PREFIX}/{name}")
-    return found
+    metadata: dict[str, Any] = moto.s3().head_object(Bucket=bucket, Key=f"{PREFIX}/{name}")
+    return metadata
 
 
 def uploads(moto: Moto, bucket: str) -> list[str]:
@@ -105,7 +105,7 @@ def assert_nothing_is_left(moto: Moto, bucket: str, store: Store) -> None:
 
 @pytest.mark.parametrize("data", [b"", SMALL, LARGE], ids=["empty", "in one request", "in parts"])
 def test_written_snapshot_is_stored(moto: Moto, bucket: str, data: bytes) -> None:
-    store = opened(moto, bucket)
+    store = make_store(moto, bucket)
 
     sha256 = put(store, data)
 
@@ -119,7 +119,7 @@ def test_written_snapshot_is_stored(moto: Moto, bucket: str, data: bytes) -> Non
 
 
 def test_manifest_is_stored_and_deleted_with_its_snapshot(moto: Moto, bucket: str) -> None:
-    store = opened(moto, bucket)
+    store = make_store(moto, bucket)
     put(store, SMALL)
     assert store.read_manifest(NAME) is None
 
@@ -133,7 +133,7 @@ def test_manifest_is_stored_and_deleted_with_its_snapshot(moto: Moto, bucket: st
 
 
 def test_recovery_lock_is_not_listed_as_a_snapshot(moto: Moto, bucket: str) -> None:
-    store = opened(moto, bucket)
+    store = make_store(moto, bucket)
     alice, bob = ({"id": name, "since": "2026-11-24T03:00:00+00:00"} for name in ("alice", "bob"))
     now = datetime(2026, 11, 24, 3, tzinfo=timezone.utc)
     nodes = ["https://vault-1:8200"]
@@ -147,7 +147,7 @@ def test_recovery_lock_is_not_listed_as_a_snapshot(moto: Moto, bucket: str) -> N
 
 
 def test_damaged_manifest_is_not_accepted(moto: Moto, bucket: str) -> None:
-    store = opened(moto, bucket)
+    store = make_store(moto, bucket)
     for damaged in (b"{", b"[]", b"\xff"):
         moto.s3().put_object(Bucket=bucket, Key=f"{PREFIX}/{NAME}.json", Body=damaged)
         with pytest.raises(FileError, match=rf"{NAME}\.json is damaged"):
@@ -156,17 +156,17 @@ def test_damaged_manifest_is_not_accepted(moto: Moto, bucket: str) -> None:
 
 @pytest.mark.parametrize("data", [SMALL, LARGE], ids=["in one request", "in parts"])
 def test_objects_have_the_configured_properties(moto: Moto, bucket: str, data: bytes) -> None:
-    store = opened(
+    store = make_store(
         moto, bucket, kms_key_id=moto.key_id, storage_class="STANDARD_IA", tags={"owner": "a = b", "service": "vault"}
     )
     put(store, data)
     store.write_manifest(NAME, {})
 
     for name, storage_class in ((NAME, "STANDARD_IA"), (f"{NAME}.json", None)):
-        found = head(moto, bucket, name)
-        assert found["ServerSideEncryption"] == "aws:kms"
-        assert found["SSEKMSKeyId"] == moto.key_id
-        assert found.get("StorageClass") == storage_class
+        metadata = head(moto, bucket, name)
+        assert metadata["ServerSideEncryption"] == "aws:kms"
+        assert metadata["SSEKMSKeyId"] == moto.key_id
+        assert metadata.get("StorageClass") == storage_class
         tags = moto.s3().get_object_tagging(Bucket=bucket, Key=f"{PREFIX}/{name}")["TagSet"]
         assert {tag["Key"]: tag["Value"] for tag in tags} == {"owner": "a = b", "service": "vault"}
 
@@ -176,7 +176,7 @@ def test_objects_have_the_configured_properties(moto: Moto, bucket: str, data: b
 def test_objects_use_the_configured_encryption(
     moto: Moto, bucket: str, data: bytes, asked: str | None, set_: str | None
 ) -> None:
-    put(opened(moto, bucket, server_side_encryption=asked), data)
+    put(make_store(moto, bucket, server_side_encryption=asked), data)
 
     assert head(moto, bucket).get("ServerSideEncryption") == set_
 
@@ -184,20 +184,20 @@ def test_objects_use_the_configured_encryption(
 def test_object_lock_protects_the_snapshot_and_its_manifest(moto: Moto) -> None:
     # Upload a single part, because moto drops the lock of a multipart upload. A unit test covers that request.
     bucket = moto.create_bucket(f"stores-{next(_numbers)}", locked=True)
-    store = opened(moto, bucket, object_lock_mode="COMPLIANCE", object_lock_days=3)
+    store = make_store(moto, bucket, object_lock_mode="COMPLIANCE", object_lock_days=3)
     put(store, SMALL)
     store.write_manifest(NAME, {})
 
     for name in (NAME, f"{NAME}.json"):
-        found = head(moto, bucket, name)
-        assert found["ObjectLockMode"] == "COMPLIANCE"
-        left = found["ObjectLockRetainUntilDate"] - datetime.now(timezone.utc)
-        assert timedelta(days=2, hours=23) < left <= timedelta(days=3)
+        metadata = head(moto, bucket, name)
+        assert metadata["ObjectLockMode"] == "COMPLIANCE"
+        remaining = metadata["ObjectLockRetainUntilDate"] - datetime.now(timezone.utc)
+        assert timedelta(days=2, hours=23) < remaining <= timedelta(days=3)
 
 
 def test_versioned_bucket_keeps_deleted_objects(moto: Moto) -> None:
     bucket = moto.create_bucket(f"stores-{next(_numbers)}", versioned=True)
-    store = opened(moto, bucket)
+    store = make_store(moto, bucket)
     put(store, SMALL)
 
     store.delete(NAME)
@@ -208,11 +208,11 @@ def test_versioned_bucket_keeps_deleted_objects(moto: Moto) -> None:
 
 
 def test_no_snapshot_is_overwritten(moto: Moto, bucket: str) -> None:
-    store = opened(moto, bucket)
+    store = make_store(moto, bucket)
     moto.s3().put_object(Bucket=bucket, Key=f"{PREFIX}/{NAME}.json", Body=b"{}")
     put(store, SMALL)
 
-    assert "already exists and was not overwritten" in refused(store, b"another")
+    assert "already exists and was not overwritten" in put_expecting_error(store, b"another")
     assert content(store) == SMALL
 
 
@@ -223,10 +223,10 @@ def test_listing_reads_every_page_and_stays_under_its_prefix(moto: Moto, bucket:
     keys += [f"{PREFIX}/deeper/{NAME}", f"{PREFIX}-2/{NAME}", f"{PREFIX}/.{NAME}", f"{PREFIX}/notes.txt", NAME]
     moto.fill_bucket(bucket, keys)
     with FaultyS3(moto.endpoint) as proxy:
-        found = opened(moto, bucket, endpoint_url=proxy.endpoint).listing()
+        entries = make_store(moto, bucket, endpoint_url=proxy.endpoint).listing()
 
-    assert [stored.name for stored in found] == names[::-1]
-    assert all(stored.has_manifest for stored in found)
+    assert [stored.name for stored in entries] == names[::-1]
+    assert all(stored.has_manifest for stored in entries)
     assert set(proxy.seen) == {"ListObjectsV2"}
     assert len(proxy.seen) == 2
 
@@ -234,11 +234,11 @@ def test_listing_reads_every_page_and_stays_under_its_prefix(moto: Moto, bucket:
 def test_memory_does_not_grow_with_the_snapshot(moto: Moto, bucket: str) -> None:
     before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     block = os.urandom(2**20)
-    with opened(moto, bucket).writer(NAME) as writer:
+    with make_store(moto, bucket).writer(NAME) as writer:
         for _unused in range(80):
             writer.write(block)
-    grown = (resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before) / 1024
-    assert grown < 48, f"{grown:.0f} MiB"
+    growth_mib = (resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before) / 1024
+    assert growth_mib < 48, f"{growth_mib:.0f} MiB"
 
 
 @pytest.mark.parametrize(
@@ -254,13 +254,13 @@ def test_memory_does_not_grow_with_the_snapshot(moto: Moto, bucket: str) -> None
     ],
 )
 def test_transient_faults_are_retried(moto: Moto, bucket: str, faulty: FaultyS3, kind: str, operation: str) -> None:
-    store = opened(moto, bucket, endpoint_url=faulty.endpoint)
+    store = make_store(moto, bucket, endpoint_url=faulty.endpoint)
     faulty.fail(kind, operation, times=2)
     data = SMALL if operation == "PutObject" else LARGE
 
     sha256 = put(store, data)
 
-    assert sum(seen.startswith(operation) for seen in faulty.seen) >= 3
+    assert sum(request.startswith(operation) for request in faulty.seen) >= 3
     assert store.checksum_matches(NAME, sha256) is True
     assert content(store) == data
 
@@ -270,7 +270,7 @@ def test_transient_faults_are_retried(moto: Moto, bucket: str, faulty: FaultyS3,
 def test_lost_response_does_not_fail_the_upload(
     moto: Moto, bucket: str, faulty: FaultyS3, data: bytes, operation: str
 ) -> None:
-    store = opened(moto, bucket, endpoint_url=faulty.endpoint)
+    store = make_store(moto, bucket, endpoint_url=faulty.endpoint)
     faulty.fail("lose_answer", operation, times=1)
 
     assert store.checksum_matches(NAME, put(store, data)) is True
@@ -292,13 +292,13 @@ def test_lost_response_does_not_fail_the_upload(
 def test_persistent_fault_fails_in_bounded_time_and_leaves_nothing(
     moto: Moto, bucket: str, faulty: FaultyS3, kind: str, said: str, operation: str, part: int | None
 ) -> None:
-    store = opened(moto, bucket, endpoint_url=faulty.endpoint, timeout=4 if kind == "hang" else 20, retries=1)
+    store = make_store(moto, bucket, endpoint_url=faulty.endpoint, timeout=4 if kind == "hang" else 20, retries=1)
     faulty.fail(kind, operation, part)
 
-    message = refused(store, SMALL if operation == "PutObject" else LARGE)
+    message = put_expecting_error(store, SMALL if operation == "PutObject" else LARGE)
 
-    of_part = f" (part {part})" if part else ""
-    start = f"Cannot upload {NAME}{of_part} in s3://{bucket}/{PREFIX} at {faulty.endpoint}: {operation} "
+    part_suffix = f" (part {part})" if part else ""
+    start = f"Cannot upload {NAME}{part_suffix} in s3://{bucket}/{PREFIX} at {faulty.endpoint}: {operation} "
     assert message.startswith(start)
     assert re.search(said, message), message
     faulty.heal()
@@ -307,11 +307,11 @@ def test_persistent_fault_fails_in_bounded_time_and_leaves_nothing(
 
 
 def test_upload_interrupted_by_an_outage_is_cleaned_up_later(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
-    store = opened(moto, bucket, endpoint_url=faulty.endpoint, retries=0)
+    store = make_store(moto, bucket, endpoint_url=faulty.endpoint, retries=0)
     faulty.fail("cut", "UploadPart", part=2)
     faulty.fail("unavailable", "AbortMultipartUpload")
 
-    assert "(part 2)" in refused(store, LARGE)
+    assert "(part 2)" in put_expecting_error(store, LARGE)
 
     faulty.heal()
     assert uploads(moto, bucket) == [f"{PREFIX}/{NAME}"]
@@ -323,16 +323,16 @@ def test_upload_interrupted_by_an_outage_is_cleaned_up_later(moto: Moto, bucket:
 
 
 def test_cleanup_keeps_unrelated_uploads(moto: Moto, bucket: str) -> None:
-    theirs = [f"{PREFIX}/deeper/{NAME}", f"{PREFIX}/film.mkv", f"{PREFIX}-2/{NAME}", NAME]
-    for key in theirs:
+    unrelated_keys = [f"{PREFIX}/deeper/{NAME}", f"{PREFIX}/film.mkv", f"{PREFIX}-2/{NAME}", NAME]
+    for key in unrelated_keys:
         moto.s3().create_multipart_upload(Bucket=bucket, Key=key)
 
-    assert opened(moto, bucket).clean(timedelta(0)) == []
-    assert sorted(uploads(moto, bucket)) == sorted(theirs)
+    assert make_store(moto, bucket).clean(timedelta(0)) == []
+    assert sorted(uploads(moto, bucket)) == sorted(unrelated_keys)
 
 
 def test_interrupted_download_raises_and_aborts_its_upload(moto: Moto, bucket: str) -> None:
-    store = opened(moto, bucket)
+    store = make_store(moto, bucket)
 
     def stream() -> None:
         with store.writer(NAME) as writer:
@@ -346,14 +346,14 @@ def test_interrupted_download_raises_and_aborts_its_upload(moto: Moto, bucket: s
 
 def test_checksum_detects_corruption_in_transit(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
     # Real S3 would reject the part immediately because of the request checksum, which moto does not verify.
-    store = opened(moto, bucket, endpoint_url=faulty.endpoint)
+    store = make_store(moto, bucket, endpoint_url=faulty.endpoint)
     faulty.fail("corrupt", "UploadPart", part=2)
 
     assert store.checksum_matches(NAME, put(store, LARGE)) is False
 
 
 def test_checksum_detects_a_replaced_object(moto: Moto, bucket: str) -> None:
-    store = opened(moto, bucket)
+    store = make_store(moto, bucket)
     sha256 = put(store, SMALL)
     assert store.checksum_matches(NAME, hashlib.sha256(b"other").hexdigest()) is False
 
@@ -366,7 +366,7 @@ def test_checksum_detects_a_replaced_object(moto: Moto, bucket: str) -> None:
 
 
 def test_checksum_result_is_unknown_without_a_stored_checksum(moto: Moto, bucket: str) -> None:
-    store = opened(moto, bucket)
+    store = make_store(moto, bucket)
     sha256 = put(store, SMALL)
     moto.s3().put_object(Bucket=bucket, Key=f"{PREFIX}/{NAME}", Body=SMALL, ContentType="no/checksum")
     moto.s3().copy_object(
@@ -377,7 +377,7 @@ def test_checksum_result_is_unknown_without_a_stored_checksum(moto: Moto, bucket
 
 
 def test_truncated_read_fails(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
-    store = opened(moto, bucket, endpoint_url=faulty.endpoint)
+    store = make_store(moto, bucket, endpoint_url=faulty.endpoint)
     put(store, LARGE)
     faulty.fail("cut", "GetObject")
 
@@ -387,7 +387,7 @@ def test_truncated_read_fails(moto: Moto, bucket: str, faulty: FaultyS3) -> None
 
 def test_slow_connection_does_not_time_out(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
     """An 8 MiB part takes longer than the 5 s connect timeout."""
-    store = opened(moto, bucket, endpoint_url=faulty.endpoint, retries=0, timeout=30)
+    store = make_store(moto, bucket, endpoint_url=faulty.endpoint, retries=0, timeout=30)
     faulty.rate = 1024 * 1024
     faulty.fail("slow", "UploadPart", part=1)
 
@@ -395,18 +395,18 @@ def test_slow_connection_does_not_time_out(moto: Moto, bucket: str, faulty: Faul
 
 
 def test_missing_snapshot_or_bucket_is_reported(moto: Moto, bucket: str) -> None:
-    store = opened(moto, bucket)
+    store = make_store(moto, bucket)
     with pytest.raises(FileError, match=f"Cannot read {NAME} .* 404 NoSuchKey.*List the snapshots in this store"):
         content(store)
-    nowhere = opened(moto, "there-is-no-such-bucket")
-    for ask in (nowhere.listing, nowhere.warnings, lambda: nowhere.clean(timedelta(0))):
+    missing_store = make_store(moto, "there-is-no-such-bucket")
+    for operation in (missing_store.listing, missing_store.warnings, lambda: missing_store.clean(timedelta(0))):
         with pytest.raises(FileError, match=r"404 NoSuchBucket.*Create the bucket, or correct bucket"):
-            ask()
-    assert "404 NoSuchBucket" in refused(nowhere, SMALL)
+            operation()
+    assert "404 NoSuchBucket" in put_expecting_error(missing_store, SMALL)
 
 
 def test_error_names_the_unreachable_endpoint(moto: Moto, bucket: str) -> None:
-    store = opened(moto, bucket, endpoint_url="http://127.0.0.1:9", retries=0)
+    store = make_store(moto, bucket, endpoint_url="http://127.0.0.1:9", retries=0)
     with pytest.raises(
         FileError, match=r"at http://127\.0\.0\.1:9: ListObjectsV2 got no response: .*Check endpoint_url"
     ):
@@ -414,13 +414,13 @@ def test_error_names_the_unreachable_endpoint(moto: Moto, bucket: str) -> None:
 
 
 def test_warns_about_missing_bucket_settings(moto: Moto, bucket: str) -> None:
-    lacking = "\n".join(
-        opened(moto, bucket, vault_region=moto.region, object_lock_mode="GOVERNANCE", object_lock_days=1).warnings()
+    warnings = "\n".join(
+        make_store(moto, bucket, vault_region=moto.region, object_lock_mode="GOVERNANCE", object_lock_days=1).warnings()
     )
 
-    for said in ("versioning is not enabled", "object_lock_mode GOVERNANCE will be refused", "no default encryption"):
-        assert said in lacking
-    assert "public access is not blocked (BlockPublicAcls, IgnorePublicAcls," in lacking
+    for phrase in ("versioning is not enabled", "object_lock_mode GOVERNANCE will be refused", "no default encryption"):
+        assert phrase in warnings
+    assert "public access is not blocked (BlockPublicAcls, IgnorePublicAcls," in warnings
 
 
 def test_fully_configured_bucket_has_no_warnings(moto: Moto) -> None:
@@ -431,20 +431,21 @@ def test_fully_configured_bucket_has_no_warnings(moto: Moto) -> None:
     block = dict.fromkeys(("BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy", "RestrictPublicBuckets"), True)
     s3.put_public_access_block(Bucket=bucket, PublicAccessBlockConfiguration=block)
 
-    assert opened(moto, bucket, vault_region="eu-north-1").warnings() == []
+    assert make_store(moto, bucket, vault_region="eu-north-1").warnings() == []
     assert [
-        "one outage can affect both" in lack for lack in opened(moto, bucket, vault_region=moto.region).warnings()
+        "one outage can affect both" in warning
+        for warning in make_store(moto, bucket, vault_region=moto.region).warnings()
     ] == [True]
-    (wrong,) = opened(moto, bucket, region="us-west-2").warnings()
-    assert f"it is in {moto.region}, but the region option is us-west-2" in wrong
+    (region_warning,) = make_store(moto, bucket, region="us-west-2").warnings()
+    assert f"it is in {moto.region}, but the region option is us-west-2" in region_warning
 
 
 def test_denied_bucket_checks_are_only_warnings(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
-    store = opened(moto, bucket, endpoint_url=faulty.endpoint, retries=0)
+    store = make_store(moto, bucket, endpoint_url=faulty.endpoint, retries=0)
     faulty.fail("denied")
-    lacking = store.warnings()
-    assert len(lacking) == 5
-    assert all("cannot check" in lack and "403 AccessDenied" in lack for lack in lacking)
+    warnings = store.warnings()
+    assert len(warnings) == 5
+    assert all("cannot check" in warning and "403 AccessDenied" in warning for warning in warnings)
 
     faulty.heal()
     faulty.fail("unavailable")
@@ -453,7 +454,7 @@ def test_denied_bucket_checks_are_only_warnings(moto: Moto, bucket: str, faulty:
 
 
 def test_error_names_the_object_lock_that_blocks_a_deletion(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
-    store = opened(moto, bucket, endpoint_url=faulty.endpoint)
+    store = make_store(moto, bucket, endpoint_url=faulty.endpoint)
     put(store, SMALL)
     faulty.fail("locked", "DeleteObject")
     with pytest.raises(
@@ -473,14 +474,14 @@ def test_only_credentials_are_read_from_the_environment(moto: Moto, bucket: str)
         "with store.writer(sys.argv[2]) as writer:\n"
         "    writer.write(b'data')\n"
     )
-    nowhere = "http://127.0.0.1:9"
+    unreachable_url = "http://127.0.0.1:9"
     environment = {
         **moto.environment,
         "PYTHONPATH": os.pathsep.join(sys.path),
-        "AWS_ENDPOINT_URL": nowhere,
-        "AWS_ENDPOINT_URL_S3": nowhere,
-        "HTTP_PROXY": nowhere,
-        "http_proxy": nowhere,
+        "AWS_ENDPOINT_URL": unreachable_url,
+        "AWS_ENDPOINT_URL_S3": unreachable_url,
+        "HTTP_PROXY": unreachable_url,
+        "http_proxy": unreachable_url,
     }
     subprocess.run([sys.executable, "-c", code, json.dumps(options), NAME], env=environment, check=True, timeout=60)
 

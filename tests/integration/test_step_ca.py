@@ -38,7 +38,7 @@ def test_health_roots_and_provisioners(server: StepCaServer, ours: StepCa) -> No
     ours.health()
     assert ours.roots() == [server.root_file.read_text()]
     assert len(ours.intermediates()) == 1
-    assert [(one["type"], one["name"]) for one in ours.provisioners()] == [("JWK", PROVISIONER)]
+    assert [(provisioner["type"], provisioner["name"]) for provisioner in ours.provisioners()] == [("JWK", PROVISIONER)]
 
 
 def test_each_certificate_has_a_new_serial(server: StepCaServer, ours: StepCa) -> None:
@@ -47,7 +47,7 @@ def test_each_certificate_has_a_new_serial(server: StepCaServer, ours: StepCa) -
     for _number in range(2):
         name = "drill.example.com"
         chain = ours.sign(name, create_request(name), PROVISIONER, server.password, "5m")
-        verdict = verify_chain([parse_certificate(one, "step-ca") for one in chain], bundle, name)
+        verdict = verify_chain([parse_certificate(pem, "step-ca") for pem in chain], bundle, name)
         assert (verdict.reason, verdict.host_matches) == ("", True)
         assert verdict.days_left < 0.01
         serials.add(describe_certificate(chain[0], "step-ca")["serial"])
@@ -71,17 +71,17 @@ def test_rejected_requests(server: StepCaServer, ours: StepCa, tmp_path: Path) -
 
 def test_the_modules(server: StepCaServer, ansible: Ansible) -> None:
     ansible.secrets.append(server.password)
-    reach = {"provider": "step_ca", "url": server.url, "ca_cert": str(server.root_file)}
+    connection = {"provider": "step_ca", "url": server.url, "ca_cert": str(server.root_file)}
     issue = {"name": "drill.example.com", "provisioner": PROVISIONER, "provisioner_password": server.password}
     info, first, second, bad = ansible.run(
         [
-            task("ca_issuer_info", **reach),
-            task("ca_issue_probe", **reach, **issue, ttl="5m"),
-            task("ca_issue_probe", **reach, **issue),
-            task("ca_issue_probe", **reach, **{**issue, "provisioner_password": "wrong-one"}),
+            task("ca_issuer_info", **connection),
+            task("ca_issue_probe", **connection, **issue, ttl="5m"),
+            task("ca_issue_probe", **connection, **issue),
+            task("ca_issue_probe", **connection, **{**issue, "provisioner_password": "wrong-one"}),
         ]
     )
-    assert [one["state"] for one in info["issuers"]] == ["trusted", "active"]
+    assert [issuer["state"] for issuer in info["issuers"]] == ["trusted", "active"]
     assert first["changed"]
     assert first["serial"] != second["serial"]
     assert first["issuer_fingerprints"] == [info["issuers"][1]["fingerprint_sha256"]]

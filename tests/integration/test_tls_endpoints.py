@@ -26,15 +26,15 @@ def authority(tmp_path_factory: pytest.TempPathFactory) -> Authority:
 
 @pytest.fixture
 def stack() -> Iterator[ExitStack]:
-    with ExitStack() as made:
-        yield made
+    with ExitStack() as exit_stack:
+        yield exit_stack
 
 
 def serve(stack: ExitStack, certificate: tuple[Path, Path]) -> int:
     return int(stack.enter_context(Receiver(certificate=certificate)).https.rpartition(":")[2])
 
 
-def silent(stack: ExitStack) -> int:
+def start_hanging_server(stack: ExitStack) -> int:
     """Start a server that accepts connections and never answers. Return its port."""
     server = stack.enter_context(socket.create_server(("127.0.0.1", 0), backlog=16))
     return int(server.getsockname()[1])
@@ -42,20 +42,20 @@ def silent(stack: ExitStack) -> int:
 
 def test_result_of_each_endpoint(authority: Authority, stack: ExitStack) -> None:
     bundle = Bundle(authority.ca_file.read_bytes(), str(authority.ca_file))
-    good = serve(stack, authority.issue("good"))
+    valid_port = serve(stack, authority.issue("good"))
     expired = serve(stack, authority.issue("expired", expired=True))
     plain = int(stack.enter_context(Receiver()).http.rpartition(":")[2])
     endpoints = [
-        Endpoint("127.0.0.1", good),
-        Endpoint("localhost", good),
-        Endpoint("127.0.0.1", good, "other.example.com"),
+        Endpoint("127.0.0.1", valid_port),
+        Endpoint("localhost", valid_port),
+        Endpoint("127.0.0.1", valid_port, "other.example.com"),
         Endpoint("127.0.0.1", expired),
         Endpoint("127.0.0.1", plain),
-        Endpoint("127.0.0.1", silent(stack)),
+        Endpoint("127.0.0.1", start_hanging_server(stack)),
         Endpoint("127.0.0.1", 1),
     ]
-    fields = [one.to_dict(0) for one in verify_endpoints(endpoints, [], bundle, timeout=10)]
-    assert [one["good"] for one in fields] == [True, True, False, False, False, False, False]
+    fields = [entry.to_dict(0) for entry in verify_endpoints(endpoints, [], bundle, timeout=10)]
+    assert [entry["good"] for entry in fields] == [True, True, False, False, False, False, False]
     reasons = [
         "",
         "",
@@ -65,8 +65,8 @@ def test_result_of_each_endpoint(authority: Authority, stack: ExitStack) -> None
         "within 10 s",
         "refused",
     ]
-    for one, reason in zip(fields, reasons, strict=True):
-        assert reason in one["reason"]
+    for entry, reason in zip(fields, reasons, strict=True):
+        assert reason in entry["reason"]
     assert 6 < fields[0]["days_left"] < 8
 
 
@@ -81,7 +81,7 @@ def test_server_that_requires_a_client_certificate(
     context.verify_mode = ssl.CERT_REQUIRED
     context.maximum_version = version
     listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
-    refused: list[str] = []
+    errors: list[str] = []
 
     def serve() -> None:
         connection, _address = listener.accept()
@@ -89,21 +89,21 @@ def test_server_that_requires_a_client_certificate(
             try:
                 context.wrap_socket(connection, server_side=True)
             except OSError as error:
-                refused.append(str(error))
+                errors.append(str(error))
 
     server = threading.Thread(target=serve)
     server.start()
     (result,) = verify_endpoints([Endpoint("127.0.0.1", int(listener.getsockname()[1]))], [], bundle)
     server.join()
-    assert len(refused) == 1
+    assert len(errors) == 1
     fields = result.to_dict(0)
     assert fields["good"], fields["reason"]
 
 
 def test_thousand_endpoints_with_some_that_hang(authority: Authority, stack: ExitStack) -> None:
     bundle = Bundle(authority.ca_file.read_bytes(), str(authority.ca_file))
-    good = serve(stack, authority.issue("many"))
-    hangs = silent(stack)
-    endpoints = [Endpoint("127.0.0.1", hangs if number % 100 == 0 else good) for number in range(1000)]
+    valid_port = serve(stack, authority.issue("many"))
+    hanging_port = start_hanging_server(stack)
+    endpoints = [Endpoint("127.0.0.1", hanging_port if number % 100 == 0 else valid_port) for number in range(1000)]
     result = verify_endpoints(endpoints, [], bundle, timeout=20)
-    assert [not one.verdict for one in result] == [number % 100 == 0 for number in range(1000)]
+    assert [not entry.verdict for entry in result] == [number % 100 == 0 for number in range(1000)]

@@ -27,7 +27,7 @@ KEYTOOL = shutil.which("keytool")
 needs_update = pytest.mark.skipif(UPDATE is None, reason="there is no update-ca-certificates: install ca-certificates")
 needs_keytool = pytest.mark.skipif(KEYTOOL is None, reason="there is no keytool: install default-jre-headless")
 
-Given = tuple[str, Authority, str]
+RootSpec = tuple[str, Authority, str]
 
 
 # keytool spends half of its CPU time on optimizing code that runs once.
@@ -36,9 +36,9 @@ JAVA = ("-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC")
 
 def run(command: Sequence[str]) -> tuple[int, str]:
     program, *arguments = command
-    quick = JAVA if program == "keytool" else ()
-    done = subprocess.run([program, *quick, *arguments], capture_output=True, text=True, check=False)
-    return done.returncode, done.stdout + done.stderr
+    jvm_options = JAVA if program == "keytool" else ()
+    result = subprocess.run([program, *jvm_options, *arguments], capture_output=True, text=True, check=False)
+    return result.returncode, result.stdout + result.stderr
 
 
 @pytest.fixture(scope="module")
@@ -66,10 +66,13 @@ class Debian:
         self.system = System(str(folder / "local"), str(self.bundle), command, str(self.links))
         assert run(command)[0] == 0
 
-    def apply(self, *given: Given) -> bool:
+    def apply(self, *specs: RootSpec) -> bool:
         """Apply the roots and return whether that is a change. Check that a second run changes nothing."""
         roots = read_roots(
-            [{"name": name, "content": one.ca_file.read_text(), "state": state} for name, one, state in given],
+            [
+                {"name": name, "content": authority.ca_file.read_text(), "state": state}
+                for name, authority, state in specs
+            ],
             datetime.now(timezone.utc),
         )
         store = TrustStore(roots, self.system, run)
@@ -95,15 +98,15 @@ def served(pki: Callable[[str], Authority]) -> Iterator[Callable[[Authority], in
         return int(receivers[-1].__enter__().https.rpartition(":")[2])
 
     yield serve
-    for one in receivers:
-        one.__exit__(None, None, None)
+    for receiver in receivers:
+        receiver.__exit__(None, None, None)
 
 
 def clients(debian: Debian, port: int) -> dict[str, bool]:
     """Return which clients accept the certificate: Python with the bundle, Python and openssl with the links."""
     handshakes = {}
-    for name, where in (("cafile", debian.bundle), ("capath", debian.links)):
-        context = ssl.create_default_context(**{name: str(where)})  # type: ignore[arg-type]
+    for name, path in (("cafile", debian.bundle), ("capath", debian.links)):
+        context = ssl.create_default_context(**{name: str(path)})  # type: ignore[arg-type]
         try:
             with (
                 socket.create_connection(("127.0.0.1", port)) as raw,
@@ -121,8 +124,8 @@ def clients(debian: Debian, port: int) -> dict[str, bool]:
         str(debian.links),
         "-verify_return_error",
     ]
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=False)
-    return {**handshakes, "openssl": done.returncode == 0}
+    result = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, check=False)
+    return {**handshakes, "openssl": result.returncode == 0}
 
 
 ALL = {"cafile": True, "capath": True, "openssl": True}
@@ -134,13 +137,13 @@ def test_trust_two_roots_then_remove_one(
     debian: Debian, pki: Callable[[str], Authority], served: Callable[[Authority], int]
 ) -> None:
     old, new = pki("Old"), pki("New")
-    of_old, of_new = served(old), served(new)
-    assert (clients(debian, of_old), clients(debian, of_new)) == (NONE, NONE)
+    old_port, new_port = served(old), served(new)
+    assert (clients(debian, old_port), clients(debian, new_port)) == (NONE, NONE)
     assert debian.apply(("old", old, "present"))
     assert debian.apply(("old", old, "present"), ("new", new, "present"))
-    assert (clients(debian, of_old), clients(debian, of_new)) == (ALL, ALL)
+    assert (clients(debian, old_port), clients(debian, new_port)) == (ALL, ALL)
     assert debian.apply(("old", old, "absent"), ("new", new, "present"))
-    assert (clients(debian, of_old), clients(debian, of_new)) == (NONE, ALL)
+    assert (clients(debian, old_port), clients(debian, new_port)) == (NONE, ALL)
     assert len(certificates(debian.bundle.read_bytes(), "it")) == 2
 
 
@@ -152,13 +155,15 @@ def test_new_root_of_a_rebuilt_ca_is_found_after_removal_of_the_old_root(
     roots = [pki("The CA"), pki("The CA")]
     names = ["a", "b"]
     debian.apply(*((name, root, "present") for name, root in zip(names, roots, strict=True)))
-    gone, kept = (0, 1) if first else (1, 0)
+    removed_index, kept_index = (0, 1) if first else (1, 0)
     ports = [served(root) for root in roots]
     assert [clients(debian, port) for port in ports] == [ALL, ALL]
-    debian.apply((names[gone], roots[gone], "absent"), (names[kept], roots[kept], "present"))
-    assert (clients(debian, ports[gone]), clients(debian, ports[kept])) == (NONE, ALL)
+    debian.apply(
+        (names[removed_index], roots[removed_index], "absent"), (names[kept_index], roots[kept_index], "present")
+    )
+    assert (clients(debian, ports[removed_index]), clients(debian, ports[kept_index])) == (NONE, ALL)
     # The removed root can be added again.
-    debian.apply((names[gone], roots[gone], "present"))
+    debian.apply((names[removed_index], roots[removed_index], "present"))
     assert [clients(debian, port) for port in ports] == [ALL, ALL]
 
 
@@ -168,7 +173,7 @@ def test_failed_update_is_rolled_back(
 ) -> None:
     old, new = pki("Old"), pki("New")
     debian.apply(("old", old, "present"))
-    of_old, of_new = served(old), served(new)
+    old_port, new_port = served(old), served(new)
     # The update fails while it writes the bundle, as on a full disk.
     broken = tmp_path / "broken"
     broken.write_text(f"#!/bin/sh\n: > {debian.bundle}\nexit 1\n")
@@ -179,10 +184,10 @@ def test_failed_update_is_rolled_back(
         debian.apply(("old", old, "present"), ("new", new, "present"))
     with pytest.raises(TlsError, match="All changes were rolled back"):
         debian.apply(("old", old, "absent"))
-    assert (clients(debian, of_old), clients(debian, of_new)) == (ALL, NONE)
+    assert (clients(debian, old_port), clients(debian, new_port)) == (ALL, NONE)
     debian.system = working
     assert debian.apply(("old", old, "present"), ("new", new, "present"))
-    assert (clients(debian, of_old), clients(debian, of_new)) == (ALL, ALL)
+    assert (clients(debian, old_port), clients(debian, new_port)) == (ALL, ALL)
 
 
 @needs_keytool
@@ -191,13 +196,26 @@ def test_java_keystore(tmp_path: Path, pki: Callable[[str], Authority], kind: st
     password, path = tmp_path / "password", tmp_path / "trust"
     password.write_text("changeit\n")
     password.chmod(0o600)
-    theirs, old, new = pki("Theirs"), pki("Old"), pki("New")
-    made = ["keytool", "-importcert", "-noprompt", "-alias", "theirs", "-storetype", kind, "-keystore", str(path)]
-    assert run([*made, "-file", str(theirs.ca_file), "-storepass:file", str(password)])[0] == 0
+    third_party, old, new = pki("Theirs"), pki("Old"), pki("New")
+    import_command = [
+        "keytool",
+        "-importcert",
+        "-noprompt",
+        "-alias",
+        "theirs",
+        "-storetype",
+        kind,
+        "-keystore",
+        str(path),
+    ]
+    assert run([*import_command, "-file", str(third_party.ca_file), "-storepass:file", str(password)])[0] == 0
 
-    def apply(*given: Given) -> bool:
+    def apply(*specs: RootSpec) -> bool:
         roots = read_roots(
-            [{"name": name, "content": one.ca_file.read_text(), "state": state} for name, one, state in given],
+            [
+                {"name": name, "content": authority.ca_file.read_text(), "state": state}
+                for name, authority, state in specs
+            ],
             datetime.now(timezone.utc),
         )
         store = TrustStore(roots, None, run, anchors=False)
@@ -210,11 +228,13 @@ def test_java_keystore(tmp_path: Path, pki: Callable[[str], Authority], kind: st
     assert not apply(("Old", old, "present"), ("new", new, "present"))
     assert apply(("Old", old, "absent"))
     entries = Keystore(str(path), str(password), run).entries()
-    kept = {"theirs": theirs, "new": new}
-    assert entries == {name: next(iter(certificates(one.ca_file.read_bytes(), name))) for name, one in kept.items()}
+    expected = {"theirs": third_party, "new": new}
+    assert entries == {
+        name: next(iter(certificates(authority.ca_file.read_bytes(), name))) for name, authority in expected.items()
+    }
     before = path.read_bytes()
     with pytest.raises(TlsError, match="alias theirs also contains it"):
-        apply(("mine", theirs, "absent"))
+        apply(("mine", third_party, "absent"))
     assert path.read_bytes() == before
     password.write_text("another\n")
     with pytest.raises(TlsError, match="password was incorrect"):

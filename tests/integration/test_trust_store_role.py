@@ -58,8 +58,8 @@ class Site:
     @property
     def map(self) -> dict[str, str]:
         """Return the data of the ConfigMap, empty if it does not exist."""
-        found: list[dict[str, Any]] = json.loads(self.cluster.read_text())
-        data: dict[str, str] = found[0]["data"] if found else {}
+        resources: list[dict[str, Any]] = json.loads(self.cluster.read_text())
+        data: dict[str, str] = resources[0]["data"] if resources else {}
         return data
 
 
@@ -82,13 +82,13 @@ def site(tmp_path: Path) -> Site:
         "trust_store_bundles": [{"path": f"{bundle}-{{{{ inventory_hostname }}}}"}],
         "trust_store_configmap": {"name": "internal-ca", "namespace": "app"},
     }
-    ours = Path(next(iter(collection.__path__))).parents[2]
-    env = {**FORKED_MODULES, "ANSIBLE_COLLECTIONS_PATH": f"{tmp_path / 'collections'}:{ours}"}
+    collections_path = Path(next(iter(collection.__path__))).parents[2]
+    env = {**FORKED_MODULES, "ANSIBLE_COLLECTIONS_PATH": f"{tmp_path / 'collections'}:{collections_path}"}
     playbook = Playbook(variables, tmp_path / "run", tmp_path / "inventory.json", str(tmp_path / "play.json"), env)
     return Site(cluster, bundle, playbook)
 
 
-def one(name: str, authority: Authority, state: str = "present") -> dict[str, str]:
+def make_root(name: str, authority: Authority, state: str = "present") -> dict[str, str]:
     return {"name": name, "content": authority.ca_file.read_text(), "state": state}
 
 
@@ -101,24 +101,24 @@ def census(authority: Authority) -> list[Mapping[str, Any]]:
 
 def test_configmap_follows_the_same_rules(site: Site, tmp_path: Path) -> None:
     old, new = Authority(tmp_path / "old", "Old"), Authority(tmp_path / "new", "New")
-    checked = site.converge("--check", trust_store_roots=[one("old", old)])
-    assert (checked.rc, site.map) == (0, {}), checked.output
+    check_run = site.converge("--check", trust_store_roots=[make_root("old", old)])
+    assert (check_run.rc, site.map) == (0, {}), check_run.output
 
-    both = [one("old", old), one("new", new)]
-    done = site.converge(trust_store_roots=both)
-    assert done.rc == 0, done.output
+    both = [make_root("old", old), make_root("new", new)]
+    result = site.converge(trust_store_roots=both)
+    assert result.rc == 0, result.output
     assert site.map == {"ca.crt": f"# old\n{old.ca_file.read_text()}# new\n{new.ca_file.read_text()}"}
-    again = site.converge(trust_store_roots=both)
-    assert (again.rc, again.output.count("changed=0")) == (0, 2), again.output
+    rerun = site.converge(trust_store_roots=both)
+    assert (rerun.rc, rerun.output.count("changed=0")) == (0, 2), rerun.output
 
     # Without the files, only the ConfigMap contains the old root.
     for host in ("app-1", "app-2"):
         Path(f"{site.bundle}-{host}").unlink()
-    without = [one("old", old, "absent"), one("new", new)]
+    without_old_root = [make_root("old", old, "absent"), make_root("new", new)]
     cases = {
-        "none": {"trust_store_roots": without, "trust_store_census": []},
-        "old": {"trust_store_roots": without, "trust_store_census": census(old)},
-        "unnamed": {"trust_store_roots": [one("new", new)]},
+        "none": {"trust_store_roots": without_old_root, "trust_store_census": []},
+        "old": {"trust_store_roots": without_old_root, "trust_store_census": census(old)},
+        "unnamed": {"trust_store_roots": [make_root("new", new)]},
     }
     errors = refusals(site.playbook, "trust_store", cases, "--limit", "app-1")
     assert "without an endpoint scan" in errors["none"]
@@ -126,8 +126,8 @@ def test_configmap_follows_the_same_rules(site: Site, tmp_path: Path) -> None:
     assert "external_bundle has a certificate that would be removed" in errors["unnamed"]
     assert old.ca_file.read_text() in site.map["ca.crt"]
 
-    done = site.converge(trust_store_roots=without, trust_store_census=census(new))
-    assert done.rc == 0, done.output
+    result = site.converge(trust_store_roots=without_old_root, trust_store_census=census(new))
+    assert result.rc == 0, result.output
     assert site.map == {"ca.crt": f"# new\n{new.ca_file.read_text()}"}
-    again = site.converge(trust_store_roots=without)
-    assert (again.rc, again.output.count("changed=0")) == (0, 2), again.output
+    rerun = site.converge(trust_store_roots=without_old_root)
+    assert (rerun.rc, rerun.output.count("changed=0")) == (0, 2), rerun.output

@@ -55,11 +55,11 @@ def logins(lab: Lab, cluster: VaultCluster, seeded: Seed, signing_key: ec.Ellipt
         )
 
 
-def _token(cluster: VaultCluster, policy: str = "recovery-verify", **options: Any) -> str:
+def _create_token(cluster: VaultCluster, policy: str = "recovery-verify", **options: Any) -> str:
     return str(cluster.client().auth.token.create(policies=[policy], **options)["auth"]["client_token"])
 
 
-def _signed(key: ec.EllipticCurvePrivateKey, *, audience: str = "vault", seconds: float = 600) -> str:
+def _make_jwt(key: ec.EllipticCurvePrivateKey, *, audience: str = "vault", seconds: float = 600) -> str:
     """Return a JSON Web Token (RFC 7519) signed with ES256 (RFC 7518, 3.4)."""
 
     def encode(part: bytes) -> str:
@@ -90,7 +90,7 @@ def _assert_readable(results: list[Result]) -> None:
 def test_reads_the_token_from_all_sources(
     ansible: Ansible, cluster: VaultCluster, seeded: Seed, tmp_path: Path
 ) -> None:
-    token = _token(cluster)
+    token = _create_token(cluster)
     ansible.secrets += [token, WRONG_TOKEN]
     write_private(tmp_path / "night", token.encode() + b"\n")
     write_private(tmp_path / ".vault-token", token.encode())
@@ -98,15 +98,15 @@ def test_reads_the_token_from_all_sources(
     write_private(tmp_path / "empty", b"\n")
     write_private(ansible.home / ".vault-token", token.encode())
     write_private(ansible.home / "other", WRONG_TOKEN.encode())
-    good = {"token": token}, {"token_path": str(tmp_path), "token_file": "night"}, {"token_path": str(tmp_path)}
-    _assert_readable(_read(ansible, cluster, *good, env={"VAULT_TOKEN": WRONG_TOKEN}))
+    valid_logins = {"token": token}, {"token_path": str(tmp_path), "token_file": "night"}, {"token_path": str(tmp_path)}
+    _assert_readable(_read(ansible, cluster, *valid_logins, env={"VAULT_TOKEN": WRONG_TOKEN}))
     named, from_home, environment = _read(
         ansible, cluster, {"token_path": str(tmp_path), "token_file": "wrong"}, {"token_file": "other"}, {},
         env={"VAULT_TOKEN": token},
     )  # fmt: skip
     assert [named["error_type"], from_home["error_type"]] == ["VaultAuthError"] * 2
     _assert_readable([environment])
-    home, empty, nowhere = _read(
+    home, empty, missing_file = _read(
         ansible,
         cluster,
         {},
@@ -115,7 +115,7 @@ def test_reads_the_token_from_all_sources(
     )
     _assert_readable([home])
     assert str(tmp_path / "empty") in empty["msg"]
-    assert str(tmp_path / "no" / "such") in nowhere["msg"]
+    assert str(tmp_path / "no" / "such") in missing_file["msg"]
     (ansible.home / ".vault-token").unlink()
     (none,) = _read(ansible, cluster, {})
     assert none["error_type"] == "VaultConfigError"
@@ -140,7 +140,7 @@ def test_every_login_works_and_its_token_is_revoked(
         cluster,
         {"auth_method": "approle", "role_id": role.role_id, "secret_id": role.secret_id},
         {"auth_method": "userpass", "username": seeded.user, "password": seeded.password},
-        {"auth_method": "jwt", "role_id": "recovery", "jwt": _signed(signing_key)},
+        {"auth_method": "jwt", "role_id": "recovery", "jwt": _make_jwt(signing_key)},
         certificate,
         {**certificate, "role_id": "operators", "mount_point": "other-cert"},
     )
@@ -159,8 +159,8 @@ def test_reports_refused_logins(
     signing_key: ec.EllipticCurvePrivateKey,
     tmp_path: Path,
 ) -> None:
-    stranger = Authority(tmp_path / "strangers", "custodes lab strangers").issue("stranger")
-    certificate = {"auth_method": "cert", "cert_auth_private_key": str(stranger[1])}
+    untrusted_cert = Authority(tmp_path / "strangers", "custodes lab strangers").issue("stranger")
+    certificate = {"auth_method": "cert", "cert_auth_private_key": str(untrusted_cert[1])}
     jwt = {"auth_method": "jwt", "role_id": "recovery"}
     *refused, missing, no_file = _read(
         ansible,
@@ -168,10 +168,10 @@ def test_reports_refused_logins(
         {"auth_method": "approle", "role_id": seeded.recovery.role_id, "secret_id": "no-such-secret-id"},
         {"auth_method": "approle", "role_id": "no-such-role", "secret_id": seeded.recovery.secret_id},
         {"auth_method": "userpass", "username": seeded.user, "password": "not-the-password"},
-        {**jwt, "jwt": _signed(ec.generate_private_key(ec.SECP256R1()))},
-        {**jwt, "jwt": _signed(signing_key, audience="another-service")},
-        {**jwt, "jwt": _signed(signing_key, seconds=-600)},
-        {**certificate, "cert_auth_public_key": str(stranger[0])},
+        {**jwt, "jwt": _make_jwt(ec.generate_private_key(ec.SECP256R1()))},
+        {**jwt, "jwt": _make_jwt(signing_key, audience="another-service")},
+        {**jwt, "jwt": _make_jwt(signing_key, seconds=-600)},
+        {**certificate, "cert_auth_public_key": str(untrusted_cert[0])},
         {"auth_method": "ldap", "username": seeded.user, "password": seeded.password},
         {"auth_method": "userpass", "username": seeded.user},
         {**certificate, "cert_auth_public_key": str(tmp_path / "no-such.pem")},
@@ -192,12 +192,12 @@ def test_reports_refused_logins(
 def test_reports_invalid_expired_and_unprivileged_tokens(
     ansible: Ansible, cluster: VaultCluster, seeded: Seed, tmp_path: Path
 ) -> None:
-    expired = _token(cluster, ttl="1s")
+    expired = _create_token(cluster, ttl="1s")
     wait_for(
         "the token has expired",
         lambda: cluster.leader().request("GET", "auth/token/lookup-self", token=expired).status_code == 403,
     )
-    default = _token(cluster, "default")
+    default = _create_token(cluster, "default")
     tokens = [WRONG_TOKEN, expired, default]
     results = ansible.run(
         [task("vault_raft_snapshot", dest=str(tmp_path / "x.snap"), token=token) for token in tokens]

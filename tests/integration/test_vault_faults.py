@@ -64,7 +64,7 @@ def listeners(lab: Lab) -> Iterator[dict[str, str]]:
 
 
 @dataclass
-class Silence:
+class HangingServer:
     """A test server that accepts connections and then hangs or drops them."""
 
     port: int
@@ -72,10 +72,10 @@ class Silence:
 
 
 @pytest.fixture(params=[False], ids=["hangs"])
-def silence(request: pytest.FixtureRequest) -> Iterator[Silence]:
+def silence(request: pytest.FixtureRequest) -> Iterator[HangingServer]:
     resets: bool = request.param
     with socket.create_server(("127.0.0.1", 0)) as server:
-        silence = Silence(server.getsockname()[1])
+        silence = HangingServer(server.getsockname()[1])
 
         def serve() -> None:
             while True:
@@ -106,11 +106,11 @@ def _client(url: str, ca: str | None = None, **options: Any) -> VaultClient:
     return VaultClient(Connection(url, ca_cert=ca, **options), "hvs.some-token")
 
 
-def _fails(client: VaultClient, kind: type[errors.VaultError], *words: str) -> None:
-    with pytest.raises(kind) as caught:
+def _assert_fails(client: VaultClient, kind: type[errors.VaultError], *words: str) -> None:
+    with pytest.raises(kind) as excinfo:
         client.request("GET", "sys/leader")
-    assert caught.value.__class__ is kind
-    message = str(caught.value)
+    assert excinfo.value.__class__ is kind
+    message = str(excinfo.value)
     for word in (client.connection.url, *words):
         assert word in message
     assert "hvs.some-token" not in message
@@ -127,45 +127,50 @@ def test_valid_listener_responds(listeners: dict[str, str]) -> None:
 
 @pytest.mark.parametrize(("name", "word"), [("expired", "has expired"), ("elsewhere", "another host name")])
 def test_invalid_certificate_is_rejected(listeners: dict[str, str], name: str, word: str) -> None:
-    _fails(_client(listeners[name], listeners["ca"]), errors.VaultConfigError, word)
+    _assert_fails(_client(listeners[name], listeners["ca"]), errors.VaultConfigError, word)
 
 
 def test_untrusted_certificate_is_rejected(listeners: dict[str, str], tmp_path: Path) -> None:
     other = Authority(tmp_path, "another CA").ca_file
-    _fails(
+    _assert_fails(
         _client(listeners["right"], str(other)), errors.VaultConfigError, "was not issued by a trusted CA", "ca_cert"
     )
-    _fails(_client(listeners["right"]), errors.VaultConfigError, "was not issued by a trusted CA", "ca_cert")
+    _assert_fails(_client(listeners["right"]), errors.VaultConfigError, "was not issued by a trusted CA", "ca_cert")
     no_pem = tmp_path / "no.pem"
     no_pem.write_text("this is no certificate\n")
-    _fails(_client(listeners["right"], str(no_pem)), errors.VaultConfigError, "ca_cert")
+    _assert_fails(_client(listeners["right"], str(no_pem)), errors.VaultConfigError, "ca_cert")
 
 
 def test_requests_ca_bundle_does_not_override_the_configured_ca(
     ansible: Ansible, listeners: dict[str, str], tmp_path: Path
 ) -> None:
     other, url = str(Authority(tmp_path, "another CA").ca_file), listeners["right"]
-    right, wrong = task("vault_health_info", ca_cert=listeners["ca"]), task("vault_health_info", ca_cert=other)
-    good, bad = ansible.run([right, wrong], url=url, env={"REQUESTS_CA_BUNDLE": other, "CURL_CA_BUNDLE": other})
+    trusted_task, untrusted_task = (
+        task("vault_health_info", ca_cert=listeners["ca"]),
+        task("vault_health_info", ca_cert=other),
+    )
+    good, bad = ansible.run(
+        [trusted_task, untrusted_task], url=url, env={"REQUESTS_CA_BUNDLE": other, "CURL_CA_BUNDLE": other}
+    )
     assert (good.get("reachable"), bad.get("error_type")) == (True, "VaultConfigError")
-    good, bad = ansible.run([right, wrong], url=url, env={"REQUESTS_CA_BUNDLE": listeners["ca"]})
+    good, bad = ansible.run([trusted_task, untrusted_task], url=url, env={"REQUESTS_CA_BUNDLE": listeners["ca"]})
     assert (good.get("reachable"), bad.get("error_type")) == (True, "VaultConfigError")
 
 
 def test_http_and_https_mismatch_is_reported(listeners: dict[str, str]) -> None:
-    clear = listeners["right"].replace("https:", "http:")
-    _fails(_client(clear), errors.VaultConfigError, "uses TLS", "https://")
-    _fails(_client(listeners["plain"], listeners["ca"]), errors.VaultConfigError, "does not use TLS")
+    http_url = listeners["right"].replace("https:", "http:")
+    _assert_fails(_client(http_url), errors.VaultConfigError, "uses TLS", "https://")
+    _assert_fails(_client(listeners["plain"], listeners["ca"]), errors.VaultConfigError, "does not use TLS")
     with pytest.raises(errors.VaultConfigError, match="uses TLS"):
-        health.read_health(_client(clear))
+        health.read_health(_client(http_url))
 
 
 def test_unknown_hostname_is_reported() -> None:
-    _fails(_client("https://host.invalid:8200"), errors.VaultUnreachableError, "cannot be resolved", "DNS")
+    _assert_fails(_client("https://host.invalid:8200"), errors.VaultUnreachableError, "cannot be resolved", "DNS")
 
 
 def test_closed_port_is_reported() -> None:
-    _fails(_client(f"https://127.0.0.1:{free_port()}"), errors.VaultUnreachableError, "connection refused")
+    _assert_fails(_client(f"https://127.0.0.1:{free_port()}"), errors.VaultUnreachableError, "connection refused")
 
 
 @pytest.mark.parametrize(
@@ -173,15 +178,15 @@ def test_closed_port_is_reported() -> None:
     [("http", 1, 600, "no response within 1 s"), ("https", 600, 1, "no TLS handshake within 1 s")],
 )
 def test_request_to_a_hanging_server_is_not_retried(
-    silence: Silence, scheme: str, timeout: float, connect_timeout: float, words: str
+    silence: HangingServer, scheme: str, timeout: float, connect_timeout: float, words: str
 ) -> None:
     url = f"{scheme}://127.0.0.1:{silence.port}"
     client = _client(url, timeout=timeout, connect_timeout=connect_timeout, retries=3)
-    _fails(client, errors.VaultUnreachableError, words)
+    _assert_fails(client, errors.VaultUnreachableError, words)
     assert len(silence.taken) == 1
 
 
-def test_module_reports_a_hanging_server(ansible: Ansible, silence: Silence, tmp_path: Path) -> None:
+def test_module_reports_a_hanging_server(ansible: Ansible, silence: HangingServer, tmp_path: Path) -> None:
     url = f"http://127.0.0.1:{silence.port}"
     snapshot, info = ansible.run(
         [task("vault_raft_snapshot", dest=str(tmp_path / "x.snap")), task("vault_health_info")],
@@ -197,7 +202,7 @@ def test_module_reports_a_hanging_server(ansible: Ansible, silence: Silence, tmp
 
 
 @resets
-def test_only_safe_requests_are_retried(silence: Silence) -> None:
+def test_only_safe_requests_are_retried(silence: HangingServer) -> None:
     client = _client(f"http://127.0.0.1:{silence.port}", retries=2)
     with pytest.raises(errors.VaultUnreachableError, match="the connection was lost"):
         client.request("GET", "sys/leader")
@@ -208,7 +213,7 @@ def test_only_safe_requests_are_retried(silence: Silence) -> None:
 
 
 @resets
-def test_corrupt_snapshot_is_rejected_before_connecting(silence: Silence, tmp_path: Path) -> None:
+def test_corrupt_snapshot_is_rejected_before_connecting(silence: HangingServer, tmp_path: Path) -> None:
     """The restore of a damaged file opens no connection."""
     file = tmp_path / "damaged.snap"
     write_archive(file)
@@ -230,32 +235,32 @@ def test_token_is_not_forwarded_on_a_standby_redirect(cluster: VaultCluster, tmp
     node = next(node for node in cluster.nodes if node is not leader)
     standby = VaultClient(Connection(node.address, ca_cert=str(cluster.ca_file)), cluster.root_token)
     path = download.SNAPSHOT_API
-    with pytest.raises(errors.VaultApiError) as caught, standby.download(path, 10) as chunks:
+    with pytest.raises(errors.VaultApiError) as excinfo, standby.download(path, 10) as chunks:
         list(chunks)
-    assert caught.value.status == 307
-    assert f"{node.address}: redirected (HTTP 307) to {leader.address}" in str(caught.value)
-    assert cluster.root_token not in str(caught.value)
+    assert excinfo.value.status == 307
+    assert f"{node.address}: redirected (HTTP 307) to {leader.address}" in str(excinfo.value)
+    assert cluster.root_token not in str(excinfo.value)
     assert standby.at_leader().connection.url == leader.address
-    taken = download.take(standby, tmp_path / "x.snap", 60)
-    assert taken.manifest["node"] == leader.address
+    snapshot = download.take(standby, tmp_path / "x.snap", 60)
+    assert snapshot.manifest["node"] == leader.address
 
 
 def test_error_names_the_node_that_stays_down(ansible: Ansible, cluster: VaultCluster) -> None:
     dead = f"https://127.0.0.1:{free_port()}"
     nodes = [*cluster.addresses[:2], dead]
     ca = str(cluster.ca_file)
-    with pytest.raises(errors.VaultUnreachableError) as caught:
+    with pytest.raises(errors.VaultUnreachableError) as excinfo:
         several.wait_for([_client(url, ca) for url in nodes], "serving", timeout=1)
-    assert "not serving after " in str(caught.value)
-    assert dead in str(caught.value)
+    assert "not serving after " in str(excinfo.value)
+    assert dead in str(excinfo.value)
     for url in nodes[:2]:
-        assert url not in str(caught.value)
-    without, waited = ansible.run(
+        assert url not in str(excinfo.value)
+    without_wait, waited = ansible.run(
         [task("vault_cluster_info"), task("vault_cluster_info", wait_for="serving", wait_timeout=1)],
         ca_cert=ca,
         nodes=nodes,
     )
-    assert [node["reachable"] for node in without["nodes"]] == [True, True, False]
+    assert [node["reachable"] for node in without_wait["nodes"]] == [True, True, False]
     assert waited["error_type"] == "VaultUnreachableError"
     assert dead in waited["msg"]
 
@@ -269,8 +274,8 @@ def test_leader_is_found_if_the_listener_redacts_addresses(lab: Lab, ansible: An
         config["listener"]["tcp"].update(redact_addresses=True, redact_version=True, redact_cluster_name=True)
         node.config_file.write_text(json.dumps(config))
     cluster.start()
-    answer = cluster.nodes[0].client().sys.initialize(secret_shares=1, secret_threshold=1)
-    cluster.unseal_all(answer["keys"])
+    response = cluster.nodes[0].client().sys.initialize(secret_shares=1, secret_threshold=1)
+    cluster.unseal_all(response["keys"])
     ca = str(cluster.ca_file)
     state = several.wait_for([_client(url, ca) for url in cluster.addresses], "serving", 60)
     leader = cluster.leader()

@@ -37,17 +37,22 @@ def standby(cluster: VaultCluster) -> VaultNode:
     return next(node for node in cluster.nodes if node is not cluster.leader())
 
 
-def _at(cluster: VaultCluster, node: VaultNode | None = None) -> dict[str, Any]:
+def _connection_options(cluster: VaultCluster, node: VaultNode | None = None) -> dict[str, Any]:
     return {"url": (node or cluster.nodes[0]).address, "ca_cert": str(cluster.ca_file)}
 
 
 def _as_root(cluster: VaultCluster) -> dict[str, Any]:
-    return {**_at(cluster), "token": cluster.root_token}
+    return {**_connection_options(cluster), "token": cluster.root_token}
 
 
 def _as_recovery(cluster: VaultCluster, seeded: Seed) -> dict[str, Any]:
     role = seeded.recovery
-    return {**_at(cluster), "auth_method": "approle", "role_id": role.role_id, "secret_id": role.secret_id}
+    return {
+        **_connection_options(cluster),
+        "auth_method": "approle",
+        "role_id": role.role_id,
+        "secret_id": role.secret_id,
+    }
 
 
 def _changed(results: list[dict[str, Any]]) -> list[bool]:
@@ -105,7 +110,10 @@ def test_health_has_the_autopilot_state_with_a_privileged_token(
 def test_health_of_unavailable_nodes(ansible: Ansible, fresh: VaultCluster) -> None:
     unreachable = f"https://127.0.0.1:{free_port()}"
     uninitialized, down = ansible.run(
-        [task("vault_health_info", **_at(fresh)), task("vault_health_info", **{**_at(fresh), "url": unreachable})]
+        [
+            task("vault_health_info", **_connection_options(fresh)),
+            task("vault_health_info", **{**_connection_options(fresh), "url": unreachable}),
+        ]
     )
     assert (uninitialized["state"], uninitialized["http_status"]) == ("not initialized", 501)
     assert (uninitialized["initialized"], uninitialized["serving"]) == (False, False)
@@ -145,31 +153,31 @@ def test_cluster_info_with_every_goal(ansible: Ansible, cluster: VaultCluster, s
 
 
 def test_init_refuses_to_show_or_lose_the_keys(ansible: Ansible, fresh: VaultCluster, tmp_path: Path) -> None:
-    taken = tmp_path / "taken.json"
-    taken.write_text('{"root_token": "of-another-cluster"}')
+    existing_file = tmp_path / "taken.json"
+    existing_file.write_text('{"root_token": "of-another-cluster"}')
     results = ansible.run(
         [
             task("vault_operator_init"),
-            task("vault_operator_init", output_file=str(taken)),
+            task("vault_operator_init", output_file=str(existing_file)),
             task("vault_operator_init", output_file=str(tmp_path / "no" / "folder")),
             task("vault_operator_init", output_file=str(tmp_path / "init.json"), key_shares=3, key_threshold=4),
             task("vault_operator_init", check=True, no_log=True),
         ],
-        **_at(fresh),
+        **_connection_options(fresh),
     )
     types = [result.get("error_type") for result in results]
     assert types == ["VaultConfigError", "FileError", "FileError", "VaultConfigError", None]
     assert "no_log" in results[0]["msg"]
     assert "not overwritten" in results[1]["msg"]
     assert results[4]["changed"] is True
-    assert taken.read_text() == '{"root_token": "of-another-cluster"}'
+    assert existing_file.read_text() == '{"root_token": "of-another-cluster"}'
     assert fresh.nodes[0].health() == 501
 
 
 @pytest.mark.both
 def test_init_writes_the_keys_to_a_file(ansible: Ansible, fresh: VaultCluster, tmp_path: Path) -> None:
     file = tmp_path / "init.json"
-    options = {**_at(fresh), "output_file": str(file), "key_shares": 3, "key_threshold": 2}
+    options = {**_connection_options(fresh), "output_file": str(file), "key_shares": 3, "key_threshold": 2}
     assert _changed(ansible.run([task("vault_operator_init", check=True, **options)])) == [True]
     assert not file.exists()
     assert fresh.nodes[0].health() == 501
@@ -179,14 +187,14 @@ def test_init_writes_the_keys_to_a_file(ansible: Ansible, fresh: VaultCluster, t
     init = json.loads(before)
     assert (len(init["unseal_keys_b64"]), init["unseal_threshold"]) == (3, 2)
     ansible.secrets += [init["root_token"], *init["unseal_keys_b64"]]
-    again = ansible.run(
+    rerun = ansible.run(
         [
             task("vault_operator_init", check=True, **options),
             task("vault_operator_init", **options),
-            task("vault_unseal", **_at(fresh), key_shares=init["unseal_keys_b64"]),
+            task("vault_unseal", **_connection_options(fresh), key_shares=init["unseal_keys_b64"]),
         ]
     )
-    assert _changed(again) == [False, False, True]
+    assert _changed(rerun) == [False, False, True]
     assert file.read_bytes() == before
     fresh.wait_active()
     assert fresh.nodes[0].request("GET", "auth/token/lookup-self", token=init["root_token"]).status_code == 200
@@ -194,24 +202,24 @@ def test_init_writes_the_keys_to_a_file(ansible: Ansible, fresh: VaultCluster, t
 
 @pytest.mark.both
 def test_init_returns_the_keys_with_no_log_and_they_unseal(ansible: Ansible, fresh: VaultCluster) -> None:
-    at = _at(fresh)
-    runs = four_runs("vault_operator_init", no_log=True, key_threshold=2, **at)
-    created, again = ansible.run_by_playbook(runs)[1:4:2]
-    assert (created["changed"], again["changed"]) == (True, False)
-    assert "init" not in again
+    connection = _connection_options(fresh)
+    runs = four_runs("vault_operator_init", no_log=True, key_threshold=2, **connection)
+    created, rerun = ansible.run_by_playbook(runs)[1:4:2]
+    assert (created["changed"], rerun["changed"]) == (True, False)
+    assert "init" not in rerun
     keys = created["init"]["unseal_keys_b64"]
-    wrong = base64.b64encode(os.urandom(33)).decode()
+    wrong_share = base64.b64encode(os.urandom(33)).decode()
     results = ansible.run(
         [
             task("vault_unseal", check=True, key_shares=keys),
             task("vault_unseal", key_shares=keys[:1]),
             task("vault_unseal", key_shares=keys[:1]),
-            task("vault_unseal", key_shares=[wrong]),
+            task("vault_unseal", key_shares=[wrong_share]),
             task("vault_unseal", key_shares=keys[:1]),
             task("vault_unseal", key_shares=keys[1:2], reset=True),
             *four_runs("vault_unseal", key_shares=keys[:2]),
         ],
-        **at,
+        **connection,
     )
     assert (results[0]["changed"], results[0]["sealed"], results[0]["progress"]) == (True, True, 0)
     assert (results[1]["changed"], results[1]["sealed"], results[1]["progress"]) == (True, True, 1)
@@ -239,7 +247,7 @@ def test_takes_snapshots_to_a_file_and_to_a_folder(
             *four_runs("vault_raft_snapshot_info", path=str(file)),
             *four_runs("vault_raft_snapshot_find", path=str(folder)),
         ],
-        **_at(cluster, standby),
+        **_connection_options(cluster, standby),
         auth_method="approle",
         role_id=role.role_id,
         secret_id=role.secret_id,
@@ -250,13 +258,13 @@ def test_takes_snapshots_to_a_file_and_to_a_folder(
     assert [name[:9] for name in names] == ["shared-20"] * 2
     assert names[1] == f"{names[0]}.json"
     assert results[5]["path"] == results[7]["path"] == str(folder / names[0])
-    taken, first, info, found = results[8], results[1], results[9], results[13]
-    assert taken["sha256"] == info["sha256"] == verify_file(file).sha256 != first["sha256"]
+    snapshot, first, info, found = results[8], results[1], results[9], results[13]
+    assert snapshot["sha256"] == info["sha256"] == verify_file(file).sha256 != first["sha256"]
     assert found["sha256"] == results[5]["sha256"]
     assert found["rejected"] == []
-    assert taken["cluster_id"] == cluster.nodes[0].request("GET", "sys/health").json()["cluster_id"]
+    assert snapshot["cluster_id"] == cluster.nodes[0].request("GET", "sys/health").json()["cluster_id"]
     assert info["manifest"]["node"] == cluster.leader().address
-    assert taken["key_counts"]["logical"] > 5
+    assert snapshot["key_counts"]["logical"] > 5
     assert {path.stat().st_mode & 0o777 for path in (file, *folder.iterdir())} == {0o600}
 
 
@@ -264,30 +272,30 @@ def test_takes_snapshots_to_a_file_and_to_a_folder(
 def test_generates_and_revokes_root_tokens(ansible: Ansible, cluster: VaultCluster) -> None:
     # The first node of an inventory can be a standby.
     standby = next(node for node in cluster.nodes if node is not cluster.leader())
-    at, keys = _at(cluster, standby), cluster.keys[: cluster.threshold]
+    connection, keys = _connection_options(cluster, standby), cluster.keys[: cluster.threshold]
     ansible.secrets += cluster.keys
-    refused, few, wrong, *made = ansible.run_by_playbook(
+    refused, too_few_shares, wrong_shares, *results = ansible.run_by_playbook(
         [
             task("vault_generate_root", key_shares=keys),
             task("vault_generate_root", no_log=True, key_shares=keys[:1]),
             task("vault_generate_root", no_log=True, key_shares=["ab" * 33, "cd" * 33]),
             *four_runs("vault_generate_root", no_log=True, key_shares=keys),
         ],
-        **at,
+        **connection,
     )
-    assert [result["error_type"] for result in (refused, few, wrong)] == ["VaultConfigError"] * 3
+    assert [result["error_type"] for result in (refused, too_few_shares, wrong_shares)] == ["VaultConfigError"] * 3
     assert "no_log" in refused["msg"]
-    assert "2 key shares are required" in few["msg"]
-    assert "refused key share 2 of 2" in wrong["msg"]
-    assert _changed(made) == [True] * 4
-    assert [result.get("token") is None for result in made] == [True, False, True, False]
-    tokens = [made[1]["token"], made[3]["token"]]
+    assert "2 key shares are required" in too_few_shares["msg"]
+    assert "refused key share 2 of 2" in wrong_shares["msg"]
+    assert _changed(results) == [True] * 4
+    assert [result.get("token") is None for result in results] == [True, False, True, False]
+    tokens = [results[1]["token"], results[3]["token"]]
     assert tokens[0] != tokens[1]
     for token in tokens:
         looked_up = cluster.leader().request("GET", "auth/token/lookup-self", token=token).json()
         assert looked_up["data"]["policies"] == ["root"]
     revoked = ansible.run(
-        [*four_runs("vault_token_revoke", token=tokens[0]), task("vault_token_revoke", token=tokens[1])], **at
+        [*four_runs("vault_token_revoke", token=tokens[0]), task("vault_token_revoke", token=tokens[1])], **connection
     )
     assert _changed(revoked) == [True, True, False, False, True]
     for token in tokens:
@@ -299,18 +307,18 @@ def test_generates_and_revokes_root_tokens(ansible: Ansible, cluster: VaultClust
 def test_cancels_an_existing_attempt_only_on_request(ansible: Ansible, cluster: VaultCluster) -> None:
     leader, keys = cluster.leader(), cluster.keys[: cluster.threshold]
     attempt = leader.request("PUT", "sys/generate-root/attempt", json={}).json()
-    left, taken = ansible.run(
+    refusal, replacement = ansible.run(
         [
             task("vault_generate_root", no_log=True, key_shares=keys),
             task("vault_generate_root", no_log=True, key_shares=keys, cancel_existing=True),
         ],
-        **_at(cluster, leader),
+        **_connection_options(cluster, leader),
     )
     assert attempt["started"] is True
-    assert left["error_type"] == "VaultApiError"
-    assert "another attempt is in progress" in left["msg"]
-    assert taken["changed"] is True
-    assert leader.request("POST", "auth/token/revoke-self", token=taken["token"]).status_code == 204
+    assert refusal["error_type"] == "VaultApiError"
+    assert "another attempt is in progress" in refusal["msg"]
+    assert replacement["changed"] is True
+    assert leader.request("POST", "auth/token/revoke-self", token=replacement["token"]).status_code == 204
 
 
 def test_reads_secrets_and_revokes_their_leases(
@@ -322,7 +330,7 @@ def test_reads_secrets_and_revokes_their_leases(
     token = cluster.client().auth.token.create(policies=["recovery-verify"])["auth"]["client_token"]
     ansible.secrets += seeded.value.values()
     before = _roles(lab)
-    proven, unproven, refused, shown, everywhere = ansible.run_by_playbook(
+    readable, unreadable, refused, with_values, all_nodes = ansible.run_by_playbook(
         [
             task("vault_secret_info", path=paths, check=True),
             task("vault_secret_info", path=[*paths, *bad]),
@@ -330,26 +338,28 @@ def test_reads_secrets_and_revokes_their_leases(
             task("vault_secret_info", path=paths[:2], values=True, no_log=True),
             task("vault_secret_info", path=paths[:2], nodes=cluster.addresses, wait_timeout=30),
         ],
-        **{**_at(cluster), "token": token},
+        **{**_connection_options(cluster), "token": token},
     )
-    for result in (proven, unproven):
+    for result in (readable, unreadable):
         kv2, kv1, dynamic = result["secrets"][:3]
         assert (kv2["kind"], kv2["fields"], kv2["version"], kv2["values"]) == ("kv2", ["value"], 1, None)
         assert (kv1["kind"], kv1["fields"], kv1["values"]) == ("kv1", ["value"], None)
         assert (dynamic["kind"], dynamic["fields"]) == ("dynamic", ["password", "username"])
         assert (dynamic["lease_duration"], dynamic["lease_revoked"]) == (3600, True)
         revoked = {"lease_id": dynamic["lease_id"]}
-        answer = cluster.leader().request("PUT", "sys/leases/lookup", token=cluster.root_token, json=revoked)
-        assert answer.status_code == 400, answer.text
-    assert (proven["readable"], unproven["readable"]) == (True, False)
-    missing, forbidden, nowhere = unproven["secrets"][3:]
-    assert [one["readable"] for one in (missing, forbidden, nowhere)] == [False] * 3
+        response = cluster.leader().request("PUT", "sys/leases/lookup", token=cluster.root_token, json=revoked)
+        assert response.status_code == 400, response.text
+    assert (readable["readable"], unreadable["readable"]) == (True, False)
+    missing, forbidden, no_mount = unreadable["secrets"][3:]
+    assert [secret["readable"] for secret in (missing, forbidden, no_mount)] == [False] * 3
     assert "The secret secret/dr/missing does not exist at" in missing["problem"]
     assert "permission denied" in forbidden["problem"]
-    assert nowhere["problem"]
+    assert no_mount["problem"]
     assert refused["error_type"] == "VaultConfigError"
-    assert [one["values"] for one in shown["secrets"]] == [seeded.value] * 2
-    assert [one["node"] for one in everywhere["secrets"]] == [url for url in cluster.addresses for _unused in range(2)]
+    assert [secret["values"] for secret in with_values["secrets"]] == [seeded.value] * 2
+    assert [secret["node"] for secret in all_nodes["secrets"]] == [
+        url for url in cluster.addresses for _unused in range(2)
+    ]
     wait_for("the roles of the leases are dropped", lambda: _roles(lab) <= before)
 
 

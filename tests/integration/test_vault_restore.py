@@ -48,27 +48,27 @@ def _client(cluster: VaultCluster) -> VaultClient:
     return VaultClient(Connection(node.address, ca_cert=str(cluster.ca_file)), cluster.root_token)
 
 
-def _mark(cluster: VaultCluster, marker: str) -> None:
+def _write_marker(cluster: VaultCluster, marker: str) -> None:
     cluster.client().secrets.kv.v1.create_or_update_secret("marker", secret={"value": marker}, mount_point="kv1")
 
 
-def _marker(cluster: VaultCluster, token: str = "") -> str:
-    answer = cluster.nodes[0].request("GET", "kv1/marker", token=token or cluster.root_token)
-    return str(answer.json()["data"]["value"])
+def _read_marker(cluster: VaultCluster, token: str = "") -> str:
+    response = cluster.nodes[0].request("GET", "kv1/marker", token=token or cluster.root_token)
+    return str(response.json()["data"]["value"])
 
 
-def _reloads(cluster: VaultCluster) -> int:
+def _count_reloads(cluster: VaultCluster) -> int:
     """Return how often the node has logged that it reloaded its state from a snapshot."""
     return cluster.nodes[0].log_file.read_text().count("running post snapshot restore invalidations")
 
 
 @contextmanager
-def _applications(cluster: VaultCluster) -> Iterator[None]:
+def _simulate_client_writes(cluster: VaultCluster) -> Iterator[None]:
     """Write continuously, as the clients of a real cluster do, to advance the Raft index."""
-    ended = threading.Event()
+    stop_event = threading.Event()
 
     def write() -> None:
-        while not ended.is_set():
+        while not stop_event.is_set():
             cluster.nodes[0].request("PUT", "kv1/noise", token=cluster.root_token, json={"value": "x"}, timeout=60)
 
     with ThreadPoolExecutor() as pool:
@@ -76,7 +76,7 @@ def _applications(cluster: VaultCluster) -> Iterator[None]:
         try:
             yield
         finally:
-            ended.set()
+            stop_event.set()
     for writer in writers:
         writer.result()
 
@@ -84,9 +84,9 @@ def _applications(cluster: VaultCluster) -> Iterator[None]:
 @pytest.fixture
 def snapshot(origin: VaultCluster, tmp_path: Path) -> Path:
     """A snapshot of the origin, whose marker was `saved` and is `newer` now."""
-    _mark(origin, "saved")
+    _write_marker(origin, "saved")
     path = download.take(_client(origin), tmp_path / "origin.snap", 60).path
-    _mark(origin, "newer")
+    _write_marker(origin, "newer")
     return path
 
 
@@ -96,7 +96,7 @@ def test_check_mode_and_invalid_input_restore_nothing(
     damaged = tmp_path / "damaged.snap"
     damaged.write_bytes(snapshot.read_bytes()[:-1])
     before = origin.nodes[0].request("GET", "sys/leader").json()["raft_applied_index"]
-    checked, *refused = ansible.run(
+    check_run, *refused = ansible.run(
         [
             task("vault_raft_restore", check=True, path=str(snapshot)),
             task("vault_raft_restore", path=str(damaged)),
@@ -107,25 +107,25 @@ def test_check_mode_and_invalid_input_restore_nothing(
         ],
         **_as_root(origin),
     )
-    assert checked["changed"] is True
-    assert checked["leader"] == origin.nodes[0].address
+    assert check_run["changed"] is True
+    assert check_run["leader"] == origin.nodes[0].address
     types = ["SnapshotCorruptError"] * 2 + ["FileError"] * 2 + ["VaultUnreachableError"]
     assert [result["error_type"] for result in refused] == types
     for result, name in zip(refused, (damaged, damaged, tmp_path / "missing.snap", tmp_path), strict=False):
         assert str(name) in result["msg"]
     assert "does not have 2 Raft peers after 1 s: it has 1" in refused[-1]["msg"]
-    assert _marker(origin) == "newer"
+    assert _read_marker(origin) == "newer"
     assert origin.nodes[0].request("GET", "sys/leader").json()["raft_applied_index"] == before
 
 
 def test_manifest_of_another_snapshot_is_detected(origin: VaultCluster, snapshot: Path) -> None:
-    kept = snapshot.with_name("kept.snap")
-    snapshot.rename(kept)
+    original = snapshot.with_name("kept.snap")
+    snapshot.rename(original)
     later = download.take(_client(origin), snapshot, 60).path
-    kept.replace(later)
+    original.replace(later)
     with pytest.raises(errors.SnapshotMismatchError, match="One of the files was replaced"):
         restore.restore(_client(origin), later, False, 60, 60)
-    assert _marker(origin) == "newer"
+    assert _read_marker(origin) == "newer"
 
 
 def test_restore_is_applied_when_the_module_returns(ansible: Ansible, origin: VaultCluster, snapshot: Path) -> None:
@@ -134,28 +134,28 @@ def test_restore_is_applied_when_the_module_returns(ansible: Ansible, origin: Va
     )
     assert (result["changed"], result["sealed"], result["leader"]) == (True, False, origin.nodes[0].address)
     assert sorted(result["seconds"]) == ["nodes", "peers", "reload", "upload", "verify"]
-    assert _marker(origin) == "saved"
-    with _applications(origin):
+    assert _read_marker(origin) == "saved"
+    with _simulate_client_writes(origin):
         for round_number in range(2):
-            _mark(origin, f"newer-{round_number}")
-            before = _reloads(origin)
+            _write_marker(origin, f"newer-{round_number}")
+            before = _count_reloads(origin)
             assert restore.restore(_client(origin), snapshot, False, 60, 60).sealed is False
             # Check immediately. Reading a secret would implicitly wait until Vault has reloaded.
-            assert _reloads(origin) == before + 1
-            assert _marker(origin) == "saved"
+            assert _count_reloads(origin) == before + 1
+            assert _read_marker(origin) == "saved"
 
 
 def test_another_cluster_needs_force_and_then_the_keys_of_the_origin(
     ansible: Ansible, origin: VaultCluster, other: VaultCluster, snapshot: Path
 ) -> None:
-    _mark(other, "others")
+    _write_marker(other, "others")
     ansible.secrets += [*origin.keys, *other.keys, origin.root_token]
     target: dict[str, Any] = {"url": other.nodes[0].address, "ca_cert": str(other.ca_file)}
     (refused,) = ansible.run([task("vault_raft_restore", path=str(snapshot))], **_as_root(other))
     assert refused["error_type"] == "VaultApiError"
     assert other.nodes[0].address in refused["msg"]
     assert "set force" in refused["msg"]
-    assert _marker(other) == "others"
+    assert _read_marker(other) == "others"
     forced, wrong_keys, unsealed = ansible.run(
         [
             task("vault_raft_restore", path=str(snapshot), force=True, token=other.root_token),
@@ -168,5 +168,5 @@ def test_another_cluster_needs_force_and_then_the_keys_of_the_origin(
     assert wrong_keys["error_type"] == "VaultConfigError"
     assert unsealed["sealed"] is False
     other.wait_active()
-    assert _marker(other, origin.root_token) == "saved"
+    assert _read_marker(other, origin.root_token) == "saved"
     assert other.nodes[0].request("GET", "kv1/marker", token=other.root_token).status_code == 403

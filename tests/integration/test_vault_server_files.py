@@ -35,7 +35,7 @@ TEXTS = {
 }
 
 
-def rendered(folder: Path, template: str, **variables: Any) -> str:
+def render_template(folder: Path, template: str, **variables: Any) -> str:
     """Render a template of the role with the role's defaults, on a host of the group `vault`."""
     folder.mkdir(exist_ok=True)
     play = {
@@ -56,21 +56,21 @@ def rendered(folder: Path, template: str, **variables: Any) -> str:
     inventory = folder / "inventory.json"
     host = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
     inventory.write_text(json.dumps({"vault": {"hosts": {"vault-1": host}}}))
-    done = Playbook(variables, folder / "run", inventory, name=str(folder / "play.json")).run()
-    assert done.rc == 0, done.output
+    result = Playbook(variables, folder / "run", inventory, name=str(folder / "play.json")).run()
+    assert result.rc == 0, result.output
     return (folder / "rendered").read_bytes().decode()
 
 
 def test_systemd_reads_every_value_unchanged(tmp_path: Path) -> None:
-    given = {**TEXTS, "STRUCTURE": JSON_KEY, "NUMBER": 8}
+    variables = {**TEXTS, "STRUCTURE": JSON_KEY, "NUMBER": 8}
     files = {
-        "vault.env": rendered(
-            tmp_path / "role", "vault.env.j2", vault_api_addr="https://v:8200", vault_server_environment=given
+        "vault.env": render_template(
+            tmp_path / "role", "vault.env.j2", vault_api_addr="https://v:8200", vault_server_environment=variables
         ),
         "custodes.env": environment_file(TEXTS),
     }
     program = "import json, os; print(json.dumps(dict(os.environ)))"
-    found = {}
+    environments = {}
     folder = tmp_path / "files"
     folder.mkdir()
     with Hosts(tmp_path / "hosts", ["vault-1"], {folder: "/srv/files"}) as hosts:
@@ -78,18 +78,18 @@ def test_systemd_reads_every_value_unchanged(tmp_path: Path) -> None:
             (folder / name).write_bytes(content.encode())
             file = f"--property=EnvironmentFile=/srv/files/{name}"
             command = ["systemd-run", "--quiet", "--collect", "--wait", "--pipe", file, "python3", "-c", program]
-            found[name] = json.loads(hosts.run("vault-1", *command))
-    for name, environment in found.items():
-        assert {one: environment.get(one) for one in TEXTS} == TEXTS, name
-    assert json.loads(found["vault.env"]["STRUCTURE"]) == JSON_KEY
-    assert found["vault.env"]["NUMBER"] == "8"
+            environments[name] = json.loads(hosts.run("vault-1", *command))
+    for name, environment in environments.items():
+        assert {key: environment.get(key) for key in TEXTS} == TEXTS, name
+    assert json.loads(environments["vault.env"]["STRUCTURE"]) == JSON_KEY
+    assert environments["vault.env"]["NUMBER"] == "8"
 
 
 def test_vault_starts_on_an_ipv6_address(lab: Lab, tmp_path: Path) -> None:
     cluster = VaultCluster(tmp_path / "vault", lab.authority, nodes=1, name="rendered")
     [node] = cluster.nodes
     cert_file, key_file = lab.authority.issue("rendered", ["::1"])
-    config = rendered(
+    config = render_template(
         tmp_path / "role",
         "vault.hcl.j2",
         vault_api_addr=f"https://[::1]:{node.port}",
@@ -117,7 +117,7 @@ def test_vault_starts_on_an_ipv6_address(lab: Lab, tmp_path: Path) -> None:
 
 
 def test_listener_matches_the_node_address(tmp_path: Path) -> None:
-    config = rendered(tmp_path / "role", "vault.hcl.j2", vault_api_addr="https://[2001:db8::1]:8200")
+    config = render_template(tmp_path / "role", "vault.hcl.j2", vault_api_addr="https://[2001:db8::1]:8200")
     assert re.findall(r'address +=\s+"(.+)"', config) == ["[::]:8200", "[::]:8201"]
     # Vault's default of 30s would abort the restore of a large snapshot.
     assert 'http_read_timeout = "15m"' in config

@@ -20,7 +20,7 @@ import yaml
 from lab.playbook import FORKED_MODULES, Finished, Playbook
 
 PROGRAM = "#!/bin/sh\necho Vault v9.9.9\n"
-PLANTED = "#!/bin/sh\ntouch {marker}\n"
+PLANTED_PROGRAM = "#!/bin/sh\ntouch {marker}\n"
 
 as_root = pytest.mark.skipif(os.geteuid() != 0, reason="installs as root, below folders of root")
 
@@ -42,10 +42,10 @@ def binary(tmp_path: Path) -> Path:
 @pytest.fixture
 def archive(tmp_path: Path) -> Path:
     file = tmp_path / "vault.tar.gz"
-    with tarfile.open(file, "w:gz") as made:
+    with tarfile.open(file, "w:gz") as tar:
         entry = tarfile.TarInfo("vault")
         entry.size, entry.mode = len(PROGRAM), 0o755
-        made.addfile(entry, io.BytesIO(PROGRAM.encode()))
+        tar.addfile(entry, io.BytesIO(PROGRAM.encode()))
     return file
 
 
@@ -66,7 +66,7 @@ def install(tmp_path: Path, releases: Path, file: Path, *arguments: str) -> Fini
     return Playbook(variables, tmp_path / "run", None, str(playbook), FORKED_MODULES).run(*arguments)
 
 
-def installed(releases: Path, file: Path) -> Path:
+def release_path(releases: Path, file: Path) -> Path:
     return releases / hashlib.sha256(file.read_bytes()).hexdigest()[:12] / "vault"
 
 
@@ -77,7 +77,7 @@ def test_a_release_is_installed_once_and_a_planted_program_is_replaced_before_it
 ) -> None:
     file: Path = request.getfixturevalue(kind)
     releases, link, marker = root_only / "releases", tmp_path / "link", tmp_path / "planted-program-ran"
-    release = installed(releases, file)
+    release = release_path(releases, file)
     assert install(tmp_path, releases, file, "--check").rc == 0
     assert not releases.exists()
     # Simulate a host with an earlier version, where the link points to a release in another folder.
@@ -86,7 +86,7 @@ def test_a_release_is_installed_once_and_a_planted_program_is_replaced_before_it
     assert (first.rc, link.readlink(), release.read_text()) == (0, release, PROGRAM), first.output
     second = install(tmp_path, releases, file)
     assert (second.rc, "changed=0 " in second.output) == (0, True), second.output
-    release.write_text(PLANTED.format(marker=marker))
+    release.write_text(PLANTED_PROGRAM.format(marker=marker))
     link.unlink()
     link.symlink_to(tmp_path / "another-release")
     third = install(tmp_path, releases, file)
@@ -96,7 +96,7 @@ def test_a_release_is_installed_once_and_a_planted_program_is_replaced_before_it
 
 @as_root
 def test_release_owned_by_another_user_is_refused(tmp_path: Path, root_only: Path, binary: Path) -> None:
-    release = installed(root_only, binary)
+    release = release_path(root_only, binary)
     release.parent.mkdir()
     release.write_text(PROGRAM)
     os.chown(release.parent, 12345, 12345)

@@ -42,8 +42,10 @@ def play(hosts: str, **keywords: Any) -> dict[str, Any]:
         {"ansible.builtin.include_role": {"name": "custodes.security_dr.vault_server", "tasks_from": step}}
         for step in ("preflight", "service", "verify")
     ]
-    refused = {"ansible.builtin.debug": {"msg": "REFUSED {{ inventory_hostname }}: {{ ansible_failed_result.msg }}"}}
-    block = {"when": "inventory_hostname in groups['vault']", "block": steps, "rescue": [refused]}
+    report_refusal = {
+        "ansible.builtin.debug": {"msg": "REFUSED {{ inventory_hostname }}: {{ ansible_failed_result.msg }}"}
+    }
+    block = {"when": "inventory_hostname in groups['vault']", "block": steps, "rescue": [report_refusal]}
     return {"hosts": hosts, "gather_facts": False, "tasks": [block], **keywords}
 
 
@@ -59,10 +61,10 @@ def nodes(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator
     for (name, host), node in zip(inventory["vault"]["hosts"].items(), cluster.nodes, strict=True):
         folder = tmp_path / name
         folder.mkdir()
-        orders = {verb: cluster.command(node, verb) for verb in ("stop", "start")}
+        commands = {verb: cluster.command(node, verb) for verb in ("stop", "start")}
         host["ansible_python_interpreter"] = str(folder / "python")
         for file, text in (
-            ("systemctl", SYSTEMCTL.format(**orders)),
+            ("systemctl", SYSTEMCTL.format(**commands)),
             ("python", PYTHON.format(folder=folder, python=sys.executable)),
         ):
             (folder / file).write_text(text)
@@ -96,19 +98,19 @@ def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
         file = tmp_path / "plays.json"
         file.write_text(json.dumps(plays))
         environment = {**FORKED_VAULT_MODULES, **CONFIGURATION}
-        done = Playbook(variables, tmp_path / "run", inventory, str(file), environment).run("--limit", limit)
-        assert done.rc == 0, done.output
+        result = Playbook(variables, tmp_path / "run", inventory, str(file), environment).run("--limit", limit)
+        assert result.rc == 0, result.output
         # Ansible quotes messages in its output.
-        return done.words.replace("''", "'")
+        return result.words.replace("''", "'")
 
-    words = run(play("vault"), play("vault", strategy="{{ pinned }}"))
+    output = run(play("vault"), play("vault", strategy="{{ pinned }}"))
     assert restarts == []
     for strategy, name in product(("free", "host_pinned"), ("vault-1", "vault-2", "vault-3")):
-        assert f"REFUSED {name}: Cannot run on 3 hosts with the strategy '{strategy}'" in words
+        assert f"REFUSED {name}: Cannot run on 3 hosts with the strategy '{strategy}'" in output
 
     # Run a batch of one host, then a batch that starts with a host that does not use the role.
-    words = run(play("vault-1:a:vault", strategy="linear", serial=[1, 3], any_errors_fatal=True))
-    assert "REFUSED" not in words
+    output = run(play("vault-1:a:vault", strategy="linear", serial=[1, 3], any_errors_fatal=True))
+    assert "REFUSED" not in output
     assert sorted(name for name, _own, _others in restarts) == ["vault-1", "vault-2", "vault-3"]
     # Each node was a standby when it restarted, and all other nodes were available.
     assert [(own, others) for _name, own, others in restarts] == [(429, {200, 429})] * 3
@@ -118,6 +120,6 @@ def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
     cluster.nodes[0].data.mkdir()
     cluster.nodes[0].start()
     restarts.clear()
-    words = run(play("vault"), limit="vault-1")
-    assert "vault-1 is not initialized" in words
+    output = run(play("vault"), limit="vault-1")
+    assert "vault-1 is not initialized" in output
     assert restarts == [("vault-1", 501, {None})]

@@ -25,7 +25,7 @@ from lab.receiver import Receiver
 ROOT = Path(__file__).resolve().parents[2]
 RULES = ROOT / "roles" / "monitoring_rules" / "files" / "monitoring-health.rules.yml"
 DASHBOARD = ROOT / "roles" / "monitoring_rules" / "files" / "security-infrastructure.json"
-PATIENCE = 3
+GRACE_PERIOD_SECONDS = 3
 
 
 class Site(NamedTuple):
@@ -36,19 +36,19 @@ class Site(NamedTuple):
 
     def check(self) -> dict[str, Any]:
         """Run the agent once, like its service."""
-        done = subprocess.run(self.command, capture_output=True, text=True, check=False)
-        assert done.returncode == 0, done.stdout + done.stderr
-        report: dict[str, Any] = json.loads(done.stdout)
+        result = subprocess.run(self.command, capture_output=True, text=True, check=False)
+        assert result.returncode == 0, result.stdout + result.stderr
+        report: dict[str, Any] = json.loads(result.stdout)
         return report
 
     def events(self) -> list[tuple[str, str]]:
         """Return the state and the subject of each event that arrived at the webhook."""
         arrived = self.receiver.arrived("emergency")
-        return [(event["state"], event["subject"]) for one in arrived for event in one.body["events"]]
+        return [(event["state"], event["subject"]) for request in arrived for event in request.body["events"]]
 
     def until(self, expected: tuple[str, str], seconds: float) -> float:
         """Run the agent every second until this event arrives, and return the duration."""
-        began = time.monotonic()
+        start_time = time.monotonic()
 
         def arrived() -> bool:
             self.check()
@@ -56,7 +56,7 @@ class Site(NamedTuple):
             return expected in self.events()
 
         wait_for(f"{expected} at the webhook, which has {self.events()}", arrived, seconds)
-        return time.monotonic() - began
+        return time.monotonic() - start_time
 
 
 @pytest.fixture
@@ -69,14 +69,14 @@ def site(tmp_path: Path) -> Iterator[Site]:
         )
         agent, config = tmp_path / "custodes", tmp_path / "watchdog.json"
         zipapp.write(agent, zipapp.build(sys.executable))
-        given = {
+        settings = {
             "state_directory": str(tmp_path / "state"),
             "prometheus": [{"name": "primary", "url": prometheus.url}],
             "alertmanager": [{"name": "main", "url": alertmanager.url}],
-            "grace_period": PATIENCE,
+            "grace_period": GRACE_PERIOD_SECONDS,
             "delivery": {"destinations": [{"name": "emergency", "url": f"{receiver.http}/emergency"}]},
         }
-        config.write_text(json.dumps(given))
+        config.write_text(json.dumps(settings))
         config.chmod(0o600)
         (tmp_path / "state").mkdir(mode=0o700)
         command = [str(agent), "watchdog", "--run", "--json", "--config", str(config)]
@@ -118,10 +118,10 @@ def test_notifies_the_webhook_of_failures_silences_and_recoveries(site: Site) ->
 
 def test_dashboard_has_valid_prometheus_expressions(tmp_path: Path) -> None:
     panels = json.loads(DASHBOARD.read_text())["panels"]
-    found = [target["expr"].replace("$cluster", ".*") for panel in panels for target in panel.get("targets", [])]
-    rules = [{"record": f"panel:{number}", "expr": expression} for number, expression in enumerate(found)]
+    expressions = [target["expr"].replace("$cluster", ".*") for panel in panels for target in panel.get("targets", [])]
+    rules = [{"record": f"panel:{number}", "expr": expression} for number, expression in enumerate(expressions)]
     file = tmp_path / "dashboard.rules.yml"
     file.write_text(json.dumps({"groups": [{"name": "dashboard", "rules": rules}]}))
     command = [str(debian_program("prometheus", "promtool")), "check", "rules", str(file)]
-    done = subprocess.run(command, capture_output=True, text=True, check=False)
-    assert done.returncode == 0, done.stdout + done.stderr
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr

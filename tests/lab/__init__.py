@@ -15,8 +15,8 @@ if TYPE_CHECKING:
 __all__ = ["Lab", "LabError"]
 
 # No proxy reaches this machine's loopback interface. Downloads of packages still use the proxy.
-_direct = [os.environ.get("no_proxy") or os.environ.get("NO_PROXY"), "localhost", "127.0.0.1"]
-os.environ["no_proxy"] = os.environ["NO_PROXY"] = ",".join(filter(None, _direct))
+_no_proxy_hosts = [os.environ.get("no_proxy") or os.environ.get("NO_PROXY"), "localhost", "127.0.0.1"]
+os.environ["no_proxy"] = os.environ["NO_PROXY"] = ",".join(filter(None, _no_proxy_hosts))
 
 
 def __getattr__(name: str) -> Any:

@@ -41,10 +41,10 @@ Ctrl-C stops everything and removes {lab.folder}
 
 
 def _up() -> None:
-    ended = threading.Event()
+    stop_event = threading.Event()
 
-    def end(_number: int, _frame: FrameType | None) -> None:
-        ended.set()
+    def handle_signal(_number: int, _frame: FrameType | None) -> None:
+        stop_event.set()
 
     with Lab() as lab:
         lab.moto.create_bucket(_BUCKET, versioned=True)
@@ -52,9 +52,9 @@ def _up() -> None:
         cluster.initialize()
         seeded = seed(cluster, lab)
         for number in (signal.SIGINT, signal.SIGTERM):
-            signal.signal(number, end)
+            signal.signal(number, handle_signal)
         print(_describe(lab, cluster, seeded), flush=True)
-        ended.wait()
+        stop_event.wait()
         print("stopping", flush=True)
 
 

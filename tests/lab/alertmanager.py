@@ -20,7 +20,7 @@ PACKAGE = "prometheus-alertmanager"
 
 # Debian's Alertmanager reads its template only from /usr/share. If the package is unpacked but not installed, this
 # command mounts the template there, for this process only.
-_SHARED = 'mount -t overlay overlay -o "lowerdir=$1:/usr/share" /usr/share && shift && exec "$@"'
+_MOUNT_TEMPLATE_SCRIPT = 'mount -t overlay overlay -o "lowerdir=$1:/usr/share" /usr/share && shift && exec "$@"'
 
 
 class Alertmanager(Server):
@@ -75,4 +75,4 @@ def _with_template(program: Path) -> list[str]:
     if Path("/usr/share/prometheus/alertmanager/default.tmpl").exists():
         return []
     user = [] if os.geteuid() == 0 else ["--map-root-user"]
-    return ["unshare", *user, "--mount", "sh", "-c", _SHARED, "sh", str(program.parents[1] / "share")]
+    return ["unshare", *user, "--mount", "sh", "-c", _MOUNT_TEMPLATE_SCRIPT, "sh", str(program.parents[1] / "share")]

@@ -112,17 +112,17 @@ class Entries:
     seed: int = 1
 
     def __iter__(self) -> Iterator[Entry]:
-        dice = random.Random(self.seed)  # noqa: S311
-        yield "core/keyring", dice.getrandbits(8 * 300).to_bytes(300, "little")
-        left, number = self.size, 0
-        while left > 0:
-            length = min(left, dice.randint(self.smallest, self.largest))
+        rng = random.Random(self.seed)  # noqa: S311
+        yield "core/keyring", rng.getrandbits(8 * 300).to_bytes(300, "little")
+        remaining, number = self.size, 0
+        while remaining > 0:
+            length = min(remaining, rng.randint(self.smallest, self.largest))
             plain = int(length * self.compressible)
-            start = dice.randrange(len(_POOL) - length)
+            start = rng.randrange(len(_POOL) - length)
             value = _POOL[start : start + length - plain] + b"=" * plain
             mount = ("logical/3f0a8c1e-77c9", "sys/token/id", "sys/expire/id", "auth/9bd0c2aa-1e5f")[number % 4]
             yield f"{mount}/{number:012d}", value
-            left -= length
+            remaining -= length
             number += 1
 
 
@@ -149,8 +149,8 @@ def meta_json(size: int, **fields: Any) -> bytes:
         "Size": size,
     }
     meta.update(fields)
-    left_out = [name for name, value in fields.items() if value is None]
-    return json.dumps({name: value for name, value in meta.items() if name not in left_out}).encode() + b"\n"
+    omitted = [name for name, value in fields.items() if value is None]
+    return json.dumps({name: value for name, value in meta.items() if name not in omitted}).encode() + b"\n"
 
 
 def members(state: bytes | None = None, meta: bytes | None = None) -> list[Member]:
@@ -174,8 +174,8 @@ def tar(parts: Iterable[Member], end: bytes = END_OF_TAR) -> bytes:
 
 def gzip(data: bytes, level: int = 6) -> bytes:
     """Compress data to one gzip member. The result is reproducible."""
-    packer = zlib.compressobj(level, zlib.DEFLATED, GZIP)
-    return packer.compress(data) + packer.flush()
+    compressor = zlib.compressobj(level, zlib.DEFLATED, GZIP)
+    return compressor.compress(data) + compressor.flush()
 
 
 def archive(parts: Iterable[Member] | None = None, end: bytes = END_OF_TAR) -> bytes:
@@ -211,9 +211,9 @@ def write_archive(
         member("SHA256SUMS", sums(meta_json=meta_data) + f"{state_hash.hexdigest()}  state.bin\n".encode()),
         member("SHA256SUMS.sealed", SEALED),
     ]
-    packer = zlib.compressobj(level, zlib.DEFLATED, GZIP)
+    compressor = zlib.compressobj(level, zlib.DEFLATED, GZIP)
     with Path(path).open("wb") as file:
         for part in edit(parts):
             for block in part.blocks():
-                file.write(packer.compress(block))
-        file.write(packer.compress(end) + packer.flush())
+                file.write(compressor.compress(block))
+        file.write(compressor.compress(end) + compressor.flush())

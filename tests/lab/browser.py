@@ -27,15 +27,15 @@ INSTALL = "apt-get install --yes --no-install-recommends chromium"
 
 def chromium() -> str:
     """Return the path of Chromium. As root, install it from Debian if it is missing. Raises LabError."""
-    found = next(filter(None, map(shutil.which, NAMES)), None)
-    if found is None and os.geteuid() == 0 and shutil.which("apt-get"):
+    path = next(filter(None, map(shutil.which, NAMES)), None)
+    if path is None and os.geteuid() == 0 and shutil.which("apt-get"):
         environment = {**os.environ, "DEBIAN_FRONTEND": "noninteractive"}
         for command in ("apt-get update -qq", INSTALL):
             subprocess.run(command.split(), env=environment, capture_output=True, check=False, timeout=600)
-        found = shutil.which("chromium")
-    if found is None:
+        path = shutil.which("chromium")
+    if path is None:
         raise LabError(f"Cannot find Chromium. On Debian or Ubuntu, run as root: {INSTALL}")
-    return found
+    return path
 
 
 class Browser:
@@ -48,16 +48,16 @@ class Browser:
     def __init__(self) -> None:
         self.complaints: list[str] = []
         self._profile = tempfile.TemporaryDirectory(prefix="custodes-browser-")
-        theirs_in, self._out = os.pipe()
-        self._in, theirs_out = os.pipe()
+        child_in, self._out = os.pipe()
+        self._in, child_out = os.pipe()
         # Chromium expects the pipes at file descriptors 3 and 4.
-        moved = f'exec 3<&{theirs_in} 4>&{theirs_out}; exec "$@"'
+        redirect_script = f'exec 3<&{child_in} 4>&{child_out}; exec "$@"'
         options = ["--headless=new", "--remote-debugging-pipe", "--no-sandbox", "--disable-gpu", "--no-first-run"]
-        command = ["bash", "-c", moved, "bash", chromium(), *options, f"--user-data-dir={self._profile.name}"]
+        command = ["bash", "-c", redirect_script, "bash", chromium(), *options, f"--user-data-dir={self._profile.name}"]
         self._process = subprocess.Popen(
-            command, pass_fds=(theirs_in, theirs_out), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+            command, pass_fds=(child_in, child_out), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
         )
-        for pipe in (theirs_in, theirs_out):
+        for pipe in (child_in, child_out):
             os.close(pipe)
         self._rest, self._number, self._session = b"", 0, None
         target = self.call("Target.createTarget", url="about:blank")["targetId"]
@@ -85,11 +85,11 @@ class Browser:
             message["sessionId"] = self._session
         os.write(self._out, json.dumps(message).encode() + b"\0")
         while True:
-            answer = self._read()
-            if answer.get("id") == self._number:
-                if "error" in answer:
-                    raise LabError(f"Chromium failed to run {method}: {answer['error']}")
-                result: dict[str, Any] = answer["result"]
+            response = self._read()
+            if response.get("id") == self._number:
+                if "error" in response:
+                    raise LabError(f"Chromium failed to run {method}: {response['error']}")
+                result: dict[str, Any] = response["result"]
                 return result
 
     def open(self, file: Path, *, width: int = 1000, scheme: str = "light", media: str = "screen") -> None:
@@ -117,10 +117,10 @@ class Browser:
 
     def _read(self) -> dict[str, Any]:
         while b"\0" not in self._rest:
-            more = os.read(self._in, 1 << 20)
-            if not more:
+            chunk = os.read(self._in, 1 << 20)
+            if not chunk:
                 raise LabError("Chromium has ended.")
-            self._rest += more
+            self._rest += chunk
         first, _zero, self._rest = self._rest.partition(b"\0")
         message: dict[str, Any] = json.loads(first)
         self._listen(message.get("method", ""), message.get("params", {}))

@@ -35,18 +35,18 @@ def refusals(
         LabError: the role did not fail in a case.
     """
     tasks: list[dict[str, Any]] = []
-    for case, changed in cases.items():
-        run = {"ansible.builtin.include_role": {"name": f"custodes.security_dr.{role}"}, "vars": dict(changed)}
-        caught = {"name": f"{case}: refused", "ansible.builtin.debug": {"msg": "The role has failed."}}
-        tasks.append({"name": case, "block": [{"name": f"{case}: begin", **run}], "rescue": [caught]})
+    for case, overrides in cases.items():
+        run = {"ansible.builtin.include_role": {"name": f"custodes.security_dr.{role}"}, "vars": dict(overrides)}
+        rescue_task = {"name": f"{case}: refused", "ansible.builtin.debug": {"msg": "The role has failed."}}
+        tasks.append({"name": case, "block": [{"name": f"{case}: begin", **run}], "rescue": [rescue_task]})
     play = {"hosts": hosts, "gather_facts": False, "vars": dict(playbook.variables), "tasks": tasks}
     file = Path(tempfile.mkdtemp(prefix="cases-", dir=playbook.directory.parent)) / "play.json"
     write_private(file, json.dumps([play]).encode())
-    done = replace(playbook, variables={}, name=str(file)).run(*arguments)
+    result = replace(playbook, variables={}, name=str(file)).run(*arguments)
     outputs = {}
     for case in cases:
-        found = re.search(rf"TASK \[{case}: begin\].*?TASK \[{case}: refused\]", done.output, re.DOTALL)
-        if done.rc or not found:
-            raise LabError(f"The role {role} did not fail in the case '{case}':\n{done.output}")
-        outputs[case] = " ".join(found[0].split())
+        match = re.search(rf"TASK \[{case}: begin\].*?TASK \[{case}: refused\]", result.output, re.DOTALL)
+        if result.rc or not match:
+            raise LabError(f"The role {role} did not fail in the case '{case}':\n{result.output}")
+        outputs[case] = " ".join(match[0].split())
     return outputs

@@ -114,18 +114,18 @@ class Moto(S3Server):
         headers = self._unsigned()
         address = self.endpoint.removeprefix("http://")
 
-        def put(some: Sequence[str]) -> None:
+        def put(batch: Sequence[str]) -> None:
             with closing(http.client.HTTPConnection(address, timeout=60)) as connection:
-                for key in some:
+                for key in batch:
                     connection.request("PUT", f"/{name}/{quote(key)}", content, headers)
-                    answer = connection.getresponse()
-                    answer.read()
-                    if answer.status != 200:
-                        raise LabError(f"Cannot write {key} to moto: HTTP {answer.status}")
+                    response = connection.getresponse()
+                    response.read()
+                    if response.status != 200:
+                        raise LabError(f"Cannot write {key} to moto: HTTP {response.status}")
 
-        everything = list(keys)
+        all_keys = list(keys)
         with ThreadPoolExecutor(4) as pool:
-            list(pool.map(put, (everything[start::4] for start in range(4))))
+            list(pool.map(put, (all_keys[start::4] for start in range(4))))
 
     def _unsigned(self) -> dict[str, str]:
         credential = f"Credential={self.access_key}/20260101/{self.region}/s3/aws4_request"

@@ -24,13 +24,13 @@ def debian_program(package: str, program: str) -> Path:
     if on_path:
         return Path(on_path)
     folder = cache_folder() / f"debian-{package}"
-    found = folder / "usr" / "bin" / program
+    path = folder / "usr" / "bin" / program
     with locked("apt"):
-        if not found.exists():
+        if not path.exists():
             _unpack(package, folder)
-    if not found.exists():
+    if not path.exists():
         raise LabError(f"The Debian package {package} does not contain usr/bin/{program}.")
-    return found
+    return path
 
 
 def _unpack(package: str, folder: Path) -> None:
@@ -41,21 +41,21 @@ def _unpack(package: str, folder: Path) -> None:
         if problem and os.geteuid() == 0:
             problem = _run(["apt-get", "update", "-qq"], name) or _run(["apt-get", "download", package], name)
         files = [str(file) for file in Path(name).glob("*.deb")]
-        unfinished = Path(name, "unpacked")
-        problem = problem or _run(["dpkg-deb", "-x", *files, str(unfinished)], name)
+        temp_path = Path(name, "unpacked")
+        problem = problem or _run(["dpkg-deb", "-x", *files, str(temp_path)], name)
         if problem:
             raise LabError(
                 f"Cannot download {package} from Debian: {problem}\nOn Debian or Ubuntu, install it with: "
                 f"sudo apt-get update && sudo apt-get install --yes --no-install-recommends {package}"
             )
         shutil.rmtree(folder, ignore_errors=True)
-        shutil.move(unfinished, folder)
+        shutil.move(temp_path, folder)
 
 
 def _run(command: list[str], folder: str) -> str:
     """Run a command. Return its error message if it fails, else an empty string."""
     try:
-        done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+        result = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
     except OSError as error:
         return f"{command[0]}: {error.strerror}"
-    return done.stderr.strip() or f"status {done.returncode}" if done.returncode else ""
+    return result.stderr.strip() or f"status {result.returncode}" if result.returncode else ""

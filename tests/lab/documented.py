@@ -80,7 +80,7 @@ def pages() -> list[Path]:
 
 def commands(text: str, page: str = "") -> list[Command]:
     """Return the commands of a page: those in code blocks, and inline code that begins with a known program."""
-    found = []
+    results = []
     prose = []
     lines = iter(enumerate(text.splitlines(), 1))
     block: str | None = None
@@ -90,18 +90,18 @@ def commands(text: str, page: str = "") -> list[Command]:
         if fence is not None:
             block = fence if block is None else None
         elif block in _COMMANDS or (block == _CONSOLE and _PROMPT.match(line)):
-            typed = line if block in _COMMANDS else _PROMPT.sub("", line)
-            while typed.endswith("\\"):
-                typed = typed[:-1] + next(lines, (0, ""))[1].strip()
+            command_line = line if block in _COMMANDS else _PROMPT.sub("", line)
+            while command_line.endswith("\\"):
+                command_line = command_line[:-1] + next(lines, (0, ""))[1].strip()
                 prose.append("")
-            if _words(typed):
-                found.append(Command(page, number, typed.strip()))
+            if _tokenize(command_line):
+                results.append(Command(page, number, command_line.strip()))
     text_only = "\n".join(prose)
     for inline in _INLINE.finditer(text_only):
         code = " ".join(inline[1].split())
         if _is_command(code):
-            found.append(Command(page, text_only.count("\n", 0, inline.start()) + 1, code))
-    return found
+            results.append(Command(page, text_only.count("\n", 0, inline.start()) + 1, code))
+    return results
 
 
 def _is_command(code: str) -> bool:
@@ -110,7 +110,7 @@ def _is_command(code: str) -> bool:
     return bool(rest) and first in _CHECKS and not re.fullmatch(r"custodes \w+", code)
 
 
-def _words(text: str) -> list[str]:
+def _tokenize(text: str) -> list[str]:
     # Remove comments first, because their apostrophes are not quotes.
     lexer = shlex.shlex(re.sub(r"(?:^|\s+)#\s.*", "", text), posix=True, punctuation_chars="|&;<>")
     lexer.commenters = ""
@@ -118,10 +118,10 @@ def _words(text: str) -> list[str]:
     return list(lexer)
 
 
-def _parts(text: str) -> Iterator[list[str]]:
+def _split_pipeline(text: str) -> Iterator[list[str]]:
     """Yield the commands of a pipeline without redirections, sudo and variable assignments."""
     part: list[str] = []
-    words = iter([*_words(text), ";"])
+    words = iter([*_tokenize(text), ";"])
     for word in words:
         if word in _SEPARATORS:
             if part:
@@ -135,7 +135,7 @@ def _parts(text: str) -> Iterator[list[str]]:
 
 def programs(text: str) -> list[str]:
     """Return the programs that a command line starts."""
-    return [name for name, *_arguments in _parts(text)]
+    return [name for name, *_arguments in _split_pipeline(text)]
 
 
 def problems(text: str) -> list[str]:
@@ -143,47 +143,55 @@ def problems(text: str) -> list[str]:
 
     Raises MissingProgramError if a program is not installed here.
     """
-    found = []
-    for name, *arguments in _parts(text):
+    errors = []
+    for name, *arguments in _split_pipeline(text):
         check = _CHECKS.get(name)
         if check:
-            found += [f"{name}: {problem}" for problem in check(arguments)]
+            errors += [f"{name}: {problem}" for problem in check(arguments)]
         elif name not in UNCHECKED:
-            found.append(f"{name}: no test knows this program: add it to _CHECKS or UNCHECKED in lab/documented.py")
-    return found
+            errors.append(f"{name}: no test knows this program: add it to _CHECKS or UNCHECKED in lab/documented.py")
+    return errors
 
 
 @functools.cache
 def _run(*command: str) -> tuple[int, str]:
     environment = {**os.environ, "LC_ALL": "C.UTF-8", "NO_COLOR": "1", "ANSIBLE_NOCOLOR": "1", "PAGER": "cat"}
-    done = subprocess.run(
+    result = subprocess.run(
         command, cwd=ROOT, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
     )
-    return done.returncode, done.stdout + done.stderr
+    return result.returncode, result.stdout + result.stderr
 
 
 def _ansible(name: str) -> str:
     return str(Path(sys.executable).with_name(name))
 
 
-def _playbook(arguments: Sequence[str]) -> Iterator[str]:
+def _check_playbook(arguments: Sequence[str]) -> Iterator[str]:
     """Check the playbook, the options and tags with ansible-playbook, and that the playbook has each variable."""
-    yield from _unparsed(arguments)
-    playbooks = [f"playbooks/{one.removeprefix(COLLECTION)}.yml" for one in arguments if one.startswith(COLLECTION)]
+    yield from _check_playbook_options(arguments)
+    playbooks = [
+        f"playbooks/{argument.removeprefix(COLLECTION)}.yml"
+        for argument in arguments
+        if argument.startswith(COLLECTION)
+    ]
     if not playbooks:
         yield "no playbook is named by its qualified name, which works from any folder"
-    broken = [output for playbook in playbooks for code, output in [_listed(playbook)] if code]
+    broken = [output for playbook in playbooks for code, output in [_list_tags(playbook)] if code]
     if broken:
         yield from broken
         return
     known = {name for playbook in playbooks for name in _variables(playbook)}
-    yield from (f"the variable {name} does not exist in {playbooks}" for name in _given(arguments) if name not in known)
+    yield from (
+        f"the variable {name} does not exist in {playbooks}"
+        for name in _extra_var_names(arguments)
+        if name not in known
+    )
     tags = {tag for playbook in playbooks for tag in _tags(playbook)}
     yield from (f"the tag {tag} does not exist in {playbooks}" for tag in _named_tags(arguments) if tag not in tags)
 
 
-def _unparsed(arguments: Sequence[str]) -> Iterator[str]:
-    """Check options with the parser of ansible-playbook in this process, which is faster than to start it."""
+def _check_playbook_options(arguments: Sequence[str]) -> Iterator[str]:
+    """Check options with the parser of ansible-playbook in this process, which is faster than starting it."""
     # The import requires a UTF-8 locale.
     with mock.patch.dict(os.environ, {"LC_ALL": "C.UTF-8"}):
         from ansible.cli.playbook import PlaybookCLI
@@ -199,7 +207,7 @@ def _unparsed(arguments: Sequence[str]) -> Iterator[str]:
 
 
 @functools.cache
-def _all_listed() -> dict[str, str]:
+def _list_all_tags() -> dict[str, str]:
     """Return the output of --list-tags for every playbook, empty if one of them is invalid."""
     names = [f"playbooks/{path.name}" for path in sorted((ROOT / "playbooks").glob("*.yml"))]
     code, output = _run(_ansible("ansible-playbook"), "--list-tags", *names)
@@ -207,10 +215,12 @@ def _all_listed() -> dict[str, str]:
     return {} if code else dict(zip(parts[1::2], parts[2::2], strict=True))
 
 
-def _listed(playbook: str) -> tuple[int, str]:
+def _list_tags(playbook: str) -> tuple[int, str]:
     """Return the exit code and output of ansible-playbook --list-tags, which loads the whole playbook."""
-    every = _all_listed()
-    return (0, every[playbook]) if playbook in every else _run(_ansible("ansible-playbook"), "--list-tags", playbook)
+    outputs = _list_all_tags()
+    return (
+        (0, outputs[playbook]) if playbook in outputs else _run(_ansible("ansible-playbook"), "--list-tags", playbook)
+    )
 
 
 @functools.cache
@@ -221,21 +231,21 @@ def _variables(playbook: str) -> frozenset[str]:
     for imported in re.findall(r"import_playbook: (?:\S*\.)?([\w-]+\.yml)", text):
         known |= _variables(f"playbooks/{imported}")
     roles = list(re.findall(rf"{re.escape(COLLECTION)}(\w+)", text))
-    seen: set[str] = set()
+    visited_roles: set[str] = set()
     while roles:
         folder = ROOT / "roles" / roles.pop()
-        if folder.name not in seen and (specs := folder / "meta" / "argument_specs.yml").exists():
-            seen.add(folder.name)
+        if folder.name not in visited_roles and (specs := folder / "meta" / "argument_specs.yml").exists():
+            visited_roles.add(folder.name)
             for spec in yaml.safe_load(specs.read_text())["argument_specs"].values():
                 known |= set(spec.get("options", {}))
-            used = "".join(file.read_text() for file in (folder / "tasks").glob("*.yml"))
-            roles += re.findall(rf"name: {re.escape(COLLECTION)}(\w+)", used)
+            tasks_text = "".join(file.read_text() for file in (folder / "tasks").glob("*.yml"))
+            roles += re.findall(rf"name: {re.escape(COLLECTION)}(\w+)", tasks_text)
     return frozenset(known)
 
 
 @functools.cache
 def _tags(playbook: str) -> frozenset[str]:
-    _code, output = _listed(playbook)
+    _code, output = _list_tags(playbook)
     return frozenset(tag for tags in re.findall(r"TAGS: \[(.*)\]", output) for tag in re.split(r",\s*", tags))
 
 
@@ -245,7 +255,7 @@ def _values(arguments: Sequence[str], *flags: str) -> Iterator[str]:
             yield value
 
 
-def _given(arguments: Sequence[str]) -> Iterator[str]:
+def _extra_var_names(arguments: Sequence[str]) -> Iterator[str]:
     for value in _values(arguments, "-e", "--extra-vars"):
         if not value.startswith("@"):
             yield from _names(value)
@@ -253,7 +263,11 @@ def _given(arguments: Sequence[str]) -> Iterator[str]:
 
 def _names(value: str) -> list[str]:
     """Return the names in `name=value name=value` or in a JSON object."""
-    return list(json.loads(value)) if value.startswith("{") else [one.partition("=")[0] for one in shlex.split(value)]
+    return (
+        list(json.loads(value))
+        if value.startswith("{")
+        else [argument.partition("=")[0] for argument in shlex.split(value)]
+    )
 
 
 def _named_tags(arguments: Sequence[str]) -> Iterator[str]:
@@ -261,7 +275,7 @@ def _named_tags(arguments: Sequence[str]) -> Iterator[str]:
         yield from value.split(",")
 
 
-def _adhoc(arguments: Sequence[str]) -> Iterator[str]:
+def _check_adhoc(arguments: Sequence[str]) -> Iterator[str]:
     """Check `ansible HOSTS -m MODULE -a OPTIONS`: the module and its options, with ansible-doc."""
     for module in _values(arguments, "-m", "--module-name"):
         code, output = _run(_ansible("ansible-doc"), "--json", module)
@@ -271,22 +285,22 @@ def _adhoc(arguments: Sequence[str]) -> Iterator[str]:
             yield f"no module {module}: {output.strip()}"
             continue
         options = documented[module]["doc"].get("options", {})
-        known = {name for option, about in options.items() for name in (option, *about.get("aliases", ()))}
+        known = {name for option, spec in options.items() for name in (option, *spec.get("aliases", ()))}
         for value in _values(arguments, "-a", "--args"):
-            given = set(_names(value))
-            required = {name for name, about in options.items() if about.get("required")}
-            yield from (f"{module} has no option {name}" for name in given - known)
-            yield from (f"{module} needs {name}" for name in required - given)
+            passed_options = set(_names(value))
+            required = {name for name, spec in options.items() if spec.get("required")}
+            yield from (f"{module} has no option {name}" for name in passed_options - known)
+            yield from (f"{module} needs {name}" for name in required - passed_options)
 
 
-def _doc(arguments: Sequence[str]) -> Iterator[str]:
+def _check_doc(arguments: Sequence[str]) -> Iterator[str]:
     code, output = _run(_ansible("ansible-doc"), *arguments)
     # ansible-doc exits with 0 even if it finds nothing.
     if code or "[WARNING]" in output or arguments[-1] not in output:
         yield f"nothing on {arguments[-1]}: {output.strip()}"
 
 
-def _agent(arguments: Sequence[str]) -> Iterator[str]:
+def _check_agent(arguments: Sequence[str]) -> Iterator[str]:
     """Check options with the parser of the agent."""
     output = io.StringIO()
     with contextlib.redirect_stderr(output), contextlib.redirect_stdout(output):
@@ -297,25 +311,25 @@ def _agent(arguments: Sequence[str]) -> Iterator[str]:
                 yield output.getvalue().strip()
 
 
-def _of_words(program: Callable[[], str], help_flag: str) -> Callable[[Sequence[str]], Iterator[str]]:
+def _make_subcommand_check(program: Callable[[], str], help_flag: str) -> Callable[[Sequence[str]], Iterator[str]]:
     """Return a check for programs with subcommands whose help begins with "usage: PROGRAM SUBCOMMAND"."""
 
     def check(arguments: Sequence[str]) -> Iterator[str]:
         path = program()
-        words = [one for one in arguments if not one.startswith("-")]
+        words = [argument for argument in arguments if not argument.startswith("-")]
         asks_for_help = help_flag in arguments
         for length in range(len(words), -1, -1):
             _code, output = _run(path, *words[:length], help_flag)
             usage = " ".join([Path(path).name, *words[:length]])
-            found = re.search(rf"^usage: {re.escape(usage)}(?: |$)(.*)", output, re.IGNORECASE | re.MULTILINE)
-            if found:
+            match = re.search(rf"^usage: {re.escape(usage)}(?: |$)(.*)", output, re.IGNORECASE | re.MULTILINE)
+            if match:
                 break
         else:
             yield f"it has no help: {output.strip()}"
             return
-        if re.search(r"<(?:sub)?command>", found[1]) and not (asks_for_help and length == len(words)):
+        if re.search(r"<(?:sub)?command>", match[1]) and not (asks_for_help and length == len(words)):
             yield f"{usage} has no sub-command {words[length] if length < len(words) else 'here, and needs one'}"
-        flags = [one for one in arguments if one != help_flag]
+        flags = [argument for argument in arguments if argument != help_flag]
         yield from _unknown_flags(flags, output + _run(path, help_flag)[1])
 
     return check
@@ -333,44 +347,44 @@ def _unknown_flags(arguments: Sequence[str], help_text: str, *, clustered: bool 
             yield f"no option {flag}"
 
 
-def _by_help(name: str, *help_words: str) -> Callable[[Sequence[str]], Iterator[str]]:
+def _make_help_check(name: str, *help_words: str) -> Callable[[Sequence[str]], Iterator[str]]:
     """Return a check for programs with one help page for all options."""
 
     def check(arguments: Sequence[str]) -> Iterator[str]:
-        _code, help_text = _run(_installed(name), *help_words)
+        _code, help_text = _run(_require_program(name), *help_words)
         yield from _unknown_flags(arguments, help_text, clustered=True)
-        verb = next((one for one in arguments if not one.startswith("-")), "")
+        verb = next((argument for argument in arguments if not argument.startswith("-")), "")
         if name == "systemctl" and not re.search(rf"^  {re.escape(verb)}\b", help_text, re.MULTILINE):
             yield f"no command {verb}"
 
     return check
 
 
-def _openssl(arguments: Sequence[str]) -> Iterator[str]:
-    code, help_text = _run(_installed("openssl"), arguments[0], "-help")
+def _check_openssl(arguments: Sequence[str]) -> Iterator[str]:
+    code, help_text = _run(_require_program("openssl"), arguments[0], "-help")
     if code or f"Usage: {arguments[0]}" not in help_text:
         yield f"no command {arguments[0]}"
     else:
         yield from _unknown_flags(arguments[1:], help_text)
 
 
-def _installed(name: str) -> str:
-    found = shutil.which(name)
-    if not found:
+def _require_program(name: str) -> str:
+    path = shutil.which(name)
+    if not path:
         raise MissingProgramError(f"{name} is not installed on this machine, so the command was not checked")
-    return found
+    return path
 
 
 _CHECKS: dict[str, Callable[[Sequence[str]], Iterator[str]]] = {
-    "ansible-playbook": _playbook,
-    "ansible": _adhoc,
-    "ansible-doc": _doc,
-    "custodes": _agent,
-    "vault": _of_words(lambda: str(vault_binary()), "-help"),
-    "promtool": _of_words(lambda: str(debian_program("prometheus", "promtool")), "--help"),
-    "amtool": _of_words(lambda: str(debian_program("prometheus-alertmanager", "amtool")), "--help"),
-    "systemctl": _by_help("systemctl", "--help"),
-    "journalctl": _by_help("journalctl", "--help"),
-    "curl": _by_help("curl", "--help", "all"),
-    "openssl": _openssl,
+    "ansible-playbook": _check_playbook,
+    "ansible": _check_adhoc,
+    "ansible-doc": _check_doc,
+    "custodes": _check_agent,
+    "vault": _make_subcommand_check(lambda: str(vault_binary()), "-help"),
+    "promtool": _make_subcommand_check(lambda: str(debian_program("prometheus", "promtool")), "--help"),
+    "amtool": _make_subcommand_check(lambda: str(debian_program("prometheus-alertmanager", "amtool")), "--help"),
+    "systemctl": _make_help_check("systemctl", "--help"),
+    "journalctl": _make_help_check("journalctl", "--help"),
+    "curl": _make_help_check("curl", "--help", "all"),
+    "openssl": _check_openssl,
 }

@@ -41,11 +41,13 @@ from .seed import seed
 DR_DRILL = "playbooks/dr_drill.yml"
 RULES = ROOT / "roles" / "monitoring_rules" / "files" / "monitoring-health.rules.yml"
 BUCKET = "drill-snapshots"
-_SWITCH = "import sys, urllib.request as u; u.urlopen(u.Request(sys.argv[1], sys.argv[2].encode(), method='PUT'))"
-_ASK = (
+_SWITCH_SCRIPT = (
+    "import sys, urllib.request as u; u.urlopen(u.Request(sys.argv[1], sys.argv[2].encode(), method='PUT'))"
+)
+_PROBE_SCRIPT = (
     "import ssl, sys, urllib.request as u; u.urlopen(sys.argv[1], timeout=3, context=ssl._create_unverified_context())"
 )
-_RENEW = """
+_RENEW_SCRIPT = """
 import json, os, sys, hvac
 config = json.load(open(sys.argv[1]))
 client = hvac.Client(config["url"], config["token"], verify=config["ca_cert"], timeout=5)
@@ -122,7 +124,7 @@ class DrillLab:
         while self._ends:
             self._ends.pop()()
 
-    def playbook(self, **changed: Any) -> Playbook:
+    def playbook(self, **overrides: Any) -> Playbook:
         """Return the playbook of a rehearsal, with its variables and inventory."""
         nodes = {"ansible_connection": "local", "ansible_become": False}
         names = [f"vault-dr-{number}" for number in range(1, 4)]
@@ -132,14 +134,14 @@ class DrillLab:
         }
         inventory = self.folder / "inventory.json"
         inventory.write_text(json.dumps(groups, indent=2))
-        return Playbook({**self.variables, **changed}, self.folder / "work", inventory, DR_DRILL)
+        return Playbook({**self.variables, **overrides}, self.folder / "work", inventory, DR_DRILL)
 
-    def drill_playbook(self, **changed: Any) -> Playbook:
+    def drill_playbook(self, **overrides: Any) -> Playbook:
         """Return the playbook of a real drill, confirmed and in its maintenance window."""
-        at = {name: time.gmtime(time.time() + shift) for name, shift in (("begin", -3600), ("end", 3600))}
-        window = {name: time.strftime("%Y-%m-%dT%H:%MZ", moment) for name, moment in at.items()}
-        allowed = {"dr_drill_mode": "drill", "dr_drill_confirm": "lab", "dr_drill_window": window}
-        return self.playbook(**{**allowed, **changed})
+        times = {name: time.gmtime(time.time() + shift) for name, shift in (("begin", -3600), ("end", 3600))}
+        window = {name: time.strftime("%Y-%m-%dT%H:%MZ", moment) for name, moment in times.items()}
+        confirmation = {"dr_drill_mode": "drill", "dr_drill_confirm": "lab", "dr_drill_window": window}
+        return self.playbook(**{**confirmation, **overrides})
 
     def _started(self, server: Server) -> None:
         self._ends.append(server.kill)
@@ -148,7 +150,7 @@ class DrillLab:
     def _fault(self, name: str, url: str, become: Callable[[str], None]) -> dict[str, Any]:
         """Return a fault with commands that stop and start a server of the lab, as systemctl does on a host."""
         self.lab.receiver.switches[name] = become
-        switch = [sys.executable, "-c", _SWITCH, f"{self.lab.receiver.http}/control/switch/{name}"]
+        switch = [sys.executable, "-c", _SWITCH_SCRIPT, f"{self.lab.receiver.http}/control/switch/{name}"]
         return {
             "host": "site",
             "become": False,
@@ -156,7 +158,7 @@ class DrillLab:
             "commands": {
                 "inject": [*switch, '{"state": "down"}'],
                 "rollback": [*switch, '{"state": "up"}'],
-                "check": [sys.executable, "-c", _ASK, url],
+                "check": [sys.executable, "-c", _PROBE_SCRIPT, url],
             },
         }
 
@@ -254,7 +256,7 @@ class DrillLab:
         token = {"url": node.address, "token": ca.root_token, "ca_cert": str(ca.ca_file)}
         write_private(renew_config, json.dumps({**token, "file": str(file)}).encode())
         script = self.folder / "renew.py"
-        script.write_text(_RENEW)
+        script.write_text(_RENEW_SCRIPT)
         (self.folder / "root.pem").write_text(root + "\n")
         renew = [sys.executable, str(script), str(renew_config)]
         subprocess.run(renew, check=True, timeout=60)
@@ -287,23 +289,23 @@ class DrillLab:
         self._started(alertmanager)
         rules = self.folder / "rules.json"
         rules.write_text(json.dumps(select(yaml.safe_load(RULES.read_text()), ["alertmanager"], {}, "lab", {})))
-        one, other = (Prometheus(self.folder / name, name) for name in ("primary", "secondary"))
-        for this, that in ((one, other), (other, one)):
-            jobs = {"prometheus": [f"127.0.0.1:{that.port}"], "alertmanager": [alertmanager.address]}
+        primary, secondary = (Prometheus(self.folder / name, name) for name in ("primary", "secondary"))
+        for prometheus, peer in ((primary, secondary), (secondary, primary)):
+            jobs = {"prometheus": [f"127.0.0.1:{peer.port}"], "alertmanager": [alertmanager.address]}
             timing = {"scrape_interval": "10s", "scrape_timeout": "5s", "evaluation_interval": "10s"}
-            this.configure(jobs, [rules], [alertmanager.address], **timing)
-            self._started(this)
+            prometheus.configure(jobs, [rules], [alertmanager.address], **timing)
+            self._started(prometheus)
 
         def become(state: str) -> None:
             if state == "down":
-                one.kill()
+                primary.kill()
             else:
-                one.start()
+                primary.start()
 
         self.alertmanager = alertmanager
         self.variables |= {
             "dr_drill_alertmanagers": [alertmanager.url],
-            "dr_drill_monitoring_fault": self._fault("prometheus", f"{one.url}/-/ready", become),
+            "dr_drill_monitoring_fault": self._fault("prometheus", f"{primary.url}/-/ready", become),
         }
 
     def _host_detection(self) -> None:

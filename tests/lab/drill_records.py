@@ -32,50 +32,50 @@ PARTS = (
 
 def sample_records(count: int, seed: int = 7) -> list[tuple[str, dict[str, Any]]]:
     """Return `count` quarterly drills with random but reproducible values. The last drill has passed."""
-    chance, records = random.Random(seed), list[tuple[str, dict[str, Any]]]()  # noqa: S311
+    rng, records = random.Random(seed), list[tuple[str, dict[str, Any]]]()  # noqa: S311
     for number in range(count):
         started = datetime(2026, 11, 27, 20, tzinfo=timezone.utc) - timedelta(days=91 * (count - 1 - number))
-        records.append(_linked(_drill(started, chance, number, last=number == count - 1), records))
+        records.append(_link_record(_make_drill(started, rng, number, last=number == count - 1), records))
     return records
 
 
-def _linked(drill: dict[str, Any], before: list[tuple[str, dict[str, Any]]]) -> tuple[str, dict[str, Any]]:
+def _link_record(drill: dict[str, Any], before: list[tuple[str, dict[str, Any]]]) -> tuple[str, dict[str, Any]]:
     record = chain.link(drill, before[-1] if before else None)
     return f"drill-{drill['id']}.json", {**record, "signature": None}
 
 
-def _drill(started: datetime, chance: random.Random, number: int, *, last: bool) -> dict[str, Any]:
-    name, at, parts = f"{started:%Y%m%dT%H%M%SZ}", started + timedelta(seconds=2), []
-    late = None if last or chance.random() > 0.25 else chance.randrange(len(PARTS))
-    for place, (part, title, description, maximum, typical, extra) in enumerate(PARTS):
-        measured = maximum * 1.2 if place == late else typical * chance.uniform(0.8, 1.3)
-        end = at + timedelta(seconds=measured + extra)
+def _make_drill(started: datetime, rng: random.Random, number: int, *, last: bool) -> dict[str, Any]:
+    name, clock, parts = f"{started:%Y%m%dT%H%M%SZ}", started + timedelta(seconds=2), []
+    failed_index = None if last or rng.random() > 0.25 else rng.randrange(len(PARTS))
+    for index, (part, title, description, maximum, typical, extra) in enumerate(PARTS):
+        measured = maximum * 1.2 if index == failed_index else typical * rng.uniform(0.8, 1.3)
+        end = clock + timedelta(seconds=measured + extra)
         fault = None
         if part not in ("vault", "alerting"):
-            injected, rolled_back = at + timedelta(seconds=0.6), at + timedelta(seconds=measured + 1)
+            injected, rolled_back = clock + timedelta(seconds=0.6), clock + timedelta(seconds=measured + 1)
             times = {
                 "injected_at": stamp(injected),
                 "confirmed_at": stamp(injected),
                 "rolled_back_at": stamp(rolled_back),
             }
             fault = {"description": f"systemctl stop {part}.service on {part}-1", **times, "rolled_back_by": "drill"}
-        rto = {"rto_seconds": measured, "rpo_seconds": 3600 * chance.uniform(2, 22)} if part == "vault" else {}
+        rto = {"rto_seconds": measured, "rpo_seconds": 3600 * rng.uniform(2, 22)} if part == "vault" else {}
         parts.append(
             {
                 "name": part,
                 "title": title,
                 "objective": {"description": description, "maximum": maximum, "unit": "s"},
-                "started_at": stamp(at),
+                "started_at": stamp(clock),
                 "finished_at": stamp(end),
                 "measured": measured,
                 "measurements": rto,
-                "verdict": "failed" if place == late else "passed",
+                "verdict": "failed" if index == failed_index else "passed",
                 "fault": fault,
                 "evidence": [f"{part}: sample evidence"],
                 "deviations": [],
             }
         )
-        at = end + timedelta(seconds=1)
+        clock = end + timedelta(seconds=1)
     finding = {
         "id": f"F-{name}-1",
         "part": "logs",
@@ -95,10 +95,10 @@ def _drill(started: datetime, chance: random.Random, number: int, *, last: bool)
         "reason": f"Q{(started.month - 1) // 3 + 1} {started.year}",
         "versions": {"ansible": "2.19.0", "vault": "1.21.0"},
         "started_at": stamp(started),
-        "finished_at": stamp(at),
+        "finished_at": stamp(clock),
         "outcome": "completed",
         "abort_reason": None,
         "parts": parts,
-        "verdict": "passed" if late is None else "failed",
+        "verdict": "passed" if failed_index is None else "failed",
         "findings": [finding] if last else [],
     }

@@ -33,8 +33,8 @@ class TlsServer:
                     connection.settimeout(30)
                     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
                     context.load_cert_chain(self.file)
-                    with context.wrap_socket(connection, server_side=True) as secure:
-                        secure.recv(1)
+                    with context.wrap_socket(connection, server_side=True) as tls_socket:
+                        tls_socket.recv(1)
 
 
 def connect(bundle: Path, port: int) -> str:
@@ -42,7 +42,7 @@ def connect(bundle: Path, port: int) -> str:
     context = ssl.create_default_context(cafile=str(bundle))
     with (
         socket.create_connection(("127.0.0.1", port), 30) as raw,
-        context.wrap_socket(raw, server_hostname="localhost") as secure,
+        context.wrap_socket(raw, server_hostname="localhost") as tls_socket,
     ):
-        certificate: Any = secure.getpeercert()
+        certificate: Any = tls_socket.getpeercert()
         return str(dict(pair[0] for pair in certificate["issuer"])["commonName"])

@@ -17,14 +17,14 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from types import TracebackType
 from urllib.parse import parse_qs, urlsplit
 
-_ANSWERS = {
+_ERROR_RESPONSES = {
     "unavailable": (503, "ServiceUnavailable", "Service is unable to handle request."),
     "slow_down": (503, "SlowDown", "Please reduce your request rate."),
     "denied": (403, "AccessDenied", "Access Denied"),
     "locked": (403, "AccessDenied", "Access Denied because object protected by object lock."),
     "expired": (400, "ExpiredToken", "The provided token has expired."),
 }
-KINDS = (*_ANSWERS, "hang", "cut", "lose_answer", "corrupt", "slow")
+KINDS = (*_ERROR_RESPONSES, "hang", "cut", "lose_answer", "corrupt", "slow")
 """hang: there is no answer until `heal`. cut: the connection is reset in the middle of the request body, or of the
 response body if the request has none. lose_answer: the service processes the request, but the client gets no answer.
 corrupt: one byte of the request body is changed. slow: the request body is read at `FaultyS3.rate`."""
@@ -133,8 +133,8 @@ class FaultyS3:
 
     def _serve(self, request: BaseHTTPRequestHandler) -> None:
         query = parse_qs(urlsplit(request.path).query, keep_blank_values=True)
-        named = (name for (method, key), name in _BY_QUERY.items() if method == request.command and key in query)
-        operation = next(named, _BY_METHOD.get(request.command, request.command))
+        operations = (name for (method, key), name in _BY_QUERY.items() if method == request.command and key in query)
+        operation = next(operations, _BY_METHOD.get(request.command, request.command))
         part = int(query["partNumber"][0]) if operation == "UploadPart" else None
         fault = self._take(operation, part)
         length = int(request.headers.get("Content-Length") or 0)
@@ -147,8 +147,8 @@ class FaultyS3:
             _reset(request)
             return
         body = b"".join(self._body(request, length, slow=fault == "slow"))
-        if fault in _ANSWERS:
-            _answer(request, *_ANSWERS[fault])
+        if fault in _ERROR_RESPONSES:
+            _send_error(request, *_ERROR_RESPONSES[fault])
             return
         if fault == "corrupt" and body:
             body = bytes([body[0] ^ 1]) + body[1:]
@@ -156,14 +156,14 @@ class FaultyS3:
         try:
             headers = {name: value for name, value in request.headers.items() if name.lower() != "expect"}
             upstream.request(request.command, request.path, body or None, {**headers, "Connection": "close"})
-            answer = upstream.getresponse()
-            content = answer.read()
+            response = upstream.getresponse()
+            content = response.read()
         finally:
             upstream.close()
         if fault == "lose_answer":
             _reset(request)
             return
-        _relay(request, answer, content, cut=fault == "cut")
+        _relay(request, response, content, cut=fault == "cut")
 
     def _body(self, request: BaseHTTPRequestHandler, length: int, *, slow: bool) -> Iterator[bytes]:
         while length:
@@ -176,7 +176,7 @@ class FaultyS3:
             yield block
 
 
-def _answer(request: BaseHTTPRequestHandler, status: int, code: str, message: str) -> None:
+def _send_error(request: BaseHTTPRequestHandler, status: int, code: str, message: str) -> None:
     content = f"<?xml version='1.0'?><Error><Code>{code}</Code><Message>{message}</Message></Error>".encode()
     request.send_response(status)
     request.send_header("Content-Type", "application/xml")
@@ -186,13 +186,13 @@ def _answer(request: BaseHTTPRequestHandler, status: int, code: str, message: st
         request.wfile.write(content)
 
 
-def _relay(request: BaseHTTPRequestHandler, answer: http.client.HTTPResponse, content: bytes, *, cut: bool) -> None:
-    request.send_response_only(answer.status, answer.reason)
+def _relay(request: BaseHTTPRequestHandler, response: http.client.HTTPResponse, content: bytes, *, cut: bool) -> None:
+    request.send_response_only(response.status, response.reason)
     dropped = ("connection", "transfer-encoding", "content-length")
-    for name, value in answer.getheaders():
+    for name, value in response.getheaders():
         if name.lower() not in dropped:
             request.send_header(name, value)
-    length = answer.getheader("Content-Length") if request.command == "HEAD" else str(len(content))
+    length = response.getheader("Content-Length") if request.command == "HEAD" else str(len(content))
     request.send_header("Content-Length", length or "0")
     request.end_headers()
     request.wfile.write(content[: len(content) // 2] if cut else content)

@@ -21,8 +21,8 @@ WHERE_FROM = "Set FLUENT_BIT_BIN to its path, or add it to PATH."
 
 def fluent_bit_binary() -> Path | None:
     """Return the path in FLUENT_BIT_BIN, or that of fluent-bit on PATH; None if there is none."""
-    found = os.environ.get("FLUENT_BIT_BIN") or shutil.which("fluent-bit")
-    return Path(found) if found else None
+    path = os.environ.get("FLUENT_BIT_BIN") or shutil.which("fluent-bit")
+    return Path(path) if path else None
 
 
 def portable_fluent_bit(folder: Path) -> Path:

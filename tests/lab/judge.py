@@ -28,7 +28,7 @@ from typing import Any
 
 SEVERITIES = ("info", "low", "medium", "high", "critical")
 _FIELDS = {"id", "time", "state", "host", "fingerprint", "rule", "severity", "technique", "subject", "summary"}
-_DELIVERED = ("once", "later", "ends_later", "never")
+_DELIVERY_MODES = ("once", "later", "ends_later", "never")
 
 Event = Mapping[str, Any]
 
@@ -50,77 +50,77 @@ class Judged:
 
 def judge(case: Mapping[str, Any], before: Judged) -> tuple[list[str], Judged]:
     """Return one sentence for each problem, and the new state."""
-    wrong: list[str] = []
-    everything = list(_parsed(case["log"], wrong))
-    events = everything[before.lines :]
-    wrong += [
+    errors: list[str] = []
+    all_events = list(_parse_events(case["log"], errors))
+    events = all_events[before.lines :]
+    errors += [
         f"the log contains the ID {name} {count} times"
-        for name, count in _duplicates(event["id"] for event in everything)
+        for name, count in _duplicates(event["id"] for event in all_events)
     ]
-    wrong += _check_events(case, events)
+    errors += _check_events(case, events)
 
-    after = Judged(len(everything), list(before.owed), list(before.silent))
-    for number, event in enumerate(everything[before.lines :], start=before.lines):
-        quiet = _is_silent(everything[:number], event, after.silent)
+    after = Judged(len(all_events), list(before.owed), list(before.silent))
+    for number, event in enumerate(all_events[before.lines :], start=before.lines):
+        quiet = _is_silent(all_events[:number], event, after.silent)
         (after.silent if quiet else after.owed).append(event["id"])
     delivered = case["delivered"]
-    if delivered not in _DELIVERED:
-        return [*wrong, f"delivered is {delivered!r}, and has to be one of {', '.join(_DELIVERED)}"], before
+    if delivered not in _DELIVERY_MODES:
+        return [*errors, f"delivered is {delivered!r}, and has to be one of {', '.join(_DELIVERY_MODES)}"], before
     if delivered == "never":
         after.silent, after.owed = [*after.silent, *after.owed], []
-    wrong += _arrived(case["webhooks"], everything, after, delivered)
+    errors += _check_delivery(case["webhooks"], all_events, after, delivered)
     if delivered == "once":
         after.owed = []
     if delivered == "ends_later":
-        ended = {event["id"] for event in everything if event["state"] == "resolved"}
-        after.owed = [one for one in after.owed if one in ended]
-    return wrong, after
+        resolved_ids = {event["id"] for event in all_events if event["state"] == "resolved"}
+        after.owed = [event_id for event_id in after.owed if event_id in resolved_ids]
+    return errors, after
 
 
-def _parsed(log: str, wrong: list[str]) -> Iterable[Event]:
+def _parse_events(log: str, errors: list[str]) -> Iterable[Event]:
     """Yield the event of each line. Report lines that are not a JSON object, or that contain control characters."""
     if log and not log.endswith("\n"):
-        wrong.append("the last line of the log is incomplete")
+        errors.append("the last line of the log is incomplete")
     for number, line in enumerate(log.split("\n")[:-1], start=1):
         try:
             event = json.loads(line)
         except ValueError:
-            wrong.append(f"line {number} is not valid JSON: {line!r:.200}")
+            errors.append(f"line {number} is not valid JSON: {line!r:.200}")
             continue
         if not isinstance(event, dict) or not event.keys() >= _FIELDS:
-            wrong.append(f"line {number} is not a complete event: {line!r:.200}")
+            errors.append(f"line {number} is not a complete event: {line!r:.200}")
             continue
-        wrong += [
+        errors += [
             f"line {number} contains a character that is not printable"
-            for text in _texts(event)
+            for text in _iter_strings(event)
             if not text.isprintable()
         ]
         yield event
 
 
-def _texts(value: Any) -> Iterable[str]:
+def _iter_strings(value: Any) -> Iterable[str]:
     if isinstance(value, str):
         yield value
     elif isinstance(value, Mapping):
         for name, item in value.items():
             yield name
-            yield from _texts(item)
+            yield from _iter_strings(item)
     elif isinstance(value, list):
         for item in value:
-            yield from _texts(item)
+            yield from _iter_strings(item)
 
 
 def _check_events(case: Mapping[str, Any], events: list[Event]) -> Iterable[str]:
     """Report expected findings that are not in exactly one event, and unexpected findings."""
     state = case.get("state", "new")
     also = case.get("also", ["infrastructure.*"])
-    left = list(events)
-    for wanted in case["expected"]:
-        matching = [event for event in events if event["state"] == state and _is(event, wanted)]
+    unmatched = list(events)
+    for expected in case["expected"]:
+        matching = [event for event in events if event["state"] == state and _matches(event, expected)]
         if len(matching) != 1:
-            yield f"{wanted['rule']} of {wanted['names']} is {state} in {len(matching)} lines instead of 1"
-        left = [event for event in left if event not in matching]
-    for event in left:
+            yield f"{expected['rule']} of {expected['names']} is {state} in {len(matching)} lines instead of 1"
+        unmatched = [event for event in unmatched if event not in matching]
+    for event in unmatched:
         if not any(fnmatchcase(event["rule"], glob) for glob in also):
             yield f"unexpected event: {event['state']} {event['rule']}: {event['summary']}"
     for event in events:
@@ -128,21 +128,29 @@ def _check_events(case: Mapping[str, Any], events: list[Event]) -> Iterable[str]
             yield f"{event['id']} has the host {event['host']}"
 
 
-def _is(event: Event, wanted: Mapping[str, str]) -> bool:
-    if (event["rule"], event["technique"]) != (wanted["rule"], wanted["technique"]):
+def _matches(event: Event, expected: Mapping[str, str]) -> bool:
+    if (event["rule"], event["technique"]) != (expected["rule"], expected["technique"]):
         return False
-    return any(wanted["names"] in text for text in _texts([event["subject"], event["summary"], event.get("evidence")]))
+    return any(
+        expected["names"] in text for text in _iter_strings([event["subject"], event["summary"], event.get("evidence")])
+    )
 
 
 def _is_silent(earlier: list[Event], event: Event, silent: list[str]) -> bool:
     """Return whether an event must not be sent: its severity is low, or its finding was never sent."""
     if event["state"] != "resolved":
         return SEVERITIES.index(event["severity"]) < SEVERITIES.index("medium")
-    begun = [one for one in earlier if one["fingerprint"] == event["fingerprint"] and one["state"] == "new"]
-    return not begun or begun[-1]["id"] in silent
+    opening_events = [
+        previous
+        for previous in earlier
+        if previous["fingerprint"] == event["fingerprint"] and previous["state"] == "new"
+    ]
+    return not opening_events or opening_events[-1]["id"] in silent
 
 
-def _arrived(webhooks: Mapping[str, Any], everything: list[Event], after: Judged, delivered: str) -> Iterable[str]:
+def _check_delivery(
+    webhooks: Mapping[str, Any], all_events: list[Event], after: Judged, delivered: str
+) -> Iterable[str]:
     sent: Counter[str] = Counter()
     acknowledged: Counter[str] = Counter()
     for name, webhook in webhooks.items():
@@ -153,21 +161,23 @@ def _arrived(webhooks: Mapping[str, Any], everything: list[Event], after: Judged
             sent.update(ids)
             if arrival["status"] is not None and 200 <= arrival["status"] < 300:
                 acknowledged.update(ids)
-    ended = {event["id"] for event in everything if event["state"] == "resolved"}
-    about = {
-        event["id"]: f"{event['id']} ({event['state']} {event['rule']}: {event['subject']})" for event in everything
+    resolved_ids = {event["id"] for event in all_events if event["state"] == "resolved"}
+    descriptions = {
+        event["id"]: f"{event['id']} ({event['state']} {event['rule']}: {event['subject']})" for event in all_events
     }
-    for one in after.silent:
-        if sent[one]:
-            yield f"{about[one]} was sent, and should not have been"
-    for one, text in about.items():
-        if acknowledged[one] > 1:
-            yield f"{text} was acknowledged {acknowledged[one]} times"
-    for one in after.owed:
-        if not acknowledged[one] and (delivered == "once" or (delivered == "ends_later" and one not in ended)):
-            yield f"{about[one]} was not delivered"
-        if delivered == "later" and acknowledged[one] and one not in ended:
-            yield f"{about[one]} was delivered already"
+    for event_id in after.silent:
+        if sent[event_id]:
+            yield f"{descriptions[event_id]} was sent, and should not have been"
+    for event_id, text in descriptions.items():
+        if acknowledged[event_id] > 1:
+            yield f"{text} was acknowledged {acknowledged[event_id]} times"
+    for event_id in after.owed:
+        if not acknowledged[event_id] and (
+            delivered == "once" or (delivered == "ends_later" and event_id not in resolved_ids)
+        ):
+            yield f"{descriptions[event_id]} was not delivered"
+        if delivered == "later" and acknowledged[event_id] and event_id not in resolved_ids:
+            yield f"{descriptions[event_id]} was delivered already"
 
 
 def _duplicates(ids: Iterable[str]) -> list[tuple[str, int]]:
@@ -178,7 +188,7 @@ def judge_since(folder: Path, case: Mapping[str, Any]) -> list[str]:
     """Check a case and store the new state in `folder`. Return one sentence for each problem."""
     file = folder / f"judged-{case['host']}.json"
     before = Judged(**json.loads(file.read_text())) if file.exists() else Judged()
-    wrong, after = judge(case, before)
+    errors, after = judge(case, before)
     # The state is also stored after a failure, so that the next case is checked independently.
     file.write_text(json.dumps(vars(after)))
-    return wrong
+    return errors

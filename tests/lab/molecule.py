@@ -109,7 +109,7 @@ def _detection(hosts: Hosts, lab: Lab, folder: Path) -> Inventory:
 def _log_pipeline(hosts: Hosts, lab: Lab, folder: Path) -> Inventory:
     """Return an inventory with the logging hosts in the group `apps`, and the hosts for Loki in `log_stores`."""
     tokens = {name: secrets.token_urlsafe(24) for name in ("first", "second")}
-    known = {
+    variables = {
         "lab_folder": str(folder),
         "lab_ca_file": str(lab.authority.ca_file),
         "lab_read_token": secrets.token_urlsafe(24),
@@ -128,7 +128,7 @@ def _log_pipeline(hosts: Hosts, lab: Lab, folder: Path) -> Inventory:
             }
         else:
             groups["apps"][host.name] = connection
-    return {"all": {"vars": known}, **{name: {"hosts": members} for name, members in groups.items()}}
+    return {"all": {"vars": variables}, **{name: {"hosts": members} for name, members in groups.items()}}
 
 
 def _monitoring(hosts: Hosts, lab: Lab, folder: Path) -> Inventory:
@@ -159,8 +159,11 @@ def _trust_store(hosts: Hosts, _lab: Lab, folder: Path) -> Inventory:
         for name in ("old", "new"):
             cert_file, key_file = roots[name].issue(host.name, [host.name, host.address])
             members[host.name] |= {f"lab_{name}_cert_file": str(cert_file), f"lab_{name}_key_file": str(key_file)}
-    known = {"lab_folder": str(folder), "lab_roots": {name: str(one.ca_file) for name, one in roots.items()}}
-    return {"all": {"vars": known}, "apps": {"hosts": members}}
+    variables = {
+        "lab_folder": str(folder),
+        "lab_roots": {name: str(authority.ca_file) for name, authority in roots.items()},
+    }
+    return {"all": {"vars": variables}, "apps": {"hosts": members}}
 
 
 def _no_fluent_bit() -> str:
@@ -193,19 +196,19 @@ def _folder(scenario: str) -> Path:
 
 def _hold(name: str) -> None:
     """Start everything, write the inventory, and wait for SIGTERM."""
-    ended = threading.Event()
+    stop_event = threading.Event()
 
-    def end(_number: int, _frame: FrameType | None) -> None:
-        ended.set()
+    def handle_signal(_number: int, _frame: FrameType | None) -> None:
+        stop_event.set()
 
     for number in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(number, end)
+        signal.signal(number, handle_signal)
     scenario, folder = SCENARIOS[name], _folder(name)
     with Hosts(folder, scenario.names, scenario.mounts(folder)) as hosts, Lab(address=hosts.gateway) as lab:
-        unfinished = folder / "inventory.unfinished"
-        write_private(unfinished, json.dumps(scenario.inventory(hosts, lab, folder), indent=2).encode())
-        unfinished.rename(folder / "inventory.json")
-        ended.wait()
+        temp_file = folder / "inventory.unfinished"
+        write_private(temp_file, json.dumps(scenario.inventory(hosts, lab, folder), indent=2).encode())
+        temp_file.rename(folder / "inventory.json")
+        stop_event.wait()
 
 
 def _up(name: str) -> None:
@@ -238,14 +241,14 @@ def _down(name: str) -> None:
     pid_file = folder / "pid"
     if pid_file.exists():
         pid = int(pid_file.read_text())
-        if _holds(pid):
+        if _is_holder(pid):
             os.kill(pid, signal.SIGTERM)
-            wait_for("the hosts to stop", lambda: not _holds(pid))
+            wait_for("the hosts to stop", lambda: not _is_holder(pid))
     shutil.rmtree(folder, ignore_errors=True)
     sweep()
 
 
-def _holds(pid: int) -> bool:
+def _is_holder(pid: int) -> bool:
     """Return whether this process holds hosts. Process IDs are reused, and a zombie has no command line."""
     try:
         return b"lab.molecule\0hold" in Path(f"/proc/{pid}/cmdline").read_bytes()

@@ -28,14 +28,14 @@ Application = Callable[[dict[str, Any], Callable[..., Any]], Iterable[bytes]]
 def guarded(application: Application, access_key: str) -> Application:
     """Return a WSGI application that answers 403 to every request without the access key in its Authorization."""
 
-    def answer(environ: dict[str, Any], start_response: Callable[..., Any]) -> Iterable[bytes]:
-        found = _CREDENTIAL.match(environ.get("HTTP_AUTHORIZATION", ""))
-        if found and hmac.compare_digest(found[1].encode(), access_key.encode()):
+    def handle_request(environ: dict[str, Any], start_response: Callable[..., Any]) -> Iterable[bytes]:
+        match = _CREDENTIAL.match(environ.get("HTTP_AUTHORIZATION", ""))
+        if match and hmac.compare_digest(match[1].encode(), access_key.encode()):
             return application(environ, start_response)
         start_response("403 Forbidden", [("Content-Type", "application/xml"), ("Content-Length", str(len(_REFUSAL)))])
         return [_REFUSAL]
 
-    return answer
+    return handle_request
 
 
 def main(address: str, port: int, access_key: str) -> None:

@@ -58,10 +58,10 @@ class Finished:
     @property
     def record_file(self) -> Path:
         """The newest record in the folder of the recovery. Raises LabError if there is none."""
-        found = sorted(self.directory.glob("recovery-*.json"))
-        if not found:
+        files = sorted(self.directory.glob("recovery-*.json"))
+        if not files:
             raise LabError(f"There is no record in {self.directory}. The output was:\n{self.output}")
-        return found[-1]
+        return files[-1]
 
     @property
     def record(self) -> dict[str, Any]:
@@ -96,14 +96,14 @@ class Run:
     def wait_for_task(self, name: str, timeout: float = 120.0) -> None:
         """Wait until the task with this name begins. Raises LabError if the run ends before."""
 
-        def shown() -> bool:
+        def has_started() -> bool:
             if f": {name}] *" in self.output:
                 return True
             if self._process.poll() is not None:
                 raise LabError(f"ansible-playbook ended before the task '{name}' began:\n{self.output}")
             return False
 
-        wait_for(f"the task '{name}' begins", shown, timeout)
+        wait_for(f"the task '{name}' begins", has_started, timeout)
 
     def finish(self, timeout: float = 300.0) -> Finished:
         """Wait until the run ends. Raises LabError with the output after `timeout` seconds."""
@@ -119,20 +119,20 @@ class Run:
 
         Wait until the module has ended, too, because it could affect the next run.
         """
-        under = _descendants(self.pid)
+        child_pids = _descendants(self.pid)
         os.killpg(self.pid, signal.SIGKILL)
         self._process.wait()
-        wait_for("the remaining modules to end", lambda: not any(map(_runs, under)), 120)
+        wait_for("the remaining modules to end", lambda: not any(map(_is_running, child_pids)), 120)
 
     def kill_all(self) -> None:
         """Kill ansible-playbook and all of its child processes simultaneously, like a power failure."""
         stopped: list[int] = []
-        found = [self.pid]
-        while found:
-            for pid in found:
+        pids = [self.pid]
+        while pids:
+            for pid in pids:
                 _signal(pid, signal.SIGSTOP)
-            stopped += found
-            found = [pid for pid in _descendants(self.pid) if pid not in stopped]
+            stopped += pids
+            pids = [pid for pid in _descendants(self.pid) if pid not in stopped]
         for pid in stopped:
             _signal(pid, signal.SIGKILL)
         self._process.wait()
@@ -162,15 +162,15 @@ class Playbook:
     name: str = RECOVER_VAULT
     env: Mapping[str, str] = field(default_factory=dict)
 
-    def run(self, *arguments: str, timeout: float = 300.0, **changed: Any) -> Finished:
+    def run(self, *arguments: str, timeout: float = 300.0, **overrides: Any) -> Finished:
         """Run the playbook to completion, with additional arguments and changed variables."""
-        return self.start(*arguments, **changed).finish(timeout)
+        return self.start(*arguments, **overrides).finish(timeout)
 
-    def start(self, *arguments: str, **changed: Any) -> Run:
+    def start(self, *arguments: str, **overrides: Any) -> Run:
         """Start the playbook and return immediately."""
         folder = Path(tempfile.mkdtemp(prefix="run-", dir=self._home))
         variables_file, log_file = folder / "variables.json", folder / "output"
-        write_private(variables_file, json.dumps({**self.variables, **changed}).encode())
+        write_private(variables_file, json.dumps({**self.variables, **overrides}).encode())
         command = [*ansible_playbook(), "-e", f"@{variables_file}"]
         if self.inventory is not None:
             command += ["-i", str(self.inventory)]
@@ -188,7 +188,7 @@ class Playbook:
     @property
     def environment(self) -> dict[str, str]:
         """Environment of ansible-playbook, without variables of the caller (VAULT_*, ANSIBLE_*, proxies)."""
-        kept = {name: os.environ[name] for name in ("PYTHONPATH",) if name in os.environ}
+        inherited_env = {name: os.environ[name] for name in ("PYTHONPATH",) if name in os.environ}
         return {
             "PATH": os.pathsep.join([str(Path(sys.executable).parent), os.environ.get("PATH", os.defpath)]),
             "HOME": str(self._home),
@@ -197,7 +197,7 @@ class Playbook:
             "ANSIBLE_HOME": str(self._home / ".ansible"),
             # Otherwise, Ansible prints the name of a task only at its end, which is too late for `wait_for_task`.
             "ANSIBLE_DISPLAY_SKIPPED_HOSTS": "true",
-            **kept,
+            **inherited_env,
             **self.env,
         }
 
@@ -230,7 +230,7 @@ class Origin:
 
     def playbook(self, folder: Path, *, login: AppRole | None = None, **variables: Any) -> Playbook:
         """Return the recovery playbook, which logs in with the AppRole or generates a root token from key shares."""
-        given: dict[str, Any] = {
+        defaults: dict[str, Any] = {
             "vault_recovery_snapshot": str(self.snapshots),
             "vault_recovery_directory": str(folder / "recovery"),
             "vault_recovery_key_shares": list(self.keys[: self.threshold]),
@@ -238,12 +238,12 @@ class Origin:
             "vault_recovery_dynamic_canaries": list(self.seed.dynamic_canaries),
         }
         if login is not None:
-            given["vault_recovery_auth"] = {
+            defaults["vault_recovery_auth"] = {
                 "auth_method": "approle",
                 "role_id": login.role_id,
                 "secret_id": login.secret_id,
             }
-        return Playbook({**given, **variables}, folder / "recovery", self.inventory)
+        return Playbook({**defaults, **variables}, folder / "recovery", self.inventory)
 
 
 def make_origin(
@@ -288,11 +288,11 @@ def take_snapshot(cluster: VaultCluster, folder: Path, *, manifest: bool = True)
     """Save a snapshot to `folder` with the root token. Return the file, named after the cluster and the time."""
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     leader, now = cluster.leader(), datetime.now(timezone.utc)
-    answer = leader.request("GET", "sys/storage/raft/snapshot", token=cluster.root_token, timeout=60)
-    if not answer.ok:
-        raise LabError(f"{leader.address} returned no snapshot: {answer.status_code} {answer.text[:300]}")
+    response = leader.request("GET", "sys/storage/raft/snapshot", token=cluster.root_token, timeout=60)
+    if not response.ok:
+        raise LabError(f"{leader.address} returned no snapshot: {response.status_code} {response.text[:300]}")
     file = folder / f"{cluster.name}-{now:%Y%m%dT%H%M%SZ}.snap"
-    write_private(file, answer.content)
+    write_private(file, response.content)
     info = verify_file(str(file))
     if manifest:
         health = leader.request("GET", "sys/health").json()
@@ -311,8 +311,8 @@ def take_snapshot(cluster: VaultCluster, folder: Path, *, manifest: bool = True)
 
 def ansible_playbook() -> list[str]:
     """Return the command of ansible-playbook in the environment of this Python."""
-    beside = Path(sys.executable).with_name("ansible-playbook")
-    return [str(beside) if beside.exists() else "ansible-playbook"]
+    venv_program = Path(sys.executable).with_name("ansible-playbook")
+    return [str(venv_program) if venv_program.exists() else "ansible-playbook"]
 
 
 def _descendants(pid: int) -> list[int]:
@@ -321,15 +321,15 @@ def _descendants(pid: int) -> list[int]:
     for stat in Path("/proc").glob("[0-9]*/stat"):
         with suppress(OSError):
             parents[int(stat.parent.name)] = int(stat.read_text().rpartition(")")[2].split()[1])
-    found: list[int] = []
+    pids: list[int] = []
     layer = {pid}
     while layer:
         layer = {child for child, parent in parents.items() if parent in layer}
-        found += layer
-    return found
+        pids += layer
+    return pids
 
 
-def _runs(pid: int) -> bool:
+def _is_running(pid: int) -> bool:
     """Return whether the process exists and is not a zombie."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"

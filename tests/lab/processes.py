@@ -20,8 +20,8 @@ from typing import BinaryIO
 # These ports are below the ephemeral range, so no outgoing connection takes a port while its server is down. Each
 # pytest-xdist worker (gw0, gw1, ...) has its own range, so that two workers never pick the same port. Processes outside
 # pytest-xdist use the last range.
-_FIRST = 20000 + 2000 * (int(os.environ.get("PYTEST_XDIST_WORKER", "gw5")[2:]) % 6)
-_PORTS = range(_FIRST, _FIRST + 2000)
+_FIRST_PORT = 20000 + 2000 * (int(os.environ.get("PYTEST_XDIST_WORKER", "gw5")[2:]) % 6)
+_PORTS = range(_FIRST_PORT, _FIRST_PORT + 2000)
 _PR_SET_PDEATHSIG = 1
 _POLL_SECONDS = 0.05
 

@@ -56,10 +56,10 @@ class Progress:
     @contextmanager
     def task(self, name: str) -> Iterator[None]:
         """Show a running task, and its duration when it ends."""
-        began = time.monotonic()
+        start_time = time.monotonic()
         self.now(name)
         yield
-        self.took(name, time.monotonic() - began)
+        self.took(name, time.monotonic() - start_time)
 
     def now(self, text: str) -> None:
         """Show the current task on a terminal. The next line replaces it."""
@@ -142,14 +142,14 @@ class _Steps:
 
 def _run(playbook: Playbook, variables: Path, output: BinaryIO | None, steps: _Steps) -> int:
     """Run ansible-playbook with the callback. Returns its exit status."""
-    reading, writing = os.pipe()
-    reader = threading.Thread(target=steps.read, args=(reading,), daemon=True)
+    read_fd, write_fd = os.pipe()
+    reader = threading.Thread(target=steps.read, args=(read_fd,), daemon=True)
     reader.start()
     environment = {
         **playbook.environment,
         "ANSIBLE_CALLBACKS_ENABLED": "progress",
         "ANSIBLE_CALLBACK_PLUGINS": str(_CALLBACKS),
-        "LAB_PROGRESS_FD": str(writing),
+        "LAB_PROGRESS_FD": str(write_fd),
     }
     command = [*ansible_playbook(), "-i", str(playbook.inventory), playbook.name, "-e", f"@{variables}"]
     try:
@@ -157,13 +157,13 @@ def _run(playbook: Playbook, variables: Path, output: BinaryIO | None, steps: _S
             command,
             cwd=ROOT,
             env=environment,
-            pass_fds=[writing],
+            pass_fds=[write_fd],
             stdout=output,
             stderr=None if output is None else subprocess.STDOUT,
             check=False,
         ).returncode
     finally:
-        os.close(writing)
+        os.close(write_fd)
     # A remaining child process may keep the other end open.
     reader.join(5)
     return status

@@ -58,9 +58,9 @@ class Prometheus(Server):
         scrapes = [
             {
                 "job_name": job,
-                **(given if isinstance(given, Mapping) else {"static_configs": [{"targets": list(given)}]}),
+                **(spec if isinstance(spec, Mapping) else {"static_configs": [{"targets": list(spec)}]}),
             }
-            for job, given in jobs.items()
+            for job, spec in jobs.items()
         ]
         self._config = {
             "global": {"scrape_interval": "10s", "evaluation_interval": "10s", **timing},
@@ -85,9 +85,9 @@ class Prometheus(Server):
 
     def query(self, expression: str) -> list[dict[str, Any]]:
         """Return the vector of an instant query; each element has "metric" and "value"."""
-        answer = self._get("/api/v1/query", {"query": expression})
-        answer.raise_for_status()
-        result: list[dict[str, Any]] = answer.json()["data"]["result"]
+        response = self._get("/api/v1/query", {"query": expression})
+        response.raise_for_status()
+        result: list[dict[str, Any]] = response.json()["data"]["result"]
         return result
 
     def rules(self) -> list[dict[str, Any]]:

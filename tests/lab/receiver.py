@@ -33,20 +33,20 @@ from urllib.parse import urlsplit
 from .processes import LabError
 
 HANG, CLOSE = "hang", "close"
-"""Used instead of a status. hang: no answer until another one is set, or until `LONGEST_HANG` is over. close: the
+"""Used instead of a status. hang: no answer until another one is set, or until `MAX_HANG_SECONDS` is over. close: the
 server reads the request, and closes the connection without an answer."""
 
-LONGEST_HANG = 60.0
+MAX_HANG_SECONDS = 60.0
 """Seconds."""
-LONGEST_BODY = 2**20
+MAX_BODY_BYTES = 2**20
 """Bytes. A longer request is answered with 413 and not read."""
-MOST_ARRIVALS = 2000
+MAX_ARRIVALS = 2000
 """Maximum number of recorded requests per path. Beyond that, the oldest ones are forgotten, and counted."""
 
-_LONGEST_CONTROL = 300.0
+_CONTROL_TIMEOUT = 300.0
 """Seconds."""
 
-_HIDDEN = ("authorization", "cookie", "token", "secret", "key")
+_SECRET_HEADER_WORDS = ("authorization", "cookie", "token", "secret", "key")
 
 Switch = Callable[[str], None]
 
@@ -91,7 +91,7 @@ class Arrival:
 class _Hook:
     answer: Answer = field(default_factory=Answer)
     served: int = 0
-    arrived: deque[Arrival] = field(default_factory=lambda: deque(maxlen=MOST_ARRIVALS))
+    arrived: deque[Arrival] = field(default_factory=lambda: deque(maxlen=MAX_ARRIVALS))
     forgotten: int = 0
     changed: threading.Event = field(default_factory=threading.Event)
 
@@ -121,13 +121,15 @@ class Receiver:
         self.http = f"http://{address}:{self._servers[0].server_port}"
         self.https = ""
         if certificate:
-            secure = _Server((address, 0), self._handler())
+            https_server = _Server((address, 0), self._handler())
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(*certificate)
             # The handshake runs in the handler's thread, so that a stalled client does not block the others.
-            secure.socket = context.wrap_socket(secure.socket, server_side=True, do_handshake_on_connect=False)
-            self._servers.append(secure)
-            self.https = f"https://{address}:{secure.server_port}"
+            https_server.socket = context.wrap_socket(
+                https_server.socket, server_side=True, do_handshake_on_connect=False
+            )
+            self._servers.append(https_server)
+            self.https = f"https://{address}:{https_server.server_port}"
 
     def __enter__(self) -> Receiver:
         self.start()
@@ -205,13 +207,20 @@ class Receiver:
         with self._guard:
             while True:
                 hook = self._hooks.setdefault(name, _Hook())
-                counted = [one for one in hook.arrived if one.time > since and one.status and 200 <= one.status < 300]
-                first = [next((one.time for one in counted if _holds(one.body, wanted)), None) for wanted in holds]
-                missing = [wanted for wanted, arrived in zip(holds, first) if arrived is None]
-                left = deadline - time.monotonic()
-                if not missing or left <= 0 or self._stopped.is_set():
-                    return missing, max((arrived for arrived in first if arrived is not None), default=0.0)
-                self._guard.wait(left)
+                accepted = [
+                    arrival
+                    for arrival in hook.arrived
+                    if arrival.time > since and arrival.status and 200 <= arrival.status < 300
+                ]
+                match_times = [
+                    next((arrival.time for arrival in accepted if _contains(arrival.body, expected)), None)
+                    for expected in holds
+                ]
+                missing = [expected for expected, arrived in zip(holds, match_times) if arrived is None]
+                remaining = deadline - time.monotonic()
+                if not missing or remaining <= 0 or self._stopped.is_set():
+                    return missing, max((arrived for arrived in match_times if arrived is not None), default=0.0)
+                self._guard.wait(remaining)
 
     def forget(self, name: str) -> None:
         """Forget the requests to this webhook."""
@@ -247,7 +256,7 @@ class Receiver:
     def _serve(self, request: BaseHTTPRequestHandler) -> None:
         name = urlsplit(request.path).path.strip("/")
         length = int(request.headers.get("Content-Length") or 0)
-        if not 0 <= length <= LONGEST_BODY:
+        if not 0 <= length <= MAX_BODY_BYTES:
             request.close_connection = True
             _reply(request, 413)
             return
@@ -259,37 +268,37 @@ class Receiver:
 
     def _receive(self, request: BaseHTTPRequestHandler, name: str, content: bytes) -> None:
         hook = self._hook(name)
-        arrival = _arrival(request, name, content)
+        arrival = _make_arrival(request, name, content)
         with self._guard:
-            hook.forgotten += len(hook.arrived) == MOST_ARRIVALS
-            answer = hook.answer
-            if answer.times is not None and hook.served >= answer.times:
-                answer = Answer()
+            hook.forgotten += len(hook.arrived) == MAX_ARRIVALS
+            response = hook.answer
+            if response.times is not None and hook.served >= response.times:
+                response = Answer()
             # Set before the client has the answer, so that a test that waits for the client finds it here.
-            if isinstance(answer.status, int):
-                arrival.status = answer.status
+            if isinstance(response.status, int):
+                arrival.status = response.status
             hook.arrived.append(arrival)
             self._guard.notify_all()
             hook.served += 1
             changed = hook.changed
-        if not isinstance(answer.status, int):
-            if answer.status == HANG:
-                changed.wait(LONGEST_HANG)
+        if not isinstance(response.status, int):
+            if response.status == HANG:
+                changed.wait(MAX_HANG_SECONDS)
             request.close_connection = True
             return
-        wait = {} if answer.retry_after is None else {"Retry-After": f"{answer.retry_after:g}"}
-        _reply(request, answer.status, answer.body, wait)
+        wait = {} if response.retry_after is None else {"Retry-After": f"{response.retry_after:g}"}
+        _reply(request, response.status, response.body, wait)
 
     def _control(self, request: BaseHTTPRequestHandler, name: str, content: bytes) -> None:
         try:
-            given = json.loads(content or b"{}")
+            payload = json.loads(content or b"{}")
             if request.command == "PUT" and name.startswith("switch/"):
                 with self._switching:
-                    self.switches[name.removeprefix("switch/")](str(given["state"]))
+                    self.switches[name.removeprefix("switch/")](str(payload["state"]))
             elif request.command == "PUT":
-                self.answer(name, **given)
+                self.answer(name, **payload)
             elif request.command == "POST":
-                missing, last = self.wait(name, **given)
+                missing, last = self.wait(name, **payload)
                 _reply(request, 200, {"missing": missing, "time": last})
                 return
             elif request.command == "DELETE":
@@ -310,23 +319,23 @@ def control(base: str, method: str, name: str, body: Any = None) -> Any:
     """Send a request to the receiver's ``/control`` at `base`, and return the answer. Raises LabError on an error."""
     address = urlsplit(base)
     content = None if body is None else json.dumps(body)
-    with closing(http.client.HTTPConnection(address.netloc, timeout=_LONGEST_CONTROL)) as connection:
+    with closing(http.client.HTTPConnection(address.netloc, timeout=_CONTROL_TIMEOUT)) as connection:
         connection.request(method, f"{address.path}/{name}", content)
-        answer = connection.getresponse()
-        result = json.loads(answer.read() or b"null")
-    if answer.status != 200:
-        raise LabError(f"{method} {base}/{name} {content or ''} answered {answer.status}: {result}")
+        response = connection.getresponse()
+        result = json.loads(response.read() or b"null")
+    if response.status != 200:
+        raise LabError(f"{method} {base}/{name} {content or ''} answered {response.status}: {result}")
     return result
 
 
-def _holds(body: Any, wanted: Any) -> bool:
+def _contains(body: Any, expected: Any) -> bool:
     """Return whether an object in the body contains the mapping, or a string in it the text."""
-    if isinstance(wanted, str) and isinstance(body, str):
-        return wanted in body
-    if isinstance(wanted, Mapping) and isinstance(body, Mapping) and _includes(body, wanted):
+    if isinstance(expected, str) and isinstance(body, str):
+        return expected in body
+    if isinstance(expected, Mapping) and isinstance(body, Mapping) and _includes(body, expected):
         return True
     parts = body.values() if isinstance(body, Mapping) else body if isinstance(body, list) else ()
-    return any(_holds(part, wanted) for part in parts)
+    return any(_contains(part, expected) for part in parts)
 
 
 def _includes(whole: Any, part: Any) -> bool:
@@ -346,18 +355,18 @@ class _Server(ThreadingHTTPServer):
         """Ignore failed handshakes and closed connections."""
 
 
-def _arrival(request: BaseHTTPRequestHandler, name: str, content: bytes) -> Arrival:
+def _make_arrival(request: BaseHTTPRequestHandler, name: str, content: bytes) -> Arrival:
     body = None
     with suppress(ValueError):
         body = json.loads(content)
     secret = request.headers.get("Authorization", "")
-    shown = {
+    safe_headers = {
         key: value
         for key, value in request.headers.items()
-        if key.lower() == "idempotency-key" or not any(hidden in key.lower() for hidden in _HIDDEN)
+        if key.lower() == "idempotency-key" or not any(hidden in key.lower() for hidden in _SECRET_HEADER_WORDS)
     }
     digest = hashlib.sha256(secret.encode()).hexdigest() if secret else ""
-    return Arrival(f"/{name}", request.command, shown, digest, body, len(content), time.time())
+    return Arrival(f"/{name}", request.command, safe_headers, digest, body, len(content), time.time())
 
 
 def _reply(

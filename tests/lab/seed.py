@@ -81,8 +81,8 @@ def seed(cluster: VaultCluster, lab: Lab | None = None) -> Seed:
         dynamic = ("database/creds/readonly",)
     client.sys.enable_auth_method("approle")
     seeded = Seed(
-        recovery=_approle(client, "recovery", "recovery-verify", _RECOVERY_POLICY),
-        snapshot=_approle(client, "snapshot", "snapshot", _SNAPSHOT_POLICY),
+        recovery=_create_approle(client, "recovery", "recovery-verify", _RECOVERY_POLICY),
+        snapshot=_create_approle(client, "snapshot", "snapshot", _SNAPSHOT_POLICY),
         value=seeded_value,
         dynamic_canaries=dynamic,
     )
@@ -93,8 +93,8 @@ def seed(cluster: VaultCluster, lab: Lab | None = None) -> Seed:
 
 def has_database(cluster: VaultCluster) -> bool:
     """Return whether the server has the database engine. The lab builds Vault without it."""
-    answer = cluster.leader().request("LIST", "sys/plugins/catalog/database", token=cluster.root_token)
-    return answer.ok and "postgresql-database-plugin" in answer.json()["data"]["keys"]
+    response = cluster.leader().request("LIST", "sys/plugins/catalog/database", token=cluster.root_token)
+    return response.ok and "postgresql-database-plugin" in response.json()["data"]["keys"]
 
 
 def fill(cluster: VaultCluster, mib: int, value_kib: int = 512, *, threads: int = 8) -> None:
@@ -105,15 +105,15 @@ def fill(cluster: VaultCluster, mib: int, value_kib: int = 512, *, threads: int 
         if not hasattr(local, "session"):
             local.session = requests.Session()
             local.session.trust_env = False
-        answer = local.session.put(
+        response = local.session.put(
             f"{leader.address}/v1/kv1/fill/{number}",
             json={"value": base64.b64encode(os.urandom(value_kib * 768)).decode()},
             headers={"X-Vault-Token": cluster.root_token},
             verify=str(cluster.ca_file),
             timeout=60,
         )
-        if not answer.ok:
-            raise LabError(f"Cannot write kv1/fill/{number}: {answer.status_code} {answer.text[:300]}")
+        if not response.ok:
+            raise LabError(f"Cannot write kv1/fill/{number}: {response.status_code} {response.text[:300]}")
 
     with ThreadPoolExecutor(max_workers=threads) as pool:
         for _unused in pool.map(write, range(mib * 1024 // value_kib)):
@@ -122,7 +122,7 @@ def fill(cluster: VaultCluster, mib: int, value_kib: int = 512, *, threads: int 
 
 def _write_v2(client: hvac.Client, path: str, secret: dict[str, str]) -> None:
     # Vault upgrades a new version 2 mount in the background, and returns 400 for writes until then.
-    def written() -> bool:
+    def try_write() -> bool:
         try:
             client.secrets.kv.v2.create_or_update_secret(path, secret=secret)
         except hvac.exceptions.InvalidRequest as error:
@@ -131,10 +131,10 @@ def _write_v2(client: hvac.Client, path: str, secret: dict[str, str]) -> None:
             return False
         return True
 
-    wait_for("secret/ is upgraded to version 2", written)
+    wait_for("secret/ is upgraded to version 2", try_write)
 
 
-def _approle(client: hvac.Client, name: str, policy: str, rules: str) -> AppRole:
+def _create_approle(client: hvac.Client, name: str, policy: str, rules: str) -> AppRole:
     client.sys.create_or_update_policy(policy, rules)
     client.auth.approle.create_or_update_approle(name, token_policies=[policy], token_ttl="1h")
     return AppRole(

@@ -45,7 +45,7 @@ class StepCaServer(Server):
         self.url = f"https://{address}:{self.port}"
         self.root_file = folder / "root.pem"
         config = folder / "ca.json"
-        _authority(folder, name)
+        _create_authority(folder, name)
         write_private(config, json.dumps(self._config(folder, address), indent=2).encode())
         super().__init__("step-ca", [str(step_ca_binary()), str(config)], folder, ready=self.ready)
 
@@ -79,19 +79,19 @@ def provisioner_key(password: str, content: str = "A256GCM", iterations: int = 2
     key = ec.generate_private_key(ec.SECP256R1())
     point = key.public_key().public_numbers()
     public = {"kty": "EC", "crv": "P-256", "alg": "ES256", "use": "sig", "kid": secrets.token_hex(8)}
-    public |= {"x": _encoded(point.x.to_bytes(32, "big")), "y": _encoded(point.y.to_bytes(32, "big"))}
-    private = {**public, "d": _encoded(key.private_numbers().private_value.to_bytes(32, "big"))}
+    public |= {"x": _base64url(point.x.to_bytes(32, "big")), "y": _base64url(point.y.to_bytes(32, "big"))}
+    private = {**public, "d": _base64url(key.private_numbers().private_value.to_bytes(32, "big"))}
     salt, nonce = secrets.token_bytes(16), secrets.token_bytes(12)
-    header = {"alg": "PBES2-HS256+A128KW", "enc": content, "p2c": iterations, "p2s": _encoded(salt)}
-    protected = _encoded(json.dumps(header).encode())
-    wrapping = PBKDF2HMAC(hashes.SHA256(), 16, b"PBES2-HS256+A128KW\0" + salt, iterations).derive(password.encode())
-    inner = secrets.token_bytes(int(content[1:4]) // 8)
-    sealed = AESGCM(inner).encrypt(nonce, json.dumps(private).encode(), protected.encode())
-    parts = (aes_key_wrap(wrapping, inner), nonce, sealed[:-16], sealed[-16:])
-    return public, ".".join([protected, *map(_encoded, parts)])
+    header = {"alg": "PBES2-HS256+A128KW", "enc": content, "p2c": iterations, "p2s": _base64url(salt)}
+    protected = _base64url(json.dumps(header).encode())
+    wrapping_key = PBKDF2HMAC(hashes.SHA256(), 16, b"PBES2-HS256+A128KW\0" + salt, iterations).derive(password.encode())
+    content_key = secrets.token_bytes(int(content[1:4]) // 8)
+    ciphertext = AESGCM(content_key).encrypt(nonce, json.dumps(private).encode(), protected.encode())
+    parts = (aes_key_wrap(wrapping_key, content_key), nonce, ciphertext[:-16], ciphertext[-16:])
+    return public, ".".join([protected, *map(_base64url, parts)])
 
 
-def _authority(folder: Path, name: str) -> None:
+def _create_authority(folder: Path, name: str) -> None:
     """Write root.pem, intermediate.pem and the key of the intermediate (mode 0600). Discard the key of the root."""
     now = dt.datetime.now(dt.timezone.utc)
     root_key, key = ec.generate_private_key(ec.SECP256R1()), ec.generate_private_key(ec.SECP256R1())
@@ -109,11 +109,11 @@ def _authority(folder: Path, name: str) -> None:
             .sign(root_key, hashes.SHA256())
         )
         (folder / f"{file}.pem").write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
-    plain = key.private_bytes(
+    key_pem = key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
-    write_private(folder / "intermediate.key", plain)
+    write_private(folder / "intermediate.key", key_pem)
 
 
-def _encoded(raw: bytes) -> str:
+def _base64url(raw: bytes) -> str:
     return base64.urlsafe_b64encode(raw).rstrip(b"=").decode()

@@ -119,28 +119,28 @@ class VaultCluster:
         for node in self.nodes:
             node.data.mkdir(mode=0o700, exist_ok=True)
             node.launch()
-        _each(self.nodes, VaultNode.wait_ready)
+        _run_in_parallel(self.nodes, VaultNode.wait_ready)
 
     @staticmethod
     def command(node: VaultNode, verb: str) -> str:
         """Return a shell command that replaces ``systemctl stop vault`` (or ``start``) on the host of the node."""
-        order = node.folder / f"{verb}-order"
-        return f"touch {order}; while [ -e {order} ]; do sleep 0.1; done"
+        request_file = node.folder / f"{verb}-order"
+        return f"touch {request_file}; while [ -e {request_file} ]; do sleep 0.1; done"
 
     def _take_orders(self) -> None:
         """Handle the requests from `command`. Only this process can start and stop the nodes, its children."""
         while True:
             for node in self.nodes:
-                for verb, obey in (("stop", node.stop), ("start", node.launch)):
-                    order = node.folder / f"{verb}-order"
-                    if order.exists():
-                        obey()
-                        order.unlink()
+                for verb, action in (("stop", node.stop), ("start", node.launch)):
+                    request_file = node.folder / f"{verb}-order"
+                    if request_file.exists():
+                        action()
+                        request_file.unlink()
             time.sleep(0.05)
 
     def stop(self) -> None:
         """Stop all nodes gracefully. Their data is kept."""
-        _each(self.nodes, VaultNode.stop)
+        _run_in_parallel(self.nodes, VaultNode.stop)
 
     def initialize(self, *, shares: int = 3, threshold: int = 2, wait_voters: bool = True) -> None:
         """Initialize the first node, unseal all nodes, and store the root token and the unseal or recovery keys.
@@ -149,9 +149,9 @@ class VaultCluster:
         the cluster does not tolerate the loss of a node.
         """
         kind = "recovery" if self.auto_unseal else "secret"
-        answer = self.nodes[0].client().sys.initialize(**{f"{kind}_shares": shares, f"{kind}_threshold": threshold})
-        self.root_token = answer["root_token"]
-        self.keys = answer["recovery_keys" if self.auto_unseal else "keys"]
+        response = self.nodes[0].client().sys.initialize(**{f"{kind}_shares": shares, f"{kind}_threshold": threshold})
+        self.root_token = response["root_token"]
+        self.keys = response["recovery_keys" if self.auto_unseal else "keys"]
         self.threshold = threshold
         write_private(self.root_token_file, self.root_token.encode())
         if not self.auto_unseal:
@@ -179,14 +179,14 @@ class VaultCluster:
 
     def wait_active(self, timeout: float = 60.0) -> VaultNode:
         """Wait until a node is active, and return it."""
-        found: list[VaultNode] = []
+        active_nodes: list[VaultNode] = []
 
-        def look() -> bool:
-            found.extend(node for node in self.nodes if node.health() == 200)
-            return bool(found)
+        def find_active() -> bool:
+            active_nodes.extend(node for node in self.nodes if node.health() == 200)
+            return bool(active_nodes)
 
-        wait_for(f"{self.name} has an active node", look, timeout)
-        return found[0]
+        wait_for(f"{self.name} has an active node", find_active, timeout)
+        return active_nodes[0]
 
     def wait_ready_all(self, timeout: float = 60.0) -> None:
         """Wait until all nodes are unsealed and agree on one active node."""
@@ -199,10 +199,10 @@ class VaultCluster:
     def voters(self) -> int:
         """Return the number of raft voters, 0 if there is no active node."""
         try:
-            answer = self.leader().request("GET", "sys/storage/raft/configuration", token=self.root_token)
+            response = self.leader().request("GET", "sys/storage/raft/configuration", token=self.root_token)
         except (LabError, requests.RequestException):
             return 0
-        servers = answer.json()["data"]["config"]["servers"] if answer.ok else []
+        servers = response.json()["data"]["config"]["servers"] if response.ok else []
         return sum(1 for server in servers if server["voter"])
 
     def client(self, node: VaultNode | None = None, token: str | None = None) -> hvac.Client:
@@ -211,7 +211,7 @@ class VaultCluster:
 
     def destroy(self) -> None:
         """Kill all nodes and delete their data. Configuration and certificates are kept."""
-        _each(self.nodes, VaultNode.kill)
+        _run_in_parallel(self.nodes, VaultNode.kill)
         for node in self.nodes:
             shutil.rmtree(node.data, ignore_errors=True)
         self.root_token, self.keys, self.threshold = "", [], 0
@@ -284,7 +284,7 @@ def _seal_status(node: VaultNode) -> dict[str, Any]:
     return status
 
 
-def _each(nodes: Sequence[VaultNode], action: Callable[[VaultNode], None]) -> None:
+def _run_in_parallel(nodes: Sequence[VaultNode], action: Callable[[VaultNode], None]) -> None:
     with ThreadPoolExecutor(max_workers=max(1, len(nodes))) as pool:
         for _unused in pool.map(action, nodes):
             pass

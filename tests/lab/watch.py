@@ -20,10 +20,10 @@ from typing import Any
 import requests
 
 _ROUND_SECONDS = 0.2
-_LONGEST = 900.0
+_MAX_WATCH_SECONDS = 900.0
 
 
-def _reads(session: requests.Session, node: str, secret: str) -> bool:
+def _can_read(session: requests.Session, node: str, secret: str) -> bool:
     """Return whether a node returns the secret, itself or through its leader."""
     try:
         return session.get(f"{node}/v1/{secret}", timeout=3).status_code == 200
@@ -31,7 +31,7 @@ def _reads(session: requests.Session, node: str, secret: str) -> bool:
         return False
 
 
-def _down(session: requests.Session, node: str) -> bool:
+def _is_down(session: requests.Session, node: str) -> bool:
     """Return whether a node is stopped or sealed. A slow node is not down, because only restarts are counted."""
     try:
         return session.get(f"{node}/v1/sys/health", timeout=3).status_code not in (200, 429, 473)
@@ -53,20 +53,20 @@ def watch(nodes: list[str], ca_file: str, token: str, secret: str, stop_file: Pa
     session.trust_env = False
     session.verify = ca_file
     session.headers["X-Vault-Token"] = token
-    began = good = time.monotonic()
-    rounds, gap, most, order = 0, 0.0, 0, list[str]()
+    start_time = last_success = time.monotonic()
+    rounds, gap, max_down, order = 0, 0.0, 0, list[str]()
     with ThreadPoolExecutor(max_workers=2 * len(nodes)) as pool:
-        while not stop_file.exists() and time.monotonic() - began < _LONGEST:
-            down = pool.map(lambda node: _down(session, node), nodes)
-            reads = list(pool.map(lambda node: _reads(session, node, secret), nodes))
+        while not stop_file.exists() and time.monotonic() - start_time < _MAX_WATCH_SECONDS:
+            down = pool.map(lambda node: _is_down(session, node), nodes)
+            reads = list(pool.map(lambda node: _can_read(session, node, secret), nodes))
             now, stopped = time.monotonic(), [node for node, is_down in zip(nodes, down) if is_down]
-            gap = max(gap, now - good)
+            gap = max(gap, now - last_success)
             if any(reads):
-                good = now
-            rounds, most = rounds + 1, max(most, len(stopped))
+                last_success = now
+            rounds, max_down = rounds + 1, max(max_down, len(stopped))
             order += [node for node in stopped if node not in order]
             time.sleep(_ROUND_SECONDS)
-    return {"rounds": rounds, "longest_gap": round(gap, 1), "most_down": most, "down_in_order": order}
+    return {"rounds": rounds, "longest_gap": round(gap, 1), "most_down": max_down, "down_in_order": order}
 
 
 if __name__ == "__main__":

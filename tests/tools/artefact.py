@@ -22,7 +22,7 @@ from pathlib import Path
 from tools import docs
 from tools.checkout import ROOT, files
 
-MADE_BY_THE_BUILD = {"MANIFEST.json", "FILES.json"}
+GENERATED_FILES = {"MANIFEST.json", "FILES.json"}
 SHIPPED = {"LICENSE", "README.md", "docs", "meta", "playbooks", "plugins", "roles"}
 """Top-level files and folders that have to be completely in the artefact."""
 
@@ -31,17 +31,17 @@ IMPORTER = {"GALAXY_IMPORTER_RUN_ANSIBLE_DOC": "false", "GALAXY_IMPORTER_RUN_ANS
 LINT = ["antsibull-docs", "lint-collection-docs", "--plugin-docs", "--validate-collection-refs=self", "--skip-rstcheck"]
 
 
-def accepted(built: Path, folder: Path) -> bool:
+def passes_galaxy_checks(tarball: Path, folder: Path) -> bool:
     """Check the artefact with the tools of Galaxy in `folder`. Return whether they accept it without a warning."""
     docs.install()
     collection = folder / "collections" / "ansible_collections" / "custodes" / "security_dr"
-    shutil.unpack_archive(built, collection)
-    tools = {**docs.environment(folder / "collections"), **IMPORTER}
-    importer = [str(docs.VENV / "bin" / "python"), "-m", "galaxy_importer.main", str(built)]
-    imported = subprocess.run(importer, cwd=folder, env=tools, capture_output=True, text=True, check=False)
-    clean = imported.returncode == 0 and not re.search(r"^(WARNING|ERROR)", imported.stdout, re.MULTILINE)
-    print("galaxy-importer: no warning" if clean else imported.stdout + imported.stderr)
-    return subprocess.run([*LINT, str(collection)], cwd=folder, env=tools, check=False).returncode == 0 and clean
+    shutil.unpack_archive(tarball, collection)
+    env = {**docs.environment(folder / "collections"), **IMPORTER}
+    importer = [str(docs.VENV / "bin" / "python"), "-m", "galaxy_importer.main", str(tarball)]
+    result = subprocess.run(importer, cwd=folder, env=env, capture_output=True, text=True, check=False)
+    clean = result.returncode == 0 and not re.search(r"^(WARNING|ERROR)", result.stdout, re.MULTILINE)
+    print("galaxy-importer: no warning" if clean else result.stdout + result.stderr)
+    return subprocess.run([*LINT, str(collection)], cwd=folder, env=env, check=False).returncode == 0 and clean
 
 
 def main() -> int:
@@ -49,19 +49,19 @@ def main() -> int:
     with tempfile.TemporaryDirectory(prefix="custodes-artefact-") as name:
         folder = Path(name)
         subprocess.run(["ansible-galaxy", "collection", "build", "--output-path", name], cwd=ROOT, check=True)
-        (built,) = folder.glob("*.tar.gz")
-        with tarfile.open(built) as archive:
+        (tarball,) = folder.glob("*.tar.gz")
+        with tarfile.open(tarball) as archive:
             shipped = {member.name for member in archive.getmembers() if not member.isdir()}
-        good = accepted(built, folder)
-    known = {str(path) for path in files()}
-    ignored = sorted(shipped - known - MADE_BY_THE_BUILD)
-    missing = sorted(name for name in known - shipped if name.split("/")[0] in SHIPPED)
+        is_accepted = passes_galaxy_checks(tarball, folder)
+    checkout_files = {str(path) for path in files()}
+    ignored = sorted(shipped - checkout_files - GENERATED_FILES)
+    missing = sorted(name for name in checkout_files - shipped if name.split("/")[0] in SHIPPED)
     for name in ignored:
         print(f"in the artefact, but git ignores it: {name} (add it to build_ignore in galaxy.yml)")
     for name in missing:
         print(f"not in the artefact: {name} (build_ignore in galaxy.yml excludes it)")
     print(f"artefact: {len(shipped)} files")
-    return 1 if ignored or missing or not good else 0
+    return 1 if ignored or missing or not is_accepted else 0
 
 
 if __name__ == "__main__":

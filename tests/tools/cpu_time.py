@@ -43,14 +43,14 @@ def main(descriptor: int, command: list[str]) -> int:
         pid, status = os.wait()
         if pid == child.pid:
             break
-    _reap_the_rest()
-    used = resource.getrusage(resource.RUSAGE_CHILDREN)
-    os.write(descriptor, f"{used.ru_utime + used.ru_stime:.1f}".encode())
+    _reap_orphans()
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    os.write(descriptor, f"{usage.ru_utime + usage.ru_stime:.1f}".encode())
     code = os.waitstatus_to_exitcode(status)
     return code if code >= 0 else 128 - code
 
 
-def _reap_the_rest() -> None:
+def _reap_orphans() -> None:
     """Reap all ended processes without waiting for running ones."""
     try:
         while os.waitpid(-1, os.WNOHANG)[0]:

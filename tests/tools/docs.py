@@ -35,12 +35,14 @@ def install() -> None:
     print("docs: installing the packages of tests/docs.requirements.lock", flush=True)
     shutil.rmtree(VENV, ignore_errors=True)
     uv = str(Path(sys.executable).with_name("uv"))
-    locked = ["--quiet", "--require-hashes", "--only-binary=:all:", "--requirement", str(LOCK)]
+    install_options = ["--quiet", "--require-hashes", "--only-binary=:all:", "--requirement", str(LOCK)]
     subprocess.run([uv, "venv", "--no-config", "--quiet", "--python", sys.executable, str(VENV)], check=True)
     python = str(VENV / "bin" / "python")
-    if subprocess.run([uv, "pip", "install", "--no-config", "--python", python, *locked], check=False).returncode:
+    if subprocess.run(
+        [uv, "pip", "install", "--no-config", "--python", python, *install_options], check=False
+    ).returncode:
         # As in setup.sh: pip may reach a package index that uv cannot reach.
-        subprocess.run([sys.executable, "-m", "pip", "--python", python, "install", *locked], check=True)
+        subprocess.run([sys.executable, "-m", "pip", "--python", python, "install", *install_options], check=True)
     shutil.copyfile(LOCK, stamp)
 
 
@@ -61,9 +63,9 @@ def main() -> None:
     with tempfile.TemporaryDirectory(prefix="custodes-docs-") as folder:
         pages = Path(folder, "pages")
         pages.mkdir()
-        tools = environment(ROOT / ".venv" / "collections")
+        env = environment(ROOT / ".venv" / "collections")
         generate = ["antsibull-docs", "collection", "--use-current", "--squash-hierarchy", "--fail-on-error"]
-        subprocess.run([*generate, "--dest-dir", str(pages), COLLECTION], cwd=folder, env=tools, check=True)
+        subprocess.run([*generate, "--dest-dir", str(pages), COLLECTION], cwd=folder, env=env, check=True)
         links = [
             f".. _{label}:\n\n{label.replace('_', ' ').capitalize()}\n{'-' * len(label)}\n\n"
             f"See https://docs.ansible.com/ansible/latest/{page}\n"
@@ -81,7 +83,7 @@ def main() -> None:
         }
         options = [f"-D{name}={value}" for name, value in settings.items()]
         build = ["sphinx-build", "-C", "-q", "-W", "--keep-going", *options, str(pages), str(OUTPUT)]
-        subprocess.run(build, cwd=folder, env=tools, check=True)
+        subprocess.run(build, cwd=folder, env=env, check=True)
     print(f"docs: open {(OUTPUT / 'index.html').relative_to(ROOT)} in a browser")
 
 

@@ -47,9 +47,9 @@ def _default(option: Mapping[str, Any]) -> str:
 def options(role: str) -> str:
     """Return the table of the options of all entry points of a role."""
     specs = yaml.safe_load((ROOT / "roles" / role / "meta" / "argument_specs.yml").read_text())["argument_specs"]
-    known = {name: option for spec in specs.values() for name, option in (spec.get("options") or {}).items()}
+    all_options = {name: option for spec in specs.values() for name, option in (spec.get("options") or {}).items()}
     rows = ["| option | type | default | description |", "| --- | --- | --- | --- |"]
-    for name, option in known.items():
+    for name, option in all_options.items():
         text = _sentences(option["description"])
         if "choices" in option:
             text += f" One of {', '.join(f'V({choice})' for choice in option['choices'])}."
@@ -88,21 +88,21 @@ def rules() -> str:
     return "\n".join(rows) + "\n"
 
 
-def current(path: Path) -> str:
+def regenerate(path: Path) -> str:
     """Return the text of a file with updated generated parts."""
-    made = {"options": lambda: options(path.parent.name), "modules": modules, "roles": roles, "rules": rules}
-    return GENERATED.sub(lambda part: f"{part[1]}\n{made[part[2]]()}\n{part[3]}", path.read_text())
+    generators = {"options": lambda: options(path.parent.name), "modules": modules, "roles": roles, "rules": rules}
+    return GENERATED.sub(lambda part: f"{part[1]}\n{generators[part[2]]()}\n{part[3]}", path.read_text())
 
 
 def main(arguments: list[str]) -> int:
     """Write the files, or check them. Returns the exit code."""
     files = [LIST, DETECTION, *(path / "README.md" for path in sorted((ROOT / "roles").iterdir()))]
-    outdated = [path for path in files if path.read_text() != current(path)]
+    outdated = [path for path in files if path.read_text() != regenerate(path)]
     for path in outdated:
         if arguments == ["--check"]:
             print(f"{path.relative_to(ROOT)} is out of date: run `make format` and commit the result")
         else:
-            path.write_text(current(path))
+            path.write_text(regenerate(path))
             print(f"wrote {path.relative_to(ROOT)}")
     return int(arguments == ["--check"] and bool(outdated))
 

@@ -76,12 +76,12 @@ def bootstrap_name() -> str:
     spec = find_spec("ansible_test._internal.python_requirements")
     if spec is None or spec.origin is None:
         raise RuntimeError("ansible-test is not installed in this environment: run `make setup`")
-    found = re.search(r"default_packages = dict\(\s*pip='([\d.]+)'", Path(spec.origin).read_text(encoding="utf-8"))
-    if found is None:
+    match = re.search(r"default_packages = dict\(\s*pip='([\d.]+)'", Path(spec.origin).read_text(encoding="utf-8"))
+    if match is None:
         raise RuntimeError(
             f"{spec.origin} no longer contains the pip version that it installs: adapt tests/tools/sanity.py"
         )
-    return f"get_pip_{found.group(1).replace('.', '_')}.py"
+    return f"get_pip_{match.group(1).replace('.', '_')}.py"
 
 
 def prepare_home(home: Path) -> None:
@@ -102,8 +102,8 @@ def main(arguments: list[str]) -> int:
     home.mkdir(parents=True, exist_ok=True)
     with locked("sanity"):
         prepare_home(home)
-        place = hashlib.sha256(str(ROOT).encode()).hexdigest()[:8]
-        target = base / place / "ansible_collections" / "custodes" / "security_dr"
+        checkout_id = hashlib.sha256(str(ROOT).encode()).hexdigest()[:8]
+        target = base / checkout_id / "ansible_collections" / "custodes" / "security_dr"
         copy_checkout(target)
         # With XDG_CONFIG_HOME, pip would ignore those settings. PYTHONPATH would affect the import checks.
         environment = {

@@ -33,18 +33,18 @@ EXEMPT = ("LICENSE", "CODE_OF_CONDUCT.md", "tests/lab/servers/", "docs/images/",
 
 def problems(text: str) -> Iterator[str]:
     """Yield ``LINE: message`` for each banned phrase in a text."""
-    for pattern, better in REPLACEMENTS.items():
-        for found in re.finditer(pattern, text, re.IGNORECASE | re.MULTILINE):
-            line = text.count("\n", 0, found.start()) + 1
-            yield f"{line}: instead of '{found[0]}', write {better}"
+    for pattern, replacement in REPLACEMENTS.items():
+        for match in re.finditer(pattern, text, re.IGNORECASE | re.MULTILINE):
+            line = text.count("\n", 0, match.start()) + 1
+            yield f"{line}: instead of '{match[0]}', write {replacement}"
 
 
 def main() -> int:
     """Check all files of the checkout. Return the exit code."""
-    checked = [path for path in files() if not str(path).startswith(EXEMPT)]
-    found = [f"{path}:{one}" for path in checked for one in problems((ROOT / path).read_text(errors="replace"))]
-    print("\n".join(found) or f"wording: {len(checked)} files checked")
-    return int(bool(found))
+    paths = [path for path in files() if not str(path).startswith(EXEMPT)]
+    errors = [f"{path}:{problem}" for path in paths for problem in problems((ROOT / path).read_text(errors="replace"))]
+    print("\n".join(errors) or f"wording: {len(paths)} files checked")
+    return int(bool(errors))
 
 
 if __name__ == "__main__":

@@ -33,8 +33,8 @@ def test_timeout_kills_the_command_and_its_children() -> None:
 
 
 def test_passes_environment_variables_and_captures_output() -> None:
-    done = run(["sh", "-c", 'echo "$SIDE"; echo error >&2'], {"SIDE": "ours"})
-    assert done.output == "ours\nerror\n"
+    result = run(["sh", "-c", 'echo "$SIDE"; echo error >&2'], {"SIDE": "ours"})
+    assert result.output == "ours\nerror\n"
 
 
 @pytest.mark.parametrize(
@@ -83,12 +83,12 @@ def test_table_lists_missed_goals_and_failures(
     }
     monkeypatch.setattr(runner, "execute", lambda name, _file: results[name])
     assert runner.main(list(results)) == 1
-    shown = capsys.readouterr().out
-    lines = shown.splitlines()
+    output = capsys.readouterr().out
+    lines = output.splitlines()
     assert "| fast | 0.50 x | ≤ 1 x | met    | 1.00 s, 2.00 s of CPU, 30.0 MiB | 2.00 s                 |" in lines
     assert "2 of 3 goals met, 1 of 3 benchmarks failed" in lines
     assert lines[-2:] == ["backup: MISSED: slow: 7.00 s (goal ≤ 5 s: MISSED)", "recover: FAILED: it hung"]
-    assert shown.count("Vault v1") == 1
+    assert output.count("Vault v1") == 1
     assert runner.main(["report"]) == 0
 
 

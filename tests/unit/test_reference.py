@@ -18,8 +18,8 @@ REFERENCE = ROOT / "docs" / "reference"
 
 
 def test_documented_metrics_match_the_exported_metrics() -> None:
-    single, stored = dict.fromkeys(snapshot._SINGLE, 1), dict.fromkeys(snapshot._BY_DESTINATION, 1)
-    found = {
+    run_metrics, destination_metrics = dict.fromkeys(snapshot._SINGLE, 1), dict.fromkeys(snapshot._BY_DESTINATION, 1)
+    report = {
         "findings": [],
         "blind": [],
         "duration": 1,
@@ -27,16 +27,20 @@ def test_documented_metrics_match_the_exported_metrics() -> None:
         "baseline": {"written": "2026-11-27T20:00:00Z"},
         "delivery": dict.fromkeys(detection._DELIVERY, 1),
     }
-    written = snapshot.render("success", single, [("s3", stored)]) + detection.render(found, 1.0) + record.metrics([])
+    exposition = (
+        snapshot.render("success", run_metrics, [("s3", destination_metrics)])
+        + detection.render(report, 1.0)
+        + record.metrics([])
+    )
     rules = yaml.safe_load((ROOT / "roles/monitoring_rules/files/monitoring-health.rules.yml").read_text())
-    recorded = [rule["record"] for rule in rules["groups"][0]["rules"] if "record" in rule]
-    listed = re.findall(r"^\| `([\w:]+)` \|", (REFERENCE / "metrics.md").read_text(), re.MULTILINE)
-    assert sorted(listed) == sorted([*re.findall(r"# TYPE (\w+)", written), *recorded])
+    recorded_names = [rule["record"] for rule in rules["groups"][0]["rules"] if "record" in rule]
+    documented_names = re.findall(r"^\| `([\w:]+)` \|", (REFERENCE / "metrics.md").read_text(), re.MULTILINE)
+    assert sorted(documented_names) == sorted([*re.findall(r"# TYPE (\w+)", exposition), *recorded_names])
 
 
 def test_documented_playbooks_match_the_playbook_files() -> None:
-    listed = re.findall(r"^\| `([\w-]+\.yml)` \|", (REFERENCE / "contents.md").read_text(), re.MULTILINE)
-    assert sorted(listed) == sorted(
+    documented_names = re.findall(r"^\| `([\w-]+\.yml)` \|", (REFERENCE / "contents.md").read_text(), re.MULTILINE)
+    assert sorted(documented_names) == sorted(
         path.name for path in (ROOT / "playbooks").glob("*.yml") if path.name != "recover_vault.yml"
     )
 

@@ -15,11 +15,11 @@ DOCS = ROOT / "docs"
 INDEX = DOCS / "runbooks" / "README.md"
 PAGES = sorted([*ROOT.glob("*.md"), *DOCS.rglob("*.md"), *ROOT.glob("roles/*/README.md")])
 RUNBOOKS = sorted(DOCS.glob("runbooks/*/*.md"))
-OF_LOSSES = [page for page in RUNBOOKS if page.parent.name == "disasters"]
+DISASTER_RUNBOOKS = [page for page in RUNBOOKS if page.parent.name == "disasters"]
 SECTIONS = ["Symptom", "Impact", "Diagnosis", "Resolution", "Verification", "Escalation"]
 
 
-def anchors(text: str) -> set[str]:
+def find_anchors(text: str) -> set[str]:
     """Return the anchors that GitHub generates for the headings."""
     headings = re.findall(r"^#+ (.+)$", text, re.MULTILINE)
     return {re.sub(r"[^a-z0-9_ -]", "", heading.lower()).replace(" ", "-") for heading in headings}
@@ -28,16 +28,16 @@ def anchors(text: str) -> set[str]:
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(ROOT)))
 def test_relative_links_resolve(page: Path) -> None:
     for link in re.findall(r"\]\((?!https?:)([^)\s]+)\)", page.read_text()):
-        name, _sharp, anchor = link.partition("#")
+        name, _separator, anchor = link.partition("#")
         target = (page.parent / name).resolve() if name else page
         assert target.exists(), link
-        assert not anchor or anchor in anchors(target.read_text()), link
+        assert not anchor or anchor in find_anchors(target.read_text()), link
 
 
 def test_index_lists_every_disaster_runbook() -> None:
-    linked = {(INDEX.parent / link).resolve() for link in re.findall(r"\]\(([^)#\s]+\.md)\)", INDEX.read_text())}
-    assert OF_LOSSES
-    assert [page.name for page in OF_LOSSES if page not in linked] == []
+    linked_pages = {(INDEX.parent / link).resolve() for link in re.findall(r"\]\(([^)#\s]+\.md)\)", INDEX.read_text())}
+    assert DISASTER_RUNBOOKS
+    assert [page.name for page in DISASTER_RUNBOOKS if page not in linked_pages] == []
 
 
 @pytest.mark.parametrize("page", RUNBOOKS, ids=lambda page: page.name)
@@ -45,13 +45,13 @@ def test_runbook_has_the_standard_sections(page: Path) -> None:
     _title, *parts = re.split(r"^## (.+)\n", page.read_text(), flags=re.MULTILINE)
     assert parts[::2] == SECTIONS
     assert all(part.strip() for part in parts)
-    assert len(page.read_text().splitlines()) <= 100, "what is read at 3 a.m. is short"
+    assert len(page.read_text().splitlines()) <= 100, "a runbook must be short enough to follow at 3 a.m."
 
 
 def test_drill_checklist_lists_each_part_with_its_objective() -> None:
     rows = re.findall(r"^\| `(\w+)` \|.*\| (\d+) s \|$", (DOCS / "guides" / "dr-drill.md").read_text(), re.MULTILINE)
     assert len(rows) == 6
-    ticked = re.findall(
+    checklist_rows = re.findall(
         r"^\| ([A-Z].*?): .*?\| (\d+) s \|", (DOCS / "guides" / "dr-drill-checklist.md").read_text(), re.MULTILINE
     )
-    assert [(name.lower().replace(" ", "_"), seconds) for name, seconds in ticked] == rows
+    assert [(name.lower().replace(" ", "_"), seconds) for name, seconds in checklist_rows] == rows

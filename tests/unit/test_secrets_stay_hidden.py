@@ -20,11 +20,11 @@ PLUGINS = Path(__file__).resolve().parents[2] / "plugins"
 # A module with an action plugin contains only documentation.
 MODULES = sorted(
     path
-    for kind in ("vault_*.py", "ca_*.py")
-    for path in (PLUGINS / "modules").glob(kind)
+    for pattern in ("vault_*.py", "ca_*.py")
+    for path in (PLUGINS / "modules").glob(pattern)
     if not (PLUGINS / "action" / path.name).exists()
 )
-SECRET = {
+SECRET_OPTIONS = {
     "token",
     "secret_id",
     "password",
@@ -58,15 +58,15 @@ def client(vault: FakeVault, monkeypatch: pytest.MonkeyPatch) -> FakeVault:
 def test_every_secret_option_is_hidden(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     specs: list[dict[str, Any]] = []
 
-    def keep(_self: Any, argument_spec: dict[str, Any], **_kwargs: Any) -> None:
+    def capture_spec(_self: Any, argument_spec: dict[str, Any], **_kwargs: Any) -> None:
         specs.append(argument_spec)
         raise SystemExit
 
-    monkeypatch.setattr(glue.AnsibleModule, "__init__", keep)
+    monkeypatch.setattr(glue.AnsibleModule, "__init__", capture_spec)
     module = importlib.import_module(f"ansible_collections.custodes.security_dr.plugins.modules.{path.stem}")
     with pytest.raises(SystemExit):
         module.main()
-    for name in SECRET & set(specs[0]):
+    for name in SECRET_OPTIONS & set(specs[0]):
         if specs[0][name]["type"] != "int":  # In vault_operator_init, key_shares is a count.
             assert specs[0][name].get("no_log") is True, name
 
@@ -86,7 +86,7 @@ def test_a_result_with_secrets_needs_no_log(
     result = run(name, capsys, url=URL, **options)
     assert result["failed"] is True
     assert "no_log: true" in result["msg"]
-    assert [seen for seen in client.seen if seen.method != "GET"] == []
+    assert [request for request in client.seen if request.method != "GET"] == []
 
 
 def test_operator_error_fails_the_task_with_its_error_type(
@@ -97,8 +97,8 @@ def test_operator_error_fails_the_task_with_its_error_type(
 
 
 def test_unexpected_exception_propagates(monkeypatch: pytest.MonkeyPatch) -> None:
-    def bug() -> dict[str, Any]:
+    def raise_key_error() -> dict[str, Any]:
         raise KeyError("a bug")
 
     with patch_module_args({"url": URL}), pytest.raises(KeyError):
-        glue.SecurityDrModule({}).run(bug)
+        glue.SecurityDrModule({}).run(raise_key_error)

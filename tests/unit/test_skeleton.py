@@ -23,9 +23,9 @@ ROOT = Path(__file__).resolve().parents[2]
 PLUGINS = ROOT / "plugins"
 COLLECTION = "custodes.security_dr"
 
-MODULE_LINES = 250
-MAIN_LINES = 40
-CORE_LINES = 400
+MAX_MODULE_LINES = 250
+MAX_MAIN_LINES = 40
+MAX_MODULE_UTIL_LINES = 400
 
 
 def python_files(*folders: str) -> list[Path]:
@@ -33,11 +33,13 @@ def python_files(*folders: str) -> list[Path]:
 
 
 MODULES = [path for path in python_files("plugins/modules") if not path.name.startswith("_")]
-CORES = python_files("plugins/module_utils")
+MODULE_UTILS = python_files("plugins/module_utils")
 PLAYBOOKS = sorted((ROOT / "playbooks").glob("*.yml"))
 
 each_module = pytest.mark.parametrize("module", MODULES, ids=lambda path: path.stem)
-each_core = pytest.mark.parametrize("core", CORES, ids=lambda path: str(path.relative_to(PLUGINS / "module_utils")))
+each_module_util = pytest.mark.parametrize(
+    "core", MODULE_UTILS, ids=lambda path: str(path.relative_to(PLUGINS / "module_utils"))
+)
 each_plugin = pytest.mark.parametrize(
     "plugin", python_files("plugins"), ids=lambda path: str(path.relative_to(PLUGINS))
 )
@@ -48,42 +50,44 @@ def parse(path: Path) -> ast.Module:
     return ast.parse(path.read_text(encoding="utf-8"), str(path), feature_version=(3, 9))
 
 
-def literal(path: Path, name: str) -> Any:
+def load_yaml_constant(path: Path, name: str) -> Any:
     """Return the parsed YAML that a file assigns to `name` at module or class level."""
     for node in ast.walk(parse(path)):
-        if isinstance(node, ast.Assign) and any(isinstance(to, ast.Name) and to.id == name for to in node.targets):
+        if isinstance(node, ast.Assign) and any(
+            isinstance(target, ast.Name) and target.id == name for target in node.targets
+        ):
             return yaml.safe_load(ast.literal_eval(node.value))
     pytest.fail(f"{path.relative_to(ROOT)} has no {name}")
 
 
 def imports(path: Path) -> set[str]:
     """Return the absolute imports of a file."""
-    found: set[str] = set()
+    imported_names: set[str] = set()
     for node in ast.walk(parse(path)):
         if isinstance(node, ast.Import):
-            found.update(alias.name for alias in node.names)
+            imported_names.update(alias.name for alias in node.names)
         elif isinstance(node, ast.ImportFrom) and node.level == 0 and node.module:
-            found.add(node.module)
-    return found
+            imported_names.add(node.module)
+    return imported_names
 
 
-def roots(names: set[str]) -> set[str]:
+def get_top_level_packages(names: set[str]) -> set[str]:
     return {name.split(".")[0] for name in names}
 
 
 def fragments(module: Path) -> list[str]:
     """Return the short names of this collection's documentation fragments that a module uses."""
-    used = literal(module, "DOCUMENTATION").get("extends_documentation_fragment", [])
-    names = [used] if isinstance(used, str) else used
+    declared_fragments = load_yaml_constant(module, "DOCUMENTATION").get("extends_documentation_fragment", [])
+    names = [declared_fragments] if isinstance(declared_fragments, str) else declared_fragments
     return [name.removeprefix(f"{COLLECTION}.") for name in names if name.startswith(f"{COLLECTION}.")]
 
 
-def options(module: Path) -> dict[str, Any]:
+def get_documented_options(module: Path) -> dict[str, Any]:
     """Return the documented options of a module, including those from its fragments."""
-    documented = dict(literal(module, "DOCUMENTATION").get("options") or {})
+    documented = dict(load_yaml_constant(module, "DOCUMENTATION").get("options") or {})
     for fragment in fragments(module):
         name, _dot, part = fragment.partition(".")
-        text = literal(PLUGINS / "doc_fragments" / f"{name}.py", part.upper() or "DOCUMENTATION")
+        text = load_yaml_constant(PLUGINS / "doc_fragments" / f"{name}.py", part.upper() or "DOCUMENTATION")
         documented.update(text.get("options") or {})
     return documented
 
@@ -100,37 +104,41 @@ def tasks(entries: list[dict[str, Any]]) -> Iterator[dict[str, Any]]:
             yield entry
 
 
-def exists(name: str) -> bool:
+def module_exists(name: str) -> bool:
     if name.startswith(f"{COLLECTION}."):
         return (PLUGINS / "modules" / f"{name.removeprefix(f'{COLLECTION}.')}.py").is_file()
     if name.startswith("ansible.builtin."):
-        short = name.removeprefix("ansible.builtin.")
-        return any(Path(folder, f"{short}.py").is_file() for folder in [*builtin_modules, *builtin_actions])
+        short_name = name.removeprefix("ansible.builtin.")
+        return any(Path(folder, f"{short_name}.py").is_file() for folder in [*builtin_modules, *builtin_actions])
     return False
 
 
 def test_finds_the_files_to_check() -> None:
     assert MODULES
-    assert CORES
+    assert MODULE_UTILS
     assert PLAYBOOKS
 
 
 def test_module_utils_have_no_circular_or_upward_imports() -> None:
     """Check both files and packages. `host` imports no other package, because all others depend on it."""
-    cores = PLUGINS / "module_utils"
+    utils_folder = PLUGINS / "module_utils"
     files: dict[str, set[str]] = {}
     packages: dict[str, set[str]] = {}
-    for path in CORES:
-        name = ".".join(path.relative_to(cores).with_suffix("").parts)
-        found = files.setdefault(name, set())
+    for path in MODULE_UTILS:
+        name = ".".join(path.relative_to(utils_folder).with_suffix("").parts)
+        imported_names = files.setdefault(name, set())
         for node in ast.walk(parse(path)):
             if isinstance(node, ast.ImportFrom) and node.level:
                 folder = path.parents[node.level - 1] / (node.module or "").replace(".", "/")
                 targets = [folder / f"{alias.name}.py" for alias in node.names] + [folder.with_suffix(".py")]
-                found.update(".".join(one.relative_to(cores).with_suffix("").parts) for one in targets if one.is_file())
+                imported_names.update(
+                    ".".join(target.relative_to(utils_folder).with_suffix("").parts)
+                    for target in targets
+                    if target.is_file()
+                )
         package = name.partition(".")[0]
         packages.setdefault(package, set()).update(
-            one.partition(".")[0] for one in found if one.partition(".")[0] != package
+            target.partition(".")[0] for target in imported_names if target.partition(".")[0] != package
         )
     assert "host" in packages["detection"]
     assert packages["host"] == {"errors"}
@@ -140,8 +148,8 @@ def test_module_utils_have_no_circular_or_upward_imports() -> None:
 
 def test_action_group_lists_the_modules_with_connection_options() -> None:
     group = yaml.safe_load((ROOT / "meta" / "runtime.yml").read_text(encoding="utf-8"))["action_groups"]["vault"]
-    connecting = {path.stem for path in MODULES if any(name == "connection" for name in fragments(path))}
-    assert set(group) == connecting
+    connection_modules = {path.stem for path in MODULES if any(name == "connection" for name in fragments(path))}
+    assert set(group) == connection_modules
     assert group == sorted(set(group))
 
 
@@ -152,54 +160,60 @@ def test_a_playbook_can_also_be_run_by_its_qualified_name() -> None:
 
 @each_module
 def test_module_documents_its_name_and_return_values(module: Path) -> None:
-    assert literal(module, "DOCUMENTATION")["module"] == module.stem
-    returned = literal(module, "RETURN")
-    assert returned
-    for name, value in returned.items():
+    assert load_yaml_constant(module, "DOCUMENTATION")["module"] == module.stem
+    return_values = load_yaml_constant(module, "RETURN")
+    assert return_values
+    for name, value in return_values.items():
         assert {"description", "returned", "type"} <= set(value), name
         assert "sample" in value or "contains" in value, f"{name} has no sample"
 
 
 @each_module
 def test_examples_are_valid_tasks(module: Path) -> None:
-    found = list(tasks(literal(module, "EXAMPLES")))
-    used = set()
-    for task in found:
+    examples = list(tasks(load_yaml_constant(module, "EXAMPLES")))
+    used_modules = set()
+    for task in examples:
         assert task.get("name"), task
         (name,) = set(task) - set(Task.fattributes) - {"vars"}
-        assert exists(name), f"{name} does not exist, or is not a fully qualified name"
-        used.add(name)
+        assert module_exists(name), f"{name} does not exist, or is not a fully qualified name"
+        used_modules.add(name)
         if name.startswith(f"{COLLECTION}."):
-            known = options(PLUGINS / "modules" / f"{name.rpartition('.')[2]}.py")
-            given = task[name] or {}
-            accepted = set(known) | {alias for option in known.values() for alias in option.get("aliases", [])}
-            assert set(given) <= accepted, f"{name} has no such option"
-            lacking = {option for option, spec in known.items() if spec.get("required")} - set(given)
-            assert not lacking, f"{name} needs {lacking}"
-    assert f"{COLLECTION}.{module.stem}" in used
+            known_options = get_documented_options(PLUGINS / "modules" / f"{name.rpartition('.')[2]}.py")
+            task_options = task[name] or {}
+            accepted = set(known_options) | {
+                alias for option in known_options.values() for alias in option.get("aliases", [])
+            }
+            assert set(task_options) <= accepted, f"{name} has no such option"
+            missing_options = {option for option, spec in known_options.items() if spec.get("required")} - set(
+                task_options
+            )
+            assert not missing_options, f"{name} needs {missing_options}"
+    assert f"{COLLECTION}.{module.stem}" in used_modules
 
 
 @each_module
 def test_module_is_within_the_size_limits(module: Path) -> None:
-    assert len(module.read_text(encoding="utf-8").splitlines()) <= MODULE_LINES
+    assert len(module.read_text(encoding="utf-8").splitlines()) <= MAX_MODULE_LINES
     if (ROOT / "plugins" / "action" / module.name).exists():
         return  # The module contains only documentation.
     (main,) = [node for node in parse(module).body if isinstance(node, ast.FunctionDef) and node.name == "main"]
     assert main.end_lineno is not None
-    assert main.end_lineno - main.lineno + 1 <= MAIN_LINES
+    assert main.end_lineno - main.lineno + 1 <= MAX_MAIN_LINES
 
 
-@each_core
+@each_module_util
 def test_module_util_is_within_the_size_limit(core: Path) -> None:
-    assert len(core.read_text(encoding="utf-8").splitlines()) <= CORE_LINES
+    assert len(core.read_text(encoding="utf-8").splitlines()) <= MAX_MODULE_UTIL_LINES
 
 
-@each_core
+@each_module_util
 def test_module_util_does_not_import_ansible(core: Path) -> None:
-    found = roots(imports(core))
-    assert "ansible_collections" not in found, "relative imports: the agent mounts the package under another name"
+    imported_names = get_top_level_packages(imports(core))
+    assert "ansible_collections" not in imported_names, (
+        "use relative imports: the agent loads the package under another name"
+    )
     if core != PLUGINS / "module_utils" / "module.py":
-        assert "ansible" not in found
+        assert "ansible" not in imported_names
 
 
 @each_plugin
@@ -209,13 +223,18 @@ def test_a_plugin_runs_on_python_3_9(plugin: Path) -> None:
 
 
 def test_execution_environment_provides_all_plugin_imports() -> None:
-    listed = (ROOT / "meta" / "ee-requirements.txt").read_text(encoding="utf-8").split()
+    requirements = (ROOT / "meta" / "ee-requirements.txt").read_text(encoding="utf-8").split()
     # boto3 and requests install botocore and urllib3; ansible-core installs jinja2 and markupsafe.
-    named = {"pyOpenSSL": "OpenSSL"}
-    packages = [re.split(r"[<>=~!]", line)[0] for line in listed]
-    brought = {named.get(package, package) for package in packages} | {"botocore", "urllib3", "jinja2", "markupsafe"}
-    needed = roots({name for path in python_files("plugins") for name in imports(path)})
-    assert needed - {"ansible", "ansible_collections"} - set(sys.stdlib_module_names) <= brought
+    import_names = {"pyOpenSSL": "OpenSSL"}
+    packages = [re.split(r"[<>=~!]", line)[0] for line in requirements]
+    provided_packages = {import_names.get(package, package) for package in packages} | {
+        "botocore",
+        "urllib3",
+        "jinja2",
+        "markupsafe",
+    }
+    required_packages = get_top_level_packages({name for path in python_files("plugins") for name in imports(path)})
+    assert required_packages - {"ansible", "ansible_collections"} - set(sys.stdlib_module_names) <= provided_packages
 
 
 def test_ansible_test_ignores_nothing() -> None:
@@ -238,15 +257,15 @@ def test_boolean_role_options_use_the_bool_filter(role: str) -> None:
     if not names:
         return
     # Modules convert their own options, so a variable passed directly to a module needs no filter.
-    bare = re.compile(rf"(?<![\w'])(?<!set )({names})\b(?! \| bool\b)")
-    found = [
+    unfiltered_pattern = re.compile(rf"(?<![\w'])(?<!set )({names})\b(?! \| bool\b)")
+    violations = [
         f"{file.relative_to(ROOT)}: {line.strip()}"
         for file in sorted([*folder.glob("tasks/*.yml"), *folder.glob("vars/*.yml"), *folder.glob("templates/*")])
         for line in file.read_text().splitlines()
-        if bare.search(line)
+        if unfiltered_pattern.search(line)
         and not (file.parent.name == "tasks" and re.fullmatch(rf' *\w+: "{{{{ ({names}) }}}}"', line))
     ]
-    assert found == []
+    assert violations == []
 
 
 @pytest.mark.parametrize("path", sorted((ROOT / "playbooks").glob("*_*.yml")), ids=lambda path: path.name)

@@ -21,7 +21,7 @@ from .watchdog import Watchdog
 if TYPE_CHECKING:
     import argparse
 
-UNUSABLE = 2
+EXIT_USAGE = 2
 
 
 COMMANDS = (Detect, Snapshot, Watchdog)
@@ -40,7 +40,7 @@ def main(
         return int(options.start(options, os.environ if environ is None else environ, out or sys.stdout))
     except ConfigError as error:
         (err or sys.stderr).write(f"custodes {options.command}: {error}\n")
-        return UNUSABLE
+        return EXIT_USAGE
 
 
 def _parsed(argv: Sequence[str]) -> argparse.Namespace:
@@ -62,5 +62,5 @@ def run() -> NoReturn:
     try:
         sys.stdout.flush()
     except OSError:
-        code = code or UNUSABLE
+        code = code or EXIT_USAGE
     os._exit(code)

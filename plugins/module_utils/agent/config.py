@@ -37,36 +37,36 @@ def read_config(path: str, environ: Mapping[str, str]) -> dict[str, Any]:
         raise ConfigError(f"{path} does not exist. Set the path of the configuration with --config.") from error
     except FileError as error:
         raise ConfigError(str(error)) from error
-    inline = sorted(_inline_secrets(config))
+    inline = sorted(_find_inline_secrets(config))
     if inline and readable_by_all:
         raise ConfigError(
             f"{path} contains secrets ({', '.join(inline)}) and is world-readable. Use {inline[0]}{CREDENTIAL} with "
             f"the name of a credential instead, or run: chmod o-r {path}. Then rotate the exposed secret."
         )
     folder = environ.get("CREDENTIALS_DIRECTORY") or os.path.join(os.path.dirname(path), "credentials")
-    filled: dict[str, Any] = _filled(config, folder)
-    return filled
+    resolved: dict[str, Any] = _resolve_credentials(config, folder)
+    return resolved
 
 
-def _inline_secrets(value: Any) -> set[str]:
+def _find_inline_secrets(value: Any) -> set[str]:
     if isinstance(value, Mapping):
-        here = {name for name, item in value.items() if name in SECRETS and item}
-        return here.union(*map(_inline_secrets, value.values()))
-    return set().union(*map(_inline_secrets, value)) if isinstance(value, list) else set()
+        names = {name for name, item in value.items() if name in SECRETS and item}
+        return names.union(*map(_find_inline_secrets, value.values()))
+    return set().union(*map(_find_inline_secrets, value)) if isinstance(value, list) else set()
 
 
-def _filled(value: Any, folder: str) -> Any:
+def _resolve_credentials(value: Any, folder: str) -> Any:
     if isinstance(value, list):
-        return [_filled(item, folder) for item in value]
+        return [_resolve_credentials(item, folder) for item in value]
     if not isinstance(value, dict):
         return value
-    filled = {}
+    resolved = {}
     for name, item in value.items():
         if name.endswith(CREDENTIAL):
-            filled[name[: -len(CREDENTIAL)]] = _credential(folder, name, item)
+            resolved[name[: -len(CREDENTIAL)]] = _credential(folder, name, item)
         else:
-            filled[name] = _filled(item, folder)
-    return filled
+            resolved[name] = _resolve_credentials(item, folder)
+    return resolved
 
 
 def _credential(folder: str, option: str, name: Any) -> str:

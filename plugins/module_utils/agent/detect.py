@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 CONFIG = "/etc/custodes/detect.json"
 
 OK, FAILED = 0, 1
-MATTERS = frozenset({"medium", "high", "critical"})
+FAILING_SEVERITIES = frozenset({"medium", "high", "critical"})
 """Severities for which a manual scan exits with FAILED."""
 
 
@@ -64,30 +64,30 @@ class Detect:
         config = read_config(options.config, environ)
         try:
             if options.check_config:
-                _settings(config)
+                _load_settings(config)
                 out.write(f"{options.config} is valid.\n")
                 return OK
             if os.geteuid() != 0:
                 raise ConfigError("Run this as root. Other users see only their own processes and files.")
             if options.rebaseline:
-                return _rebaseline(_settings(config), options, out)
-            report, code = _last(config) if options.last else _scan(config, record=options.run)
+                return _rebaseline(_load_settings(config), options, out)
+            report, code = _load_last_report(config) if options.last else _scan(config, record=options.run)
         except CustodesError as error:
             raise ConfigError(f"{options.config}: {error}" if options.check_config else str(error)) from error
         out.write(_format(report, as_json=options.json))
         return code
 
 
-def _settings(config: Mapping[str, Any]) -> Settings:
+def _load_settings(config: Mapping[str, Any]) -> Settings:
     from ..detection.settings import Settings  # noqa: PLC0415 - each command imports only its own dependencies
 
     return Settings.from_config(config, time.time(), VERSION)
 
 
-def _last(config: Mapping[str, Any]) -> tuple[dict[str, Any], int]:
+def _load_last_report(config: Mapping[str, Any]) -> tuple[dict[str, Any], int]:
     from ..detection import job  # noqa: PLC0415 - as above
 
-    return job.last(_settings(config)), OK
+    return job.last(_load_settings(config)), OK
 
 
 def _scan(config: Mapping[str, Any], *, record: bool) -> tuple[dict[str, Any], int]:
@@ -96,23 +96,23 @@ def _scan(config: Mapping[str, Any], *, record: bool) -> tuple[dict[str, Any], i
     from ..detection.scanners import infrastructure  # noqa: PLC0415 - as above
 
     with infrastructure.start(infrastructure.Options.from_config(config.get("infrastructure")), now) as probes:
-        settings = _settings(config)
+        settings = _load_settings(config)
         from ..detection import programs  # noqa: PLC0415
 
-        with programs.start(settings) as running:
+        with programs.start(settings) as program_scans:
             from ..detection import job  # noqa: PLC0415
 
-            background = job.Background(probes, running)
+            background = job.Background(probes, program_scans)
             if record:
                 report = job.run(settings, VERSION, background=background)
                 return report, FAILED if report["problem"] else OK
             report = job.preview(settings, VERSION, background=background)
-            return report, FAILED if _matters(report) else OK
+            return report, FAILED if _needs_attention(report) else OK
 
 
-def _matters(report: Mapping[str, Any]) -> bool:
+def _needs_attention(report: Mapping[str, Any]) -> bool:
     severities = {finding["severity"] for finding in report.get("findings", ())}
-    return bool(severities & MATTERS or report.get("blind") or report.get("problem"))
+    return bool(severities & FAILING_SEVERITIES or report.get("blind") or report.get("problem"))
 
 
 def _format(report: Mapping[str, Any], *, as_json: bool) -> str:

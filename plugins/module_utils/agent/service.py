@@ -43,13 +43,13 @@ Run = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]]
 
 FOLDERS = {"state_directory": 0o700, "log_directory": 0o700}
 """Configuration options that specify a folder. Missing folders are created."""
-PURGED = {
+PURGE_PATTERNS = {
     "state_directory": ("baseline.json*", "state.json*", LOCK, ".*.partial"),
     "log_directory": ("alerts.log*", "degraded-mode.log*", ".*.partial"),
 }
 """Files that a purge deletes in these folders. Other files there are kept."""
 JOURNAL_LINES = 20
-MOST = 10
+MAX_SUMMARY_ITEMS = 10
 """Maximum number of findings, and of blind spots, to return for one host."""
 
 _PROPERTIES = ("Id", "LoadState", "ActiveState", "UnitFileState", "NeedDaemonReload", "Result")
@@ -98,19 +98,19 @@ class Service:
         wanted, agent = self.wanted, self.host.read(self.wanted.path)
         interpreter = wanted.interpreter or interpreter_of(agent) or PYTHON
         all_files = files(self.host, wanted, agent, interpreter)
-        todo = [file for file in all_files if not self.host.is_as(file)]
-        gone = orphans(self.host, wanted, credential_names(wanted.config) | set(wanted.credentials))
-        if todo:
-            self._rehearse(all_files, todo, interpreter)
+        changed_files = [file for file in all_files if not self.host.is_as(file)]
+        unused_credentials = orphans(self.host, wanted, credential_names(wanted.config) | set(wanted.credentials))
+        if changed_files:
+            self._rehearse(all_files, changed_files, interpreter)
         self._folders()
-        for file in todo:
+        for file in changed_files:
             self._do(file.what, self.host.write, file)
-        for name in gone:
+        for name in unused_credentials:
             self._do(f"credential {name} removed", self._remove, credential_path(name))
-        units = self._systemd(todo)
+        units = self._systemd(changed_files)
         changed = bool(self._changes)
         report, ran = (self._verified(units, all_files, changed=changed)) if verify else (None, False)
-        return Outcome(self._changes, _diff(todo), report, ran, self._warnings)
+        return Outcome(self._changes, _build_diffs(changed_files), report, ran, self._warnings)
 
     def absent(self, *, purge: bool = False) -> Outcome:
         """Stop and remove the service. Keep its data unless `purge` is set. Raises ServiceError and FileError."""
@@ -119,11 +119,11 @@ class Service:
         config = {**wanted.config, **self.host.json(wanted.config_file)}
         units = [f"{UNITS_FOLDER}/{name}" for name in sorted(wanted.units, reverse=True)]
         before = {path: self.host.read(path).decode(errors="replace") for path in units}
-        known = [name for name, unit in self._ask().items() if unit.get("LoadState") != "not-found"]
+        loaded_units = [name for name, unit in self._ask().items() if unit.get("LoadState") != "not-found"]
         if self._exists(f"{UNITS_FOLDER}/{wanted.timer}"):
             self._do("timer disabled", self._systemctl, "disable", wanted.timer)
         # Stop the timer first, because it would start the service again.
-        for name in sorted(known, reverse=True):
+        for name in sorted(loaded_units, reverse=True):
             self._do(f"{name} stopped", self._systemctl, "stop", name)
         credentials = [credential_path(name) for name in orphans(self.host, wanted, set())]
         metrics = [path for path in [config.get("metrics_file")] if isinstance(path, str)]
@@ -133,10 +133,10 @@ class Service:
         removed = [path for path in [*removable, wanted.config_file] if self._exists(path)]
         for path in removed:
             self._do(f"{path} removed", self._remove, path)
-        if known:
+        if loaded_units:
             self._do("", self._systemctl, "daemon-reload")
             # Otherwise a failed unit would remain in the list of units.
-            self._do("", self._run, ["systemctl", "reset-failed", *known], {})
+            self._do("", self._run, ["systemctl", "reset-failed", *loaded_units], {})
         folders = [f"{CONFIG_FOLDER}/credentials", CONFIG_FOLDER]
         folders += [str(config[name]) for name in FOLDERS if purge and name in config]
         folders += [folder for folder in map(os.path.dirname, folders) if os.path.basename(folder) == "custodes"]
@@ -144,11 +144,11 @@ class Service:
             # A folder with other files is still in use.
             with suppress(OSError):
                 self.host.path(folder).rmdir()
-        gone = [
+        diffs = [
             {"before_header": path, "after_header": path, "before": before.get(path) or f"{path}\n", "after": ""}
             for path in removed
         ]
-        return Outcome(self._changes, gone, None, False, [])
+        return Outcome(self._changes, diffs, None, False, [])
 
     def _preflight(self) -> None:
         self.wanted.check()
@@ -157,10 +157,10 @@ class Service:
         if self.host.root == "/" and os.geteuid() != 0:
             raise ServiceError("This task needs root. Set `become: true`. Nothing was changed.")
 
-    def _do(self, what: str, act: Callable[..., Any], *arguments: Any) -> None:
+    def _do(self, description: str, action: Callable[..., Any], *arguments: Any) -> None:
         if not self._check:
-            act(*arguments)
-        self._changes += [what] if what else []
+            action(*arguments)
+        self._changes += [description] if description else []
 
     def _exists(self, path: str) -> bool:
         return os.path.lexists(self.host.path(path))
@@ -173,13 +173,13 @@ class Service:
 
     def _purgeable(self, config: Mapping[str, Any]) -> list[str]:
         """Return the agent's own files in its folders."""
-        found = []
-        for option, patterns in PURGED.items():
+        paths = []
+        for option, patterns in PURGE_PATTERNS.items():
             folder = str(config.get(option) or "")
             for pattern in patterns if folder else ():
                 names = sorted(path.name for path in self.host.path(folder).glob(pattern) if not path.is_dir())
-                found += [f"{folder}/{name}" for name in names]
-        return found
+                paths += [f"{folder}/{name}" for name in names]
+        return paths
 
     def _folders(self) -> None:
         config = self.wanted.config
@@ -223,7 +223,7 @@ class Service:
             shutil.rmtree(folder, ignore_errors=True)
             os.close(handle)
 
-    def _rehearse(self, all_files: Sequence[File], todo: Sequence[File], interpreter: str) -> None:
+    def _rehearse(self, all_files: Sequence[File], changed_files: Sequence[File], interpreter: str) -> None:
         """Validate the new configuration with the new agent, and the new units with systemd. Raises ServiceError."""
         with self._scratch() as folder:
             config, credentials = folder / "config" / "new.json", folder / "credentials"
@@ -235,13 +235,13 @@ class Service:
                     **{credential_path(name): credentials / name for name in self.wanted.credentials},
                 }.get(file.path, folder / "units" / os.path.basename(file.path))
                 handle = os.open(target, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-                with os.fdopen(handle, "wb") as new:
-                    new.write(self._startable(file, interpreter))
-            if any(file.what == "agent" for file in todo):
+                with os.fdopen(handle, "wb") as stream:
+                    stream.write(self._startable(file, interpreter))
+            if any(file.what == "agent" for file in changed_files):
                 self._check_python(interpreter)
-            if any(not file.what.startswith("unit ") for file in todo):
+            if any(not file.what.startswith("unit ") for file in changed_files):
                 self._check_config(interpreter, folder / "agent" / "custodes", config, credentials)
-            if any(file.what.startswith("unit ") for file in todo):
+            if any(file.what.startswith("unit ") for file in changed_files):
                 self._check_units(folder / "units")
 
     def _copy_credentials(self, folder: Path) -> None:
@@ -250,8 +250,8 @@ class Service:
             content = self.host.read(credential_path(name))
             if content:
                 handle = os.open(folder / name, os.O_WRONLY | os.O_CREAT, 0o600)
-                with os.fdopen(handle, "wb") as new:
-                    new.write(content)
+                with os.fdopen(handle, "wb") as stream:
+                    stream.write(content)
 
     def _startable(self, file: File, interpreter: str) -> bytes:
         """Return the content to validate. Until the agent exists, units point to Python so systemd accepts them."""
@@ -301,10 +301,10 @@ class Service:
         by_name = {unit.get("Id"): unit for unit in units}
         return {name: by_name.get(name, {}) for name in names}
 
-    def _systemd(self, todo: Sequence[File]) -> Units:
+    def _systemd(self, changed_files: Sequence[File]) -> Units:
         """Reload systemd if needed, and ensure that the timer is enabled and running."""
         units, timer = self._ask(), self.wanted.timer
-        changed = {file.what for file in todo}
+        changed = {file.what for file in changed_files}
         stale = [name for name in units if units[name].get("NeedDaemonReload") == "yes"]
         if stale or any(what.startswith("unit ") for what in changed):
             self._do("" if changed else "systemd reloaded", self._systemctl, "daemon-reload")
@@ -355,8 +355,8 @@ class Service:
 
     def _why(self, err: str, report: Optional[Mapping[str, Any]]) -> str:
         service = self.wanted.service
-        unit = [f"--unit={service}", f"--lines={JOURNAL_LINES}", "--output=cat", "--no-pager"]
-        journal = self._run(["journalctl", *unit], {})[1].strip()
+        arguments = [f"--unit={service}", f"--lines={JOURNAL_LINES}", "--output=cat", "--no-pager"]
+        journal = self._run(["journalctl", *arguments], {})[1].strip()
         problem = str((report or {}).get("problem") or "").strip()
         output = problem or err.strip() or "The run wrote no report."
         return (
@@ -370,19 +370,19 @@ def summarize(report: Optional[Mapping[str, Any]]) -> dict[str, Any]:
     report = report or {}
     order = {severity: rank for rank, severity in enumerate(reversed(SEVERITIES))}
     findings = sorted(report.get("findings") or [], key=lambda finding: order.get(finding.get("severity"), len(order)))
-    kept = ("rule", "severity", "subject", "summary", "state", "first_seen")
+    fields = ("rule", "severity", "subject", "summary", "state", "first_seen")
     return {
         "version": report.get("version"),
         "baseline": report.get("baseline"),
         "counts": report.get("counts") or {},
-        "findings": [{name: finding.get(name) for name in kept} for finding in findings[:MOST]],
-        "blind": list(report.get("blind") or [])[:MOST],
+        "findings": [{name: finding.get(name) for name in fields} for finding in findings[:MAX_SUMMARY_ITEMS]],
+        "blind": list(report.get("blind") or [])[:MAX_SUMMARY_ITEMS],
         "log_store": report.get("log_store"),
     }
 
 
-def _diff(todo: Sequence[File]) -> list[dict[str, str]]:
+def _build_diffs(changed_files: Sequence[File]) -> list[dict[str, str]]:
     return [
         {"before_header": file.path, "after_header": file.path, "before": file.before, "after": file.after}
-        for file in todo
+        for file in changed_files
     ]

@@ -31,10 +31,10 @@ class Snapshot:
     @staticmethod
     def options(parser: argparse.ArgumentParser) -> None:
         """Add this command's options."""
-        what = parser.add_mutually_exclusive_group(required=True)
-        what.add_argument("--once", action="store_true", help="take one snapshot now")
-        what.add_argument("--check-config", action="store_true", help="only validate the configuration")
-        what.add_argument("--recovery-kit", metavar="FOLDER", help="create a folder with recovery.yml for this backup")
+        mode = parser.add_mutually_exclusive_group(required=True)
+        mode.add_argument("--once", action="store_true", help="take one snapshot now")
+        mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
+        mode.add_argument("--recovery-kit", metavar="FOLDER", help="create a folder with recovery.yml for this backup")
         parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
         parser.add_argument("--json", action="store_true", help="print the whole report as one JSON object")
         parser.add_argument(
@@ -70,20 +70,20 @@ class Snapshot:
             if options.check_config:
                 out.write(f"{options.config} is valid.\n")
             else:
-                out.write(_recovery_kit(options.recovery_kit, settings.vault, config["destinations"]))
+                out.write(_write_recovery_kit(options.recovery_kit, settings.vault, config["destinations"]))
             return OK
         if options.accept_flagged:
             config["accept_flagged"] = True
         become_owner(config.get("state_directory"))
         # systemd sends SIGTERM when a run takes too long. Record such a run as failed, with metrics.
-        signal.signal(signal.SIGTERM, _end)
+        signal.signal(signal.SIGTERM, _handle_sigterm)
         report = job.run_job(config, environ)
         result = report.to_dict()
         out.write(json.dumps(result, sort_keys=True) + "\n" if options.json else snapshot_text(result))
         return OK if report.ok else FAILED
 
 
-def _recovery_kit(folder: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> str:
+def _write_recovery_kit(folder: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> str:
     """Write the recovery kit, and return the next steps for the operator. Raises ConfigError."""
     from ..snapshot.recovery_kit import write_kit  # noqa: PLC0415
 
@@ -99,7 +99,7 @@ def _recovery_kit(folder: str, vault: Mapping[str, Any], destinations: list[Mapp
     )
 
 
-def _end(_number: int, _frame: Optional[FrameType]) -> None:
+def _handle_sigterm(_number: int, _frame: Optional[FrameType]) -> None:
     raise SystemExit("stopped by SIGTERM: manually, or because the run took longer than TimeoutStartSec of its service")
 
 
@@ -112,9 +112,9 @@ def snapshot_text(report: Mapping[str, Any]) -> str:
         keys = sum(snapshot["key_counts"].values())
         lines.append(f"  {snapshot['size']} bytes, Raft index {snapshot['index']}, {keys} keys")
     for destination in report["destinations"]:
-        what = "verified" if destination["verified"] else "no new snapshot"
-        kept = "unknown" if destination["kept"] is None else destination["kept"]
-        lines.append(f"  {destination['label']}: {what}, {kept} kept, {len(destination['pruned'])} pruned")
+        status = "verified" if destination["verified"] else "no new snapshot"
+        kept_count = "unknown" if destination["kept"] is None else destination["kept"]
+        lines.append(f"  {destination['label']}: {status}, {kept_count} kept, {len(destination['pruned'])} pruned")
         lines += [f"    {destination['prune_problem']}"] if destination["prune_problem"] else []
     lines += [f"  {report['skipped']}"] if report["skipped"] else []
     lines += [f"  Warning: {warning}" for warning in report["warnings"]]

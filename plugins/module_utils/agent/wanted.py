@@ -117,8 +117,8 @@ class Host:
         if self.read(file.path) != file.content:
             return False
         with suppress(FileNotFoundError):
-            now = self.path(file.path).lstat()
-            return now.st_mode == 0o100000 | file.mode and now.st_uid == os.geteuid()
+            status = self.path(file.path).lstat()
+            return status.st_mode == 0o100000 | file.mode and status.st_uid == os.geteuid()
         return False
 
     def write(self, file: File) -> None:
@@ -126,9 +126,9 @@ class Host:
         if file.mode == zipapp.MODE:
             zipapp.write(self.path(file.path), file.content)
             return
-        with new_file(self.path(file.path)) as new:
-            new.write(file.content)
-            os.fchmod(new.fileno(), file.mode)
+        with new_file(self.path(file.path)) as stream:
+            stream.write(file.content)
+            os.fchmod(stream.fileno(), file.mode)
 
     def other_configs(self, command: str) -> list[str]:
         """Return the configurations of the agent's other commands."""
@@ -141,9 +141,9 @@ class Host:
 
 def interpreter_of(agent: bytes) -> Optional[str]:
     """Return the interpreter from an installed agent's shebang line, or None if the content is not an agent."""
-    first = agent[:300].split(b"\n", 1)[0]
-    found = re.match(rb"#!(/\S+) -IS?\Z", first)
-    return os.fsdecode(found.group(1)) if found else None
+    first_line = agent[:300].split(b"\n", 1)[0]
+    match = re.match(rb"#!(/\S+) -IS?\Z", first_line)
+    return os.fsdecode(match.group(1)) if match else None
 
 
 def files(host: Host, wanted: Wanted, agent: bytes, interpreter: str) -> list[File]:
@@ -151,21 +151,23 @@ def files(host: Host, wanted: Wanted, agent: bytes, interpreter: str) -> list[Fi
 
     Unchanged credentials are included. The diffs do not contain the credentials.
     """
-    new = zipapp.build(interpreter)
-    found = [File(wanted.path, new, zipapp.MODE, "agent", zipapp.describe(agent), zipapp.describe(new))]
+    new_agent = zipapp.build(interpreter)
+    expected_files = [
+        File(wanted.path, new_agent, zipapp.MODE, "agent", zipapp.describe(agent), zipapp.describe(new_agent))
+    ]
     for name, value in sorted(wanted.credentials.items()):
         path = credential_path(name)
         existing = MASK if host.path(path).exists() else ""
-        found.append(File(path, str(value).encode(), 0o600, f"credential {name}", existing, f"{MASK}, new"))
+        expected_files.append(File(path, str(value).encode(), 0o600, f"credential {name}", existing, f"{MASK}, new"))
     config = (json.dumps(wanted.config, indent=2, sort_keys=True, ensure_ascii=False) + "\n").encode()
     before = shown(host.json(wanted.config_file))
-    found.append(File(wanted.config_file, config, 0o600, "configuration", before, shown(wanted.config)))
+    expected_files.append(File(wanted.config_file, config, 0o600, "configuration", before, shown(wanted.config)))
     for name, content in sorted(wanted.units.items()):
         path = f"{UNITS_FOLDER}/{name}"
         text = content if content.endswith("\n") else f"{content}\n"
         before = host.read(path).decode(errors="replace")
-        found.append(File(path, text.encode(), 0o644, f"unit {name}", before, text))
-    return found
+        expected_files.append(File(path, text.encode(), 0o644, f"unit {name}", before, text))
+    return expected_files
 
 
 def credential_path(name: str) -> str:
@@ -179,19 +181,19 @@ def credential_names(config: Any) -> set[str]:
         return set().union(*map(credential_names, config))
     if not isinstance(config, Mapping):
         return set()
-    here = {
+    names = {
         value
         for name, value in config.items()
         if name.endswith(CREDENTIAL) and isinstance(value, str) and _NAME.match(value)
     }
-    return here.union(*map(credential_names, config.values()))
+    return names.union(*map(credential_names, config.values()))
 
 
-def orphans(host: Host, wanted: Wanted, kept: set[str]) -> list[str]:
+def orphans(host: Host, wanted: Wanted, needed_names: set[str]) -> list[str]:
     """Return the existing credentials of this command that no command needs any more."""
-    mine = credential_names(host.json(wanted.config_file)) | set(wanted.credentials)
-    others = set().union(*(credential_names(host.json(path)) for path in host.other_configs(wanted.command)))
-    return sorted(name for name in mine - kept - others if host.path(credential_path(name)).is_file())
+    own_names = credential_names(host.json(wanted.config_file)) | set(wanted.credentials)
+    other_names = set().union(*(credential_names(host.json(path)) for path in host.other_configs(wanted.command)))
+    return sorted(name for name in own_names - needed_names - other_names if host.path(credential_path(name)).is_file())
 
 
 def inline_secrets(config: Any, *, webhook: bool = False) -> Iterator[str]:
@@ -209,21 +211,21 @@ def inline_secrets(config: Any, *, webhook: bool = False) -> Iterator[str]:
 
 def shown(config: Mapping[str, Any]) -> str:
     """Format a configuration for a diff as JSON with secrets masked. Return "" if it is empty."""
-    return json.dumps(_masked(config), indent=2, sort_keys=True, ensure_ascii=False) + "\n" if config else ""
+    return json.dumps(_mask_secrets(config), indent=2, sort_keys=True, ensure_ascii=False) + "\n" if config else ""
 
 
 def _is_secret(name: str, *, webhook: bool) -> bool:
     return name in SECRETS or (webhook and name in ("url", "proxy"))
 
 
-def _masked(value: Any, *, webhook: bool = False) -> Any:
+def _mask_secrets(value: Any, *, webhook: bool = False) -> Any:
     if isinstance(value, list):
-        return [_masked(item, webhook=webhook) for item in value]
+        return [_mask_secrets(item, webhook=webhook) for item in value]
     if not isinstance(value, Mapping):
         return value
     return {
         name: MASK
         if item and isinstance(item, str) and _is_secret(name, webhook=webhook)
-        else _masked(item, webhook=webhook or name == "destinations")
+        else _mask_secrets(item, webhook=webhook or name == "destinations")
         for name, item in value.items()
     }

@@ -29,10 +29,10 @@ class Watchdog:
     @staticmethod
     def options(parser: argparse.ArgumentParser) -> None:
         """Add this command's options."""
-        what = parser.add_mutually_exclusive_group(required=True)
-        what.add_argument("--run", action="store_true", help="check the servers and notify, as the service does")
-        what.add_argument("--last", action="store_true", help="print the report of the last run without a new check")
-        what.add_argument("--check-config", action="store_true", help="only validate the configuration")
+        mode = parser.add_mutually_exclusive_group(required=True)
+        mode.add_argument("--run", action="store_true", help="check the servers and notify, as the service does")
+        mode.add_argument("--last", action="store_true", help="print the report of the last run without a new check")
+        mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
         parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
         parser.add_argument("--json", action="store_true", help="print the whole report as one JSON object")
 
@@ -63,9 +63,9 @@ def watchdog_text(report: Mapping[str, Any]) -> str:
     """Format a run's report for a terminal or the journal."""
     if not report:
         return "There is no recorded run yet. Start one: systemctl start custodes-watchdog.service\n"
-    lines = [f"{one['severity']}: {one['summary']}" for one in report["findings"]]
-    lines += [f"Not checked: {sentence}" for sentence in report["blind"]]
-    for name, one in report["delivery"].get("destinations", {}).items():
-        lines += [f"Webhook {name}: {one['problem']}"] if one["problem"] else []
+    lines = [f"{finding['severity']}: {finding['summary']}" for finding in report["findings"]]
+    lines += [f"Not checked: {message}" for message in report["blind"]]
+    for name, destination in report["delivery"].get("destinations", {}).items():
+        lines += [f"Webhook {name}: {destination['problem']}"] if destination["problem"] else []
     lines += [f"FAILED: {report['problem']}"] if report["problem"] else []
     return "\n".join(lines or ["Alerting works: all checked servers are healthy."]) + "\n"

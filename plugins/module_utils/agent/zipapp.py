@@ -62,44 +62,44 @@ def read_package_file(path: str) -> bytes:
 
 def sources(read: Read = read_package_file) -> dict[str, bytes]:
     """Return the CLI module and its imports from this package, by path. Packages end in ``__init__.py``."""
-    found: dict[str, bytes] = {}
-    waiting = {tuple(cli.__name__.split(".")[-2:])}
-    while waiting:
-        name = waiting.pop()
+    files: dict[str, bytes] = {}
+    pending_modules = {tuple(cli.__name__.split(".")[-2:])}
+    while pending_modules:
+        name = pending_modules.pop()
         for path in ("/".join(name) + ".py", "/".join((*name, "__init__.py"))):
             try:
                 code = read(path)
             except OSError:
                 continue
-            if path not in found:
-                found[path] = code
+            if path not in files:
+                files[path] = code
                 package = name if path.endswith("/__init__.py") else name[:-1]
-                waiting.update(_imported(code, package))
-                waiting.update(name[:length] for length in range(1, len(name)))
+                pending_modules.update(_find_imports(code, package))
+                pending_modules.update(name[:length] for length in range(1, len(name)))
             break
     # zipimport needs this file to find packages; in the repository most packages have none.
-    for path in list(found):
-        for folder in _parents(path):
-            found.setdefault(f"{folder}__init__.py", b"")
-    return found
+    for path in list(files):
+        for folder in _list_parents(path):
+            files.setdefault(f"{folder}__init__.py", b"")
+    return files
 
 
-def _parents(path: str) -> Iterator[str]:
+def _list_parents(path: str) -> Iterator[str]:
     parts = path.split("/")[:-1]
     return ("".join(f"{part}/" for part in parts[:length]) for length in range(len(parts) + 1))
 
 
-def _imported(code: bytes, package: tuple[str, ...]) -> set[tuple[str, ...]]:
+def _find_imports(code: bytes, package: tuple[str, ...]) -> set[tuple[str, ...]]:
     """Return a file's relative imports, including those inside functions. Some of the names may not be modules."""
-    found: set[tuple[str, ...]] = set()
+    imports: set[tuple[str, ...]] = set()
     for node in ast.walk(ast.parse(code)):
         if isinstance(node, ast.ImportFrom) and node.level:
             base = package[: len(package) - node.level + 1] + tuple(
                 (node.module or "").split(".") if node.module else ()
             )
-            found.add(base)
-            found.update((*base, alias.name) for alias in node.names)
-    return found - {()}
+            imports.add(base)
+            imports.update((*base, alias.name) for alias in node.names)
+    return imports - {()}
 
 
 def build(interpreter: str, read: Read = read_package_file, *, compiled: bool = True) -> bytes:
@@ -119,7 +119,7 @@ def build(interpreter: str, read: Read = read_package_file, *, compiled: bool = 
     buffer = io.BytesIO()
     buffer.write(f"#!{interpreter} -IS\n".encode())
     # Stored without compression, because other versions of zlib would create different bytes.
-    files = {"__main__.py": MAIN.encode(), **_packaged(read)}
+    files = {"__main__.py": MAIN.encode(), **_package_sources(read)}
     if compiled:
         files.update(byte_code(interpreter, files))
     with zipfile.ZipFile(buffer, "a", zipfile.ZIP_STORED) as archive:
@@ -130,7 +130,7 @@ def build(interpreter: str, read: Read = read_package_file, *, compiled: bool = 
     return buffer.getvalue()
 
 
-def _packaged(read: Read) -> dict[str, bytes]:
+def _package_sources(read: Read) -> dict[str, bytes]:
     return {f"{PACKAGE}/{path}": code for path, code in sources(read).items()}
 
 
@@ -139,11 +139,11 @@ def byte_code(interpreter: str, files: Mapping[str, bytes]) -> dict[str, bytes]:
 
     The result is reproducible: a new process with a fixed hash seed compiles the sources each time.
     """
-    sent = json.dumps({path: code.decode() for path, code in sorted(files.items())})
+    payload = json.dumps({path: code.decode() for path, code in sorted(files.items())})
     try:
         result = subprocess.run(
             [interpreter, "-S", "-c", _COMPILE],
-            input=sent,
+            input=payload,
             capture_output=True,
             text=True,
             timeout=_COMPILE_SECONDS,
@@ -158,8 +158,8 @@ def byte_code(interpreter: str, files: Mapping[str, bytes]) -> dict[str, bytes]:
 
 def interpreter_of(content: bytes) -> Optional[str]:
     """Return an installed agent's interpreter, or None if the content is not an agent."""
-    first = content.split(b"\n", 1)[0]
-    words = first[2:].split() if first.startswith(b"#!") else []
+    first_line = content.split(b"\n", 1)[0]
+    words = first_line[2:].split() if first_line.startswith(b"#!") else []
     return os.fsdecode(words[0]) if words else None
 
 

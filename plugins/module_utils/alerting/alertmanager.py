@@ -24,7 +24,7 @@ GROUP_BY = {"critical": ["..."], "warning": ["alertname", "cluster", "instance"]
 """Critical alerts are not grouped: an alert that joins a group that was already notified waits for group_interval."""
 GROUP_WAIT = {"critical": "10s", "warning": "10s"}
 """This delay counts toward the two-minute budget between a fault and its notification."""
-REPEAT = {"critical": "1h", "warning": "12h"}
+REPEAT_INTERVAL = {"critical": "1h", "warning": "12h"}
 HEARTBEAT = {"group_wait": "0s", "group_interval": "1m", "repeat_interval": "30s"}
 """repeat_interval must be shorter than group_interval. In tests, equal values skipped every other heartbeat."""
 SMTP = ("smarthost", "from", "hello", "auth_username", "auth_identity", "require_tls")
@@ -66,8 +66,10 @@ class Secrets:
                 "- and ."
             )
         if name not in self._values:
-            known = ", ".join(sorted(self._values)) or "none"
-            raise AlertingError(f"{owner} uses the secret {name}, which does not exist. Defined secrets: {known}.")
+            defined_names = ", ".join(sorted(self._values)) or "none"
+            raise AlertingError(
+                f"{owner} uses the secret {name}, which does not exist. Defined secrets: {defined_names}."
+            )
         value = self._values[name]
         if not isinstance(value, str) or not value.strip():
             raise AlertingError(f"{owner} needs the secret {name}, which is empty or not a string.")
@@ -89,22 +91,24 @@ def configuration(options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any
 
     Raises AlertingError. The message identifies the receiver and the option.
     """
-    receivers = {name: _receiver(name, settings, secrets) for name, settings in options["receivers"].items()}
-    for part in ("default", "critical", "watchdog"):
-        _check_part(part, options[part], options["receivers"])
+    receivers = {name: _build_receiver(name, settings, secrets) for name, settings in options["receivers"].items()}
+    for option in ("default", "critical", "watchdog"):
+        _check_receiver_list(option, options[option], options["receivers"])
     if not options["critical"]:
         raise AlertingError(
             "No receiver gets critical alerts. List at least one receiver in 'critical', preferably two."
         )
-    smtp = _smtp(options.get("smtp") or {}, secrets)
-    mails = [name for name, settings in options["receivers"].items() if settings["type"] == "email"]
-    if mails and not smtp:
-        raise AlertingError(f"The receiver {mails[0]} sends mail, but 'smtp' does not set smarthost and from.")
-    routes = [_heartbeat_route(name, options["receivers"][name]) for name in options["watchdog"]]
+    smtp = _build_smtp(options.get("smtp") or {}, secrets)
+    email_receivers = [name for name, settings in options["receivers"].items() if settings["type"] == "email"]
+    if email_receivers and not smtp:
+        raise AlertingError(
+            f"The receiver {email_receivers[0]} sends mail, but 'smtp' does not set smarthost and from."
+        )
+    routes = [_build_heartbeat_route(name, options["receivers"][name]) for name in options["watchdog"]]
     # Watchdog stops here: the routes below would notify the other receivers as well.
     routes.append({"matchers": ['alertname="Watchdog"'], "receiver": NULL_RECEIVER})
-    routes += [_route(name, 'severity="critical"', _waits("critical")) for name in options["critical"]]
-    routes += [_route(name, 'severity!="critical"', _waits("warning")) for name in options["default"]]
+    routes += [_build_route(name, 'severity="critical"', _build_timing("critical")) for name in options["critical"]]
+    routes += [_build_route(name, 'severity!="critical"', _build_timing("warning")) for name in options["default"]]
     return {
         **({"global": smtp} if smtp else {}),
         "route": {"receiver": NULL_RECEIVER, "routes": routes},
@@ -120,51 +124,51 @@ def configuration(options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any
     }
 
 
-def _check_part(part: str, names: Sequence[str], receivers: Mapping[str, Any]) -> None:
+def _check_receiver_list(option: str, names: Sequence[str], receivers: Mapping[str, Any]) -> None:
     for name in names:
         if name not in receivers:
-            known = ", ".join(receivers) or "none"
+            defined_names = ", ".join(receivers) or "none"
             raise AlertingError(
-                f"'{part}' refers to the receiver {name}, which does not exist. Defined receivers: {known}."
+                f"'{option}' refers to the receiver {name}, which does not exist. Defined receivers: {defined_names}."
             )
         kind = receivers[name]["type"]
-        if part == "watchdog" and kind not in ("heartbeat", "webhook"):
+        if option == "watchdog" and kind not in ("heartbeat", "webhook"):
             raise AlertingError(
                 f"'watchdog' refers to the receiver {name} of type {kind}, which would notify on-call every minute. "
                 "Use a receiver of type heartbeat or webhook."
             )
-        if part != "watchdog" and kind == "heartbeat":
+        if option != "watchdog" and kind == "heartbeat":
             raise AlertingError(
-                f"'{part}' refers to the receiver {name} of type heartbeat, which does not notify on-call."
+                f"'{option}' refers to the receiver {name} of type heartbeat, which does not notify on-call."
             )
     duplicate = next((name for name in names if list(names).count(name) > 1), None)
     if duplicate:
-        raise AlertingError(f"'{part}' lists the receiver {duplicate} twice, which adds no redundancy.")
+        raise AlertingError(f"'{option}' lists the receiver {duplicate} twice, which adds no redundancy.")
 
 
-def _waits(severity: str) -> dict[str, Any]:
+def _build_timing(severity: str) -> dict[str, Any]:
     return {
         "group_by": GROUP_BY[severity],
         "group_wait": GROUP_WAIT[severity],
         "group_interval": "1m",
-        "repeat_interval": REPEAT[severity],
+        "repeat_interval": REPEAT_INTERVAL[severity],
     }
 
 
-def _route(name: str, matcher: str, waits: Mapping[str, Any]) -> dict[str, Any]:
-    return {"matchers": [matcher], "receiver": name, "continue": True, **waits}
+def _build_route(name: str, matcher: str, timing: Mapping[str, Any]) -> dict[str, Any]:
+    return {"matchers": [matcher], "receiver": name, "continue": True, **timing}
 
 
-def _heartbeat_route(name: str, receiver: Mapping[str, Any]) -> dict[str, Any]:
+def _build_heartbeat_route(name: str, receiver: Mapping[str, Any]) -> dict[str, Any]:
     """Route Watchdog alerts, optionally for one Prometheus only, so a healthy server cannot mask a failed one."""
-    route = _route(name, 'alertname="Watchdog"', HEARTBEAT)
+    route = _build_route(name, 'alertname="Watchdog"', HEARTBEAT)
     if "prometheus" in receiver:
         # Matchers are quoted like JSON strings.
         route["matchers"].append(f"prometheus={json.dumps(receiver['prometheus'], ensure_ascii=False)}")
     return route
 
 
-def _smtp(settings: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
+def _build_smtp(settings: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     options = dict(settings)
     password = options.pop("auth_password_secret", None)
     unknown = sorted(options.keys() - set(SMTP))
@@ -180,7 +184,7 @@ def _smtp(settings: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     return {f"smtp_{name}": value for name, value in options.items()}
 
 
-def _receiver(name: str, settings: Any, secrets: Secrets) -> Receiver:
+def _build_receiver(name: str, settings: Any, secrets: Secrets) -> Receiver:
     if name == NULL_RECEIVER:
         raise AlertingError(f"A receiver must not have the name {name}: it is reserved for discarding alerts.")
     if not isinstance(settings, Mapping):
@@ -189,7 +193,7 @@ def _receiver(name: str, settings: Any, secrets: Secrets) -> Receiver:
     kind = options.pop("type", None)
     if kind not in _KINDS:
         raise AlertingError(f"The receiver {name} has the unknown type {kind!r:.40}. Valid types: {', '.join(_KINDS)}.")
-    key, required, optional, shape = _KINDS[kind]
+    key, required, optional, build_section = _KINDS[kind]
     missing = sorted(set(required) - options.keys())
     unknown = sorted(options.keys() - {*required, *optional})
     if missing:
@@ -198,82 +202,82 @@ def _receiver(name: str, settings: Any, secrets: Secrets) -> Receiver:
         raise AlertingError(
             f"The receiver {name} has no option {unknown[0]}. Valid options: {', '.join((*required, *optional))}."
         )
-    return {"name": name, key: [shape(f"The receiver {name}", options, secrets)]}
+    return {"name": name, key: [build_section(f"The receiver {name}", options, secrets)]}
 
 
-def _http_url(owner: str, url: Any, what: str) -> str:
+def _validate_http_url(owner: str, url: Any, option: str) -> str:
     try:
         parts = urlsplit(url if isinstance(url, str) else "")
-        good = parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0
+        is_valid = parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0
     except ValueError:
-        good = False
-    if not good or re.search(r"\s", url):
+        is_valid = False
+    if not is_valid or re.search(r"\s", url):
         # The URL is not shown, because it may be a secret.
-        raise AlertingError(f"{owner}: {what} is not an http:// or https:// URL with a host.")
+        raise AlertingError(f"{owner}: {option} is not an http:// or https:// URL with a host.")
     return str(url)
 
 
-def _webhook(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
+def _build_webhook(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     if ("url" in options) == ("url_secret" in options):
         raise AlertingError(f"{owner} needs either url or url_secret, the name of a secret.")
     secret = options.get("url_secret")
-    url = _http_url(owner, secrets.value(secret, owner) if secret else options["url"], secret or "url")
+    url = _validate_http_url(owner, secrets.value(secret, owner) if secret else options["url"], secret or "url")
     token = options.get("token_secret")
     kind = options.get("token_type", "Bearer")
     authorization = {"type": kind, "credentials_file": secrets.file(token, owner)} if token else None
-    return {"url": url, "send_resolved": True, **_http(authorization, options.get("ca_cert"))}
+    return {"url": url, "send_resolved": True, **_build_http_config(authorization, options.get("ca_cert"))}
 
 
-def _http(authorization: Optional[dict[str, str]], ca_cert: Optional[str]) -> dict[str, Any]:
+def _build_http_config(authorization: Optional[dict[str, str]], ca_cert: Optional[str]) -> dict[str, Any]:
     config: dict[str, Any] = {"authorization": authorization} if authorization else {}
     if ca_cert:
         config["tls_config"] = {"ca_file": ca_cert}
     return {"http_config": config} if config else {}
 
 
-def _heartbeat(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
+def _build_heartbeat(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     name = options.get("prometheus", "any")
     if not isinstance(name, str) or not name.strip():
         raise AlertingError(f"{owner}: 'prometheus' is not a name. Use the prometheus label from a Watchdog alert.")
-    return {**_webhook(owner, options, secrets), "send_resolved": False}
+    return {**_build_webhook(owner, options, secrets), "send_resolved": False}
 
 
-def _slack(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
+def _build_slack(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     channel = {"channel": options["channel"]} if "channel" in options else {}
     text = "{{ range .Alerts }}{{ .Annotations.summary }} {{ .Annotations.runbook_url }}\n{{ end }}"
-    _http_url(owner, secrets.value(options["url_secret"], owner), options["url_secret"])
+    _validate_http_url(owner, secrets.value(options["url_secret"], owner), options["url_secret"])
     return {"api_url_file": secrets.file(options["url_secret"], owner), "send_resolved": True, "text": text, **channel}
 
 
-def _pagerduty(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
+def _build_pagerduty(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     return {"routing_key_file": secrets.file(options["key_secret"], owner), "send_resolved": True}
 
 
-def _opsgenie(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
-    address = {"api_url": _http_url(owner, options["api_url"], "api_url")} if "api_url" in options else {}
+def _build_opsgenie(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
+    address = {"api_url": _validate_http_url(owner, options["api_url"], "api_url")} if "api_url" in options else {}
     return {"api_key_file": secrets.file(options["key_secret"], owner), "send_resolved": True, **address}
 
 
-def _jsm(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
-    return _opsgenie(owner, {"api_url": JSM, **options}, secrets)
+def _build_jsm(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
+    return _build_opsgenie(owner, {"api_url": JSM, **options}, secrets)
 
 
-def _email(owner: str, options: Mapping[str, Any], _secrets: Secrets) -> dict[str, Any]:
+def _build_email(owner: str, options: Mapping[str, Any], _secrets: Secrets) -> dict[str, Any]:
     if not isinstance(options["to"], str) or "@" not in options["to"]:
         raise AlertingError(f"{owner}: 'to' is not an email address.")
     return {"to": options["to"], "send_resolved": True}
 
 
-_HOOK = ("url", "url_secret", "token_secret", "token_type", "ca_cert")
+_WEBHOOK_OPTIONS = ("url", "url_secret", "token_secret", "token_type", "ca_cert")
 _Kind = tuple[str, tuple[str, ...], tuple[str, ...], Callable[[str, Mapping[str, Any], Secrets], dict[str, Any]]]
 _KINDS: dict[str, _Kind] = {
-    "webhook": ("webhook_configs", (), _HOOK, _webhook),
+    "webhook": ("webhook_configs", (), _WEBHOOK_OPTIONS, _build_webhook),
     # For any service that expects regular POST requests: healthchecks.io, Dead Man's Snitch, Opsgenie's heartbeats.
-    "heartbeat": ("webhook_configs", (), (*_HOOK, "prometheus"), _heartbeat),
-    "slack": ("slack_configs", ("url_secret",), ("channel",), _slack),
-    "pagerduty": ("pagerduty_configs", ("key_secret",), (), _pagerduty),
-    "opsgenie": ("opsgenie_configs", ("key_secret",), ("api_url",), _opsgenie),
-    "jsm": ("opsgenie_configs", ("key_secret",), ("api_url",), _jsm),
-    "email": ("email_configs", ("to",), (), _email),
+    "heartbeat": ("webhook_configs", (), (*_WEBHOOK_OPTIONS, "prometheus"), _build_heartbeat),
+    "slack": ("slack_configs", ("url_secret",), ("channel",), _build_slack),
+    "pagerduty": ("pagerduty_configs", ("key_secret",), (), _build_pagerduty),
+    "opsgenie": ("opsgenie_configs", ("key_secret",), ("api_url",), _build_opsgenie),
+    "jsm": ("opsgenie_configs", ("key_secret",), ("api_url",), _build_jsm),
+    "email": ("email_configs", ("to",), (), _build_email),
 }
 """By type: Alertmanager's key, the required options, the optional ones, and the function that builds the section."""

@@ -30,9 +30,9 @@ SECRETS = "alertmanager-secrets"
 """The secrets directory, located next to the configuration."""
 FILE_MODE = 0o640
 FOLDER_MODE = 0o750
-LONGEST = 1024 * 1024
+MAX_FILE_BYTES = 1024 * 1024
 """Maximum size of a configuration or a secret, in bytes."""
-PAUSE = 0.5
+RETRY_SECONDS = 0.5
 """Seconds between connection attempts."""
 
 
@@ -64,26 +64,26 @@ class Running:
     def config_hash(self) -> int:
         """Return the hash of the configuration in use, comparable with hash_of(). Raises AlertingError."""
         metrics = self._request("/metrics", "GET")
-        found = re.search(r"^alertmanager_config_hash (\S+)$", metrics, re.MULTILINE)
-        if not found:
+        match = re.search(r"^alertmanager_config_hash (\S+)$", metrics, re.MULTILINE)
+        if not match:
             raise AlertingError(f"{self.url}/metrics has no alertmanager_config_hash. Is this Alertmanager's address?")
-        return int(float(found[1]))
+        return int(float(match[1]))
 
     def reload(self) -> None:
         """Reload the configuration; return when Alertmanager has loaded it. Raises AlertingError."""
         self._request("/-/reload", "POST")
 
     def _request(self, path: str, method: str) -> str:
-        end = self._monotonic() + self._patience
+        deadline = self._monotonic() + self._patience
         while True:
             try:
                 status, body = self._http(method, path)
                 break
             except AlertingError as error:
                 reason = getattr(error.__cause__, "reason", None)
-                if not isinstance(reason, ConnectionRefusedError) or self._monotonic() >= end:
+                if not isinstance(reason, ConnectionRefusedError) or self._monotonic() >= deadline:
                     raise AlertingError(f"{error} With 'reload: false' the module does not contact it.") from error
-            self._sleep(PAUSE)
+            self._sleep(RETRY_SECONDS)
         if status != 200:
             raise AlertingError(f"Alertmanager at {self.url} returned HTTP {status} for {path}: {body[:1000].strip()}.")
         return body
@@ -147,23 +147,23 @@ class ConfigFiles:
 
     def wanted(self, config: bytes, secrets: Mapping[str, str]) -> list[Change]:
         """Return the changes for state=present: first the secrets, then the configuration, then the files to remove."""
-        current = read(self.dest, LONGEST)
+        current = read(self.dest, MAX_FILE_BYTES)
         candidates = [
             self._file(os.path.join(self.secrets_folder, name), text.encode()) for name, text in secrets.items()
         ]
         if current and not current.data.startswith(HEADER):
-            candidates.append(Change(self._original, read(self._original, LONGEST), current))
+            candidates.append(Change(self._original, read(self._original, MAX_FILE_BYTES), current))
         candidates.append(self._file(self.dest, config))
         candidates += self._secrets_gone(secrets)
         return [change for change in candidates if change.before != change.after]
 
     def unwanted(self) -> list[Change]:
         """Return the changes for state=absent, which restore the configuration from before the first run."""
-        current, original = read(self.dest, LONGEST), read(self._original, LONGEST)
+        current, original = read(self.dest, MAX_FILE_BYTES), read(self._original, MAX_FILE_BYTES)
         if current is None or not current.data.startswith(HEADER):
             # An interrupted run may have restored the configuration without removing the other files.
-            left = [Change(self._original, original, None)] if original and original == current else []
-            return [*left, *self._secrets_gone(())]
+            leftovers = [Change(self._original, original, None)] if original and original == current else []
+            return [*leftovers, *self._secrets_gone(())]
         if original is None:
             raise AlertingError(
                 f"Cannot restore the configuration from before the first run: {self._original} does not exist. Write "
@@ -176,39 +176,41 @@ class ConfigFiles:
         ]
 
     def _file(self, path: str, data: bytes) -> Change:
-        return Change(path, read(path, LONGEST), Content(data, FILE_MODE, os.geteuid(), self._gid))
+        return Change(path, read(path, MAX_FILE_BYTES), Content(data, FILE_MODE, os.geteuid(), self._gid))
 
-    def _secrets_gone(self, kept: Sequence[str] | Mapping[str, str]) -> list[Change]:
+    def _secrets_gone(self, names_to_keep: Sequence[str] | Mapping[str, str]) -> list[Change]:
         try:
             names = sorted(os.listdir(self.secrets_folder))
         except FileNotFoundError:
             return []
         except OSError as error:
             raise AlertingError(f"Cannot read {self.secrets_folder}: {explain(error)}.") from error
-        paths = [os.path.join(self.secrets_folder, name) for name in names if name not in kept]
-        return [Change(path, read(path, LONGEST), None) for path in paths]
+        paths = [os.path.join(self.secrets_folder, name) for name in names if name not in names_to_keep]
+        return [Change(path, read(path, MAX_FILE_BYTES), None) for path in paths]
 
     def check(self, changes: Sequence[Change]) -> None:
         """Run amtool on the configuration, in a temporary file that Alertmanager does not read."""
         after = next((change.after for change in changes if change.path == self.dest), None)
         if after is None:
             return
-        trial = f"{self.dest}.{os.getpid()}.trial"
+        temp_path = f"{self.dest}.{os.getpid()}.trial"
         try:
-            put(trial, after._replace(mode=0o600))
-            code, output = self._check(trial)
+            put(temp_path, after._replace(mode=0o600))
+            code, output = self._check(temp_path)
         finally:
             with suppress(FileNotFoundError):
-                os.unlink(trial)
+                os.unlink(temp_path)
         if code != 0:
-            output = output.replace(trial, self.dest).strip()[-1500:]
+            output = output.replace(temp_path, self.dest).strip()[-1500:]
             raise AlertingError(f"amtool rejects {self.dest}: {output} Nothing was changed.")
 
     def stale(self, changes: Sequence[Change]) -> bool:
         """Return whether Alertmanager is running with a configuration other than the desired one."""
         if self._running is None:
             return False
-        after = next((change.after for change in changes if change.path == self.dest), None) or read(self.dest, LONGEST)
+        after = next((change.after for change in changes if change.path == self.dest), None) or read(
+            self.dest, MAX_FILE_BYTES
+        )
         return after is not None and self._running.config_hash() != hash_of(after.data)
 
     def apply(self, changes: Sequence[Change]) -> None:
@@ -237,7 +239,7 @@ class ConfigFiles:
     def _reload(self) -> None:
         if self._running is None:
             return
-        current = read(self.dest, LONGEST)
+        current = read(self.dest, MAX_FILE_BYTES)
         self._running.reload()
         if current is not None and self._running.config_hash() != hash_of(current.data):
             raise AlertingError(

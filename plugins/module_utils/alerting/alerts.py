@@ -22,7 +22,7 @@ from .prometheus import Answer
 Send = Callable[..., Answer]
 """Sends a request: method, path and optionally a JSON body."""
 
-PAUSE = 0.5
+POLL_SECONDS = 0.5
 """Seconds between requests."""
 API = {
     "pagerduty": "https://api.pagerduty.com",
@@ -50,12 +50,12 @@ class Alertmanager:
         Raises AlertingError.
         """
         status, body = self._send("GET", "/api/v2/alerts?active=true&silenced=false&inhibited=false&unprocessed=true")
-        found = _json(body)
-        if status != 200 or not isinstance(found, list):
+        alerts = _parse_json(body)
+        if status != 200 or not isinstance(alerts, list):
             raise AlertingError(
                 f"{self._url}/api/v2/alerts returned HTTP {status} without a list of alerts: {body.strip()[:200]!r}."
             )
-        return [{key: alert.get(key) for key in ("labels", "annotations", "startsAt")} for alert in found]
+        return [{key: alert.get(key) for key in ("labels", "annotations", "startsAt")} for alert in alerts]
 
     def post(self, labels: Mapping[str, str], annotations: Mapping[str, str], start: float, end: float) -> None:
         """Send one alert.
@@ -68,8 +68,8 @@ class Alertmanager:
         alert = {
             "labels": dict(labels),
             "annotations": dict(annotations),
-            "startsAt": _rfc3339(start),
-            "endsAt": _rfc3339(end),
+            "startsAt": _format_rfc3339(start),
+            "endsAt": _format_rfc3339(end),
         }
         status, body = self._send("POST", "/api/v2/alerts", [alert])
         if status != 200:
@@ -110,7 +110,7 @@ class Receiver:
             )
         if self._kind == "webhook":
             return {"id": marker, "acknowledged": None} if marker in body else None
-        response = _json(body)
+        response = _parse_json(body)
         key = {"pagerduty": "incidents", "opsgenie": "data", "jsm": "values"}[self._kind]
         if not isinstance(response, Mapping) or not isinstance(response.get(key), list):
             raise AlertingError(f"{self._where} did not return a list of {key}: {body.strip()[:200]!r}.")
@@ -124,7 +124,7 @@ class Receiver:
         if self._kind == "webhook":
             return ""
         if self._kind == "pagerduty":
-            query = [("statuses[]", "triggered"), ("statuses[]", "acknowledged"), ("since", _rfc3339(since))]
+            query = [("statuses[]", "triggered"), ("statuses[]", "acknowledged"), ("since", _format_rfc3339(since))]
             return "/incidents?" + urlencode([*query, ("limit", "100")])
         if self._kind == "opsgenie":
             return "/v2/alerts?limit=100&query=" + quote(f"status:open AND createdAt>{int(since * 1000)}")
@@ -141,36 +141,36 @@ def headers(kind: str, token: str) -> dict[str, str]:
 
 
 def wait_for(
-    look: Callable[[], Any],
+    poll: Callable[[], Any],
     seconds: float,
     sleep: Callable[[float], None] = time.sleep,
     clock: Callable[[], float] = time.monotonic,
 ) -> tuple[Any, float, str]:
-    """Call `look` until it returns a truthy value or the timeout expires.
+    """Call `poll` until it returns a truthy value or the timeout expires.
 
     Returns:
         The last result, the elapsed seconds, and the error from the last call or "".
     """
-    began = clock()
+    start_time = clock()
     while True:
-        problem, found = "", None
+        problem, result = "", None
         try:
-            found = look()
+            result = poll()
         except AlertingError as error:
             problem = str(error)
-        passed = clock() - began
-        if found or passed >= seconds:
-            return found, passed, problem
-        sleep(PAUSE)
+        elapsed = clock() - start_time
+        if result or elapsed >= seconds:
+            return result, elapsed, problem
+        sleep(POLL_SECONDS)
 
 
-def _json(body: str) -> Any:
+def _parse_json(body: str) -> Any:
     try:
         return json.loads(body)
     except ValueError:
         return None
 
 
-def _rfc3339(seconds: float) -> str:
+def _format_rfc3339(seconds: float) -> str:
     moment = datetime.fromtimestamp(seconds, timezone.utc)
     return moment.isoformat(timespec="milliseconds").replace("+00:00", "Z")

@@ -22,10 +22,10 @@ from .errors import AlertingError
 Answer = tuple[int, str]
 """An HTTP status and a body."""
 
-_LONGEST = 64 * 1024 * 1024
+_MAX_RESPONSE_BYTES = 64 * 1024 * 1024
 _UNITS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800, "y": 31536000}
 _DURATION = re.compile(r"(?:\d+(?:ms|[smhdwy]))+")
-_PART = re.compile(r"(\d+)(ms|[smhdwy])")
+_DURATION_PART = re.compile(r"(\d+)(ms|[smhdwy])")
 
 
 class Http:
@@ -76,16 +76,16 @@ class Http:
         request = urllib.request.Request(self.url + path, content, method=method, headers=headers)  # noqa: S310
         try:
             with self._opener.open(request, timeout=self._timeout) as response:
-                return response.status, response.read(_LONGEST).decode(errors="replace")
+                return response.status, response.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
         except urllib.error.HTTPError as error:
             with error:
-                return error.code, error.read(_LONGEST).decode(errors="replace")
+                return error.code, error.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
         except (OSError, ValueError, HTTPException) as error:
             reason = getattr(error, "reason", None) or error
             # The query may contain a secret.
-            where = self.url.partition("?")[0]
+            safe_url = self.url.partition("?")[0]
             raise AlertingError(
-                f"{self._what} is not responding at {where}: {reason}. Is it running, and is this its address?"
+                f"{self._what} is not responding at {safe_url}: {reason}. Is it running, and is this its address?"
             ) from error
 
 
@@ -132,17 +132,17 @@ class Prometheus:
         for group in self._get("/api/v1/rules?type=alert").get("groups") or []:
             names = alerts.setdefault(group.get("file", ""), [])
             names.extend(rule["name"] for rule in group.get("rules") or [])
-        return Loaded(_seconds(runtime.get("lastConfigTime")), bool(runtime.get("reloadConfigSuccess")), alerts)
+        return Loaded(_parse_timestamp(runtime.get("lastConfigTime")), bool(runtime.get("reloadConfigSuccess")), alerts)
 
-    def slow_scrapes(self, longest: float) -> dict[str, float]:
-        """Return the scrape intervals longer than `longest` seconds, by job. Raises AlertingError."""
-        found = self._get("/api/v1/targets?state=active").get("activeTargets") or []
+    def slow_scrapes(self, max_interval: float) -> dict[str, float]:
+        """Return the scrape intervals longer than `max_interval` seconds, by job. Raises AlertingError."""
+        targets = self._get("/api/v1/targets?state=active").get("activeTargets") or []
         intervals = {
             target["labels"].get("job", ""): duration(target["scrapeInterval"])
-            for target in found
+            for target in targets
             if target.get("scrapeInterval")
         }
-        return {job: seconds for job, seconds in intervals.items() if seconds > longest}
+        return {job: seconds for job, seconds in intervals.items() if seconds > max_interval}
 
     def reload(self) -> None:
         """Reload Prometheus over HTTP. Raises AlertingError if it rejects the request or the configuration."""
@@ -183,19 +183,19 @@ def duration(text: str) -> float:
     """Convert a Prometheus duration, such as 1m30s, to seconds. Raises AlertingError."""
     if not _DURATION.fullmatch(text):
         raise AlertingError(f"{text!r} is not a valid duration such as 10s or 1m30s.")
-    return sum(int(number) * _UNITS[unit] for number, unit in _PART.findall(text))
+    return sum(int(number) * _UNITS[unit] for number, unit in _DURATION_PART.findall(text))
 
 
-def _seconds(text: str | None) -> float | None:
+def _parse_timestamp(text: str | None) -> float | None:
     """Parse a time such as 2026-01-01T00:00:00.123456789Z."""
     if not text:
         return None
     try:
         # datetime supports at most microseconds, and "Z" only since Python 3.11.
-        day, _point, rest = text.partition(".")
+        date_time, _point, rest = text.partition(".")
         zone = rest.lstrip("0123456789") if rest else ""
-        if day.endswith("Z"):
-            day, zone = day[:-1], "Z"
-        return datetime.fromisoformat(day + ("+00:00" if zone in ("Z", "") else zone)).timestamp()
+        if date_time.endswith("Z"):
+            date_time, zone = date_time[:-1], "Z"
+        return datetime.fromisoformat(date_time + ("+00:00" if zone in ("Z", "") else zone)).timestamp()
     except ValueError:
         return None

@@ -74,11 +74,11 @@ class Reload:
         Raises:
             AlertingError: Prometheus rejected the files or did not load a rule file. It keeps its previous state.
         """
-        began = clock()
+        start_time = clock()
         before = self._server.loaded()
         trigger()
         loaded = self._server.loaded()
-        while self._behind(loaded, math.floor(began)) and clock() < began + wait:
+        while self._behind(loaded, math.floor(start_time)) and clock() < start_time + wait:
             if before.good and not loaded.good:
                 break
             sleep(_POLL_SECONDS)
@@ -88,7 +88,7 @@ class Reload:
                 "Prometheus rejected its configuration. It keeps running with the previous one, but its next restart "
                 "will fail. See its log (journalctl -u prometheus -n 20), or run promtool check config on its file."
             )
-        if loaded.at is not None and loaded.at < math.floor(began):
+        if loaded.at is not None and loaded.at < math.floor(start_time):
             raise AlertingError(
                 f"Prometheus has not reloaded within {wait:g} s. Check that the service's reload sends SIGHUP to this "
                 "Prometheus, and that the address belongs to the same server."

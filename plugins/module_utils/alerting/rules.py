@@ -11,7 +11,7 @@ from typing import Any
 
 from .errors import AlertingError
 
-ALWAYS = "prometheus"
+DEFAULT_COMPONENT = "prometheus"
 """The component whose rules are installed on every Prometheus server."""
 
 # As in Prometheus' model.LabelNameRE. A job name is inserted into PromQL between quotes, without escaping.
@@ -24,19 +24,19 @@ _RESERVED = frozenset({"alertname", "severity", "component", "instance", "job", 
 
 def components(source: Mapping[str, Any]) -> set[str]:
     """Return the components that the source has rules for."""
-    return {_component(rule) for group in source["groups"] for rule in group["rules"]}
+    return {_get_component(rule) for group in source["groups"] for rule in group["rules"]}
 
 
-def _component(rule: Mapping[str, Any]) -> str:
+def _get_component(rule: Mapping[str, Any]) -> str:
     # Rules from other roles have no such label: the role installs or omits their whole file.
-    component: str = rule["labels"].get("component", ALWAYS)
+    component: str = rule["labels"].get("component", DEFAULT_COMPONENT)
     return component
 
 
 def jobs(source: Mapping[str, Any]) -> set[str]:
     """Return the job names that the source's expressions use."""
-    found = [_JOB_MATCHER.findall(rule["expr"]) for group in source["groups"] for rule in group["rules"]]
-    return {name for matchers in found for _operator, names in matchers for name in names.split("|")}
+    matchers_per_rule = [_JOB_MATCHER.findall(rule["expr"]) for group in source["groups"] for rule in group["rules"]]
+    return {name for matchers in matchers_per_rule for _operator, names in matchers for name in names.split("|")}
 
 
 def select(
@@ -62,12 +62,12 @@ def select(
     Raises:
         AlertingError: an unknown component or job, an invalid name, or the same name for two jobs.
     """
-    _refuse_unknown("component", wanted, components(source))
-    _refuse_unknown("job", renamed, jobs(source))
+    _reject_unknown("component", wanted, components(source))
+    _reject_unknown("job", renamed, jobs(source))
     for name in renamed.values():
         if not isinstance(name, str) or not _JOB_NAME.match(name):
             raise AlertingError(f"{name!r} is not a valid job name for rules: use letters, digits and _.:/-")
-    _refuse_one_name(jobs(source), renamed)
+    _reject_duplicate_jobs(jobs(source), renamed)
     for name, value in labels.items():
         if not _LABEL_NAME.match(name) or name.startswith("__") or name in _RESERVED:
             raise AlertingError(
@@ -78,50 +78,50 @@ def select(
         if not isinstance(value, str):
             raise AlertingError(f"The label {name} has the value {value!r}, which is not a string. Put it in quotes.")
 
-    kept = {*wanted, ALWAYS}
+    selected_components = {*wanted, DEFAULT_COMPONENT}
     groups = []
     for group in source["groups"]:
-        rules = [rule for rule in group["rules"] if _component(rule) in kept]
-        groups.append({**group, "rules": [_own(rule, renamed, prometheus, labels) for rule in rules]})
+        rules = [rule for rule in group["rules"] if _get_component(rule) in selected_components]
+        groups.append({**group, "rules": [_customize_rule(rule, renamed, prometheus, labels) for rule in rules]})
     return {"groups": groups}
 
 
-def _own(
+def _customize_rule(
     rule: Mapping[str, Any], renamed: Mapping[str, str], prometheus: str, labels: Mapping[str, str]
 ) -> dict[str, Any]:
     heartbeat = {"prometheus": prometheus} if rule.get("alert") == "Watchdog" else {}
-    added = {**labels, **heartbeat} if "alert" in rule else {}
-    return {**rule, "expr": _rename(rule["expr"], renamed), "labels": {**rule["labels"], **added}}
+    extra_labels = {**labels, **heartbeat} if "alert" in rule else {}
+    return {**rule, "expr": _rename_jobs(rule["expr"], renamed), "labels": {**rule["labels"], **extra_labels}}
 
 
-def _rename(expression: str, renamed: Mapping[str, str]) -> str:
-    def matcher(found: re.Match[str]) -> str:
-        names = [renamed.get(name, name) for name in found[2].split("|")]
-        if found[1] == "=~":
+def _rename_jobs(expression: str, renamed: Mapping[str, str]) -> str:
+    def matcher(match: re.Match[str]) -> str:
+        names = [renamed.get(name, name) for name in match[2].split("|")]
+        if match[1] == "=~":
             # The dot is the only character in a job name that is special in regular expressions.
             names = [name.replace(".", "[.]") for name in names]
-        return f'job{found[1]}"{"|".join(names)}"'
+        return f'job{match[1]}"{"|".join(names)}"'
 
     return _JOB_MATCHER.sub(matcher, expression)
 
 
-def _refuse_one_name(known: Collection[str], renamed: Mapping[str, str]) -> None:
+def _reject_duplicate_jobs(known_names: Collection[str], renamed: Mapping[str, str]) -> None:
     """Reject duplicate job names, because each job's rules would match the other job's targets."""
-    named: dict[str, list[str]] = {}
-    for job in sorted(known):
-        named.setdefault(renamed.get(job, job), []).append(job)
-    for name, several in named.items():
-        if len(several) > 1:
+    jobs_by_name: dict[str, list[str]] = {}
+    for job in sorted(known_names):
+        jobs_by_name.setdefault(renamed.get(job, job), []).append(job)
+    for name, source_jobs in jobs_by_name.items():
+        if len(source_jobs) > 1:
             raise AlertingError(
-                f"The jobs {' and '.join(several)} would both have the name {name!r}, and the rules of each would "
+                f"The jobs {' and '.join(source_jobs)} would both have the name {name!r}, and the rules of each would "
                 "match "
                 "the other's targets. Make Prometheus scrape them as two jobs, and give each job its own name."
             )
 
 
-def _refuse_unknown(what: str, given: Collection[str], known: Collection[str]) -> None:
-    unknown = sorted(set(given) - set(known))
+def _reject_unknown(kind: str, names: Collection[str], known_names: Collection[str]) -> None:
+    unknown = sorted(set(names) - set(known_names))
     if unknown:
         raise AlertingError(
-            f"Unknown {what} {', '.join(map(repr, unknown))}. Valid values: {', '.join(sorted(known))}."
+            f"Unknown {kind} {', '.join(map(repr, unknown))}. Valid values: {', '.join(sorted(known_names))}."
         )

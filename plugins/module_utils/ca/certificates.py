@@ -58,10 +58,10 @@ def total_lifetime(pem: str, title: str) -> float:
 def subject_key_id(pem: str, title: str) -> str:
     """Return the subject key identifier in hexadecimal, or empty if the certificate has none. Raises CaError."""
     try:
-        found = parse_certificate(pem, title).extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
+        extension = parse_certificate(pem, title).extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
     except x509.ExtensionNotFound:
         return ""
-    return found.value.digest.hex()
+    return extension.value.digest.hex()
 
 
 def create_request(name: str) -> str:

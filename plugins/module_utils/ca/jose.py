@@ -30,10 +30,10 @@ else:
     CRYPTOGRAPHY_IMPORT_ERROR = None
 
 _ALGORITHM = "PBES2-HS256+A128KW"
-_CONTENTS = ("A128GCM", "A192GCM", "A256GCM")
-_SUPPORTED = f"Only {_ALGORITHM} with AES-GCM (the step default) is supported."
+_CONTENT_CIPHERS = ("A128GCM", "A192GCM", "A256GCM")
+_SUPPORTED_HINT = f"Only {_ALGORITHM} with AES-GCM (the step default) is supported."
 _CURVES = {"P-256": "ES256", "P-384": "ES384", "P-521": "ES512"}
-MOST_ITERATIONS = 10_000_000
+MAX_ITERATIONS = 10_000_000
 """Upper limit on the PBKDF2 iteration count, which the server controls. The step CLI default is 600,000."""
 
 
@@ -50,27 +50,27 @@ def decrypt_key(encrypted: str, password: str) -> dict[str, Any]:
             "The provisioner's key cannot be decrypted with this password. Check the provisioner password."
         ) from error
     except (ValueError, KeyError, TypeError, AttributeError) as error:
-        raise CaError(f"The provisioner's encrypted key is damaged. {_SUPPORTED}") from error
+        raise CaError(f"The provisioner's encrypted key is damaged. {_SUPPORTED_HINT}") from error
     if not isinstance(jwk, dict):
         raise CaError("The provisioner's encrypted key was decrypted, but it is not a JWK.")
     return jwk
 
 
 def _decrypt(encrypted: str, password: str) -> bytes:
-    protected, wrapped, nonce, text, tag = encrypted.split(".")
+    protected, wrapped_key, nonce, ciphertext, tag = encrypted.split(".")
     header = json.loads(base64url_decode(protected))
-    algorithm, content, iterations = header["alg"], header["enc"], int(header["p2c"])
-    if algorithm != _ALGORITHM or content not in _CONTENTS:
-        raise CaError(f"The provisioner's key is encrypted with {algorithm} and {content}. {_SUPPORTED}")
-    if not 1000 <= iterations <= MOST_ITERATIONS:
+    algorithm, cipher, iterations = header["alg"], header["enc"], int(header["p2c"])
+    if algorithm != _ALGORITHM or cipher not in _CONTENT_CIPHERS:
+        raise CaError(f"The provisioner's key is encrypted with {algorithm} and {cipher}. {_SUPPORTED_HINT}")
+    if not 1000 <= iterations <= MAX_ITERATIONS:
         raise CaError(
-            f"The provisioner's key needs {iterations} PBKDF2 iterations. 1000 to {MOST_ITERATIONS} are allowed."
+            f"The provisioner's key needs {iterations} PBKDF2 iterations. 1000 to {MAX_ITERATIONS} are allowed."
         )
     salt = algorithm.encode() + b"\0" + base64url_decode(header["p2s"])
-    wrapping = PBKDF2HMAC(hashes.SHA256(), 16, salt, iterations).derive(password.encode())
-    key = aes_key_unwrap(wrapping, base64url_decode(wrapped))
+    wrapping_key = PBKDF2HMAC(hashes.SHA256(), 16, salt, iterations).derive(password.encode())
+    key = aes_key_unwrap(wrapping_key, base64url_decode(wrapped_key))
     return AESGCM(key).decrypt(
-        base64url_decode(nonce), base64url_decode(text) + base64url_decode(tag), protected.encode()
+        base64url_decode(nonce), base64url_decode(ciphertext) + base64url_decode(tag), protected.encode()
     )
 
 
@@ -86,7 +86,7 @@ def sign_jwt(claims: Mapping[str, Any], jwk: Mapping[str, Any]) -> str:
     digests = {"ES256": hashes.SHA256(), "ES384": hashes.SHA384(), "ES512": hashes.SHA512()}
     try:
         scalar = int.from_bytes(base64url_decode(jwk["d"]), "big")
-        private = ec.derive_private_key(scalar, curves[algorithm])
+        private_key = ec.derive_private_key(scalar, curves[algorithm])
     except (ValueError, KeyError, TypeError) as error:
         # The original error may contain the key.
         raise CaError("The provisioner's private key is damaged.") from error.with_traceback(None)
@@ -94,8 +94,8 @@ def sign_jwt(claims: Mapping[str, Any], jwk: Mapping[str, Any]) -> str:
     body = ".".join(
         base64url_encode(json.dumps(part, separators=(",", ":")).encode()) for part in (header, dict(claims))
     )
-    pair = decode_dss_signature(private.sign(body.encode(), ec.ECDSA(digests[algorithm])))
-    size = (private.key_size + 7) // 8
+    pair = decode_dss_signature(private_key.sign(body.encode(), ec.ECDSA(digests[algorithm])))
+    size = (private_key.key_size + 7) // 8
     return f"{body}.{base64url_encode(b''.join(number.to_bytes(size, 'big') for number in pair))}"
 
 

@@ -45,40 +45,40 @@ class Spire:
     def authorities(self) -> dict[str, Mapping[str, Any]]:
         """Return the authorities in the active, prepared and old slots, omitting empty slots. Raises CaError."""
         response = self._call("localauthority", "x509", "show")
-        found: dict[str, Mapping[str, Any]] = {}
+        slots: dict[str, Mapping[str, Any]] = {}
         for slot in STATES:
             entry = response.get(slot)
             if isinstance(entry, dict) and entry.get("authority_id"):
-                found[slot] = entry
-        return found
+                slots[slot] = entry
+        return slots
 
     def bundle(self) -> dict[str, tuple[str, bool]]:
         """Return (PEM, tainted) for each root that workloads trust, keyed by subject key ID. Raises CaError."""
         response = self._call("bundle", "show").get("x509_authorities")
         if not isinstance(response, list):
             raise CaError(f"{self._program} bundle show returned no x509_authorities. SPIRE 1.12 or newer is required.")
-        found = {}
+        roots = {}
         for entry in response:
             try:
                 der = base64.b64decode(entry["asn1"], validate=True)
             except (KeyError, TypeError, binascii.Error) as error:
                 raise CaError(f"{self._program} bundle show returned a root without a valid certificate.") from error
             pem = to_pem(der, "spire-server bundle show")
-            found[subject_key_id(pem, "spire-server bundle show")] = (pem, bool(entry.get("tainted")))
-        return found
+            roots[subject_key_id(pem, "spire-server bundle show")] = (pem, bool(entry.get("tainted")))
+        return roots
 
     def describe_issuers(self) -> list[dict[str, Any]]:
         """See CertificateAuthority. Return the authorities in SPIRE's slots, then the other roots in the bundle."""
         bundle = self.bundle()
-        found = []
+        issuers = []
         for slot, entry in self.authorities().items():
             key = entry["authority_id"]
             pem = bundle.pop(key.lower(), ("", False))[0]
-            found.append({"id": key, "name": "", "state": STATES[slot], **_describe(pem)})
-        found += [
+            issuers.append({"id": key, "name": "", "state": STATES[slot], **_describe(pem)})
+        issuers += [
             {"id": key, "name": "", "state": "trusted", **_describe(pem)} for key, (pem, _tainted) in bundle.items()
         ]
-        return found
+        return issuers
 
     def prepare(self, root: Optional[NewRoot] = None, dry: bool = False) -> tuple[Optional[str], bool]:  # noqa: ARG002
         """See RotatingAuthority. SPIRE's own configuration defines name, lifetime and key, so `root` is not used."""
@@ -96,9 +96,9 @@ class Spire:
     def activate(self, authority: str, dry: bool = False) -> bool:
         """Activate the prepared authority and return whether it changed. Raises CaError if it is not prepared."""
         slots = self.authorities()
-        if _is_in(slots, "active", authority):
+        if _is_in_slot(slots, "active", authority):
             return False
-        if not _is_in(slots, "prepared", authority):
+        if not _is_in_slot(slots, "prepared", authority):
             raise CaError(
                 f"SPIRE's authority {authority} is not the prepared one ({_format_slots(slots)}), so it was not "
                 "activated. Prepare one, and pass its ID as name."
@@ -106,7 +106,7 @@ class Spire:
         if dry:
             return True
         self._call("localauthority", "x509", "activate", "-authorityID", authority)
-        if not _is_in(self.authorities(), "active", authority):
+        if not _is_in_slot(self.authorities(), "active", authority):
             raise CaError(
                 f"SPIRE activated {authority}, but shows another one as active. Check the log of the SPIRE server."
             )
@@ -120,20 +120,20 @@ class Spire:
         """
         slots = self.authorities()
         for slot in ("active", "prepared"):
-            if _is_in(slots, slot, authority):
+            if _is_in_slot(slots, slot, authority):
                 raise CaError(f"SPIRE's authority {authority} is the {slot} one, so it was not revoked.")
         upstream = slots.get("old", {}).get("upstream_authority_subject_key_id")
-        if upstream and _is_in(slots, "old", authority):
+        if upstream and _is_in_slot(slots, "old", authority):
             raise CaError(
                 f"SPIRE's authority {authority} is signed by the upstream authority {upstream}, so it was not revoked. "
                 "Taint and revoke the upstream authority with spire-server upstreamauthority."
             )
-        in_bundle = self.bundle().get(authority.lower())
-        if in_bundle is None:
+        bundle_entry = self.bundle().get(authority.lower())
+        if bundle_entry is None:
             return False
         if dry:
             return True
-        if not in_bundle[1]:
+        if not bundle_entry[1]:
             self._call("localauthority", "x509", "taint", "-authorityID", authority)
         self._call("localauthority", "x509", "revoke", "-authorityID", authority)
         if authority.lower() in self.bundle():
@@ -142,8 +142,8 @@ class Spire:
             )
         return True
 
-    def _call(self, *words: str) -> Mapping[str, Any]:
-        command = [self._program, *words, "-output", "json", *self._socket]
+    def _call(self, *args: str) -> Mapping[str, Any]:
+        command = [self._program, *args, "-output", "json", *self._socket]
         status, output, errors = self._run(command)
         command_line = " ".join(command)
         if status != 0:
@@ -160,7 +160,7 @@ class Spire:
         return response
 
 
-def _is_in(slots: Mapping[str, Mapping[str, Any]], slot: str, authority: str) -> bool:
+def _is_in_slot(slots: Mapping[str, Mapping[str, Any]], slot: str, authority: str) -> bool:
     return bool(slots.get(slot, {}).get("authority_id") == authority)
 
 

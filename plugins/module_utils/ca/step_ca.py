@@ -74,13 +74,13 @@ class StepCa:
     def describe_issuers(self) -> list[dict[str, Any]]:
         """See CertificateAuthority. Return the roots, then the intermediates that sign."""
         self.health()
-        found = []
-        for state, pem in [("trusted", one) for one in self.roots()] + [
-            ("active", one) for one in self.intermediates()
+        issuers = []
+        for state, pem in [("trusted", root) for root in self.roots()] + [
+            ("active", intermediate) for intermediate in self.intermediates()
         ]:
-            one = describe_certificate(pem, self.url)
-            found.append({"id": one["fingerprint_sha256"], "name": "", "state": state, **one})
-        return found
+            details = describe_certificate(pem, self.url)
+            issuers.append({"id": details["fingerprint_sha256"], "name": "", "state": state, **details})
+        return issuers
 
     def roots(self) -> list[str]:
         """Return the roots that step-ca serves to its clients, in PEM. Raises CaError."""
@@ -95,17 +95,17 @@ class StepCa:
 
     def provisioners(self) -> list[dict[str, Any]]:
         """Return all provisioners as step-ca describes them. Raises CaError."""
-        found: list[dict[str, Any]] = []
+        entries: list[dict[str, Any]] = []
         cursor = ""
         # The maximum page size is 100. The limit of 100 pages prevents an endless loop if a cursor repeats.
         for number in range(100):
             response = self._call("GET", f"provisioners?limit=100{f'&cursor={cursor}' if number else ''}")
             page = response.get("provisioners")
-            found += [one for one in page or [] if isinstance(one, dict)]
+            entries += [entry for entry in page or [] if isinstance(entry, dict)]
             cursor = str(response.get("nextCursor") or "")
             if not cursor:
                 break
-        return found
+        return entries
 
     def sign(self, name: str, request: str, provisioner: str, password: str, ttl: str = "") -> list[str]:
         """Sign a request with a one-time token from a JWK provisioner.
@@ -126,26 +126,28 @@ class StepCa:
         token = self._token(name, self._jwk(provisioner, password), provisioner)
         body = {"csr": request, "ott": token, **({"notAfter": ttl} if ttl else {})}
         response = self._call("POST", "1.0/sign", body)
-        chain = response.get("certChain") or [one for one in (response.get("crt"), response.get("ca")) if one]
-        if not chain or not all(isinstance(one, str) for one in chain):
+        chain = response.get("certChain") or [pem for pem in (response.get("crt"), response.get("ca")) if pem]
+        if not chain or not all(isinstance(pem, str) for pem in chain):
             raise CaError(f"{self.url}/1.0/sign returned no certificate. Check that url is the address of step-ca.")
         return list(chain)
 
     def _jwk(self, provisioner: str, password: str) -> dict[str, Any]:
         provisioners = self.provisioners()
-        found = [
-            one for one in provisioners if one.get("name") == provisioner and str(one.get("type")).upper() == "JWK"
+        matches = [
+            entry
+            for entry in provisioners
+            if entry.get("name") == provisioner and str(entry.get("type")).upper() == "JWK"
         ]
-        if not found:
-            names = ", ".join(f"{one.get('name')} ({one.get('type')})" for one in provisioners) or "none"
+        if not matches:
+            names = ", ".join(f"{entry.get('name')} ({entry.get('type')})" for entry in provisioners) or "none"
             raise CaError(f"{self.url} has no JWK provisioner '{provisioner}'. Available provisioners: {names}.")
-        encrypted = found[0].get("encryptedKey")
+        encrypted = matches[0].get("encryptedKey")
         if not encrypted:
             raise CaError(
                 f"The provisioner '{provisioner}' of {self.url} does not publish its encrypted key. Set provisioner to "
                 "one that does."
             )
-        return {**decrypt_key(str(encrypted), password), "kid": (found[0].get("key") or {}).get("kid", "")}
+        return {**decrypt_key(str(encrypted), password), "kid": (matches[0].get("key") or {}).get("kid", "")}
 
     def _token(self, name: str, jwk: Mapping[str, Any], provisioner: str) -> str:
         now = int(self._clock())
@@ -162,37 +164,40 @@ class StepCa:
         return sign_jwt(claims, jwk)
 
     def _certificates(self, path: str) -> list[str]:
-        found = self._call("GET", path).get("crts")
-        if not isinstance(found, list) or not all(isinstance(one, str) for one in found):
+        pems = self._call("GET", path).get("crts")
+        if not isinstance(pems, list) or not all(isinstance(pem, str) for pem in pems):
             raise CaError(f"{self.url}/{path} returned no certificates. Check that url is the address of step-ca.")
-        return found
+        return pems
 
     def _call(self, method: str, path: str, body: Any = None) -> Mapping[str, Any]:
-        where = f"{self.url}/{path}"
+        request_url = f"{self.url}/{path}"
         try:
             response = self._session.request(
-                method, where, json=body, timeout=self._timeout, verify=self._verify, allow_redirects=False
+                method, request_url, json=body, timeout=self._timeout, verify=self._verify, allow_redirects=False
             )
         except (requests.RequestException, OSError) as error:
             rejected = "CERTIFICATE_VERIFY_FAILED" in str(error)
             hint = "Check that ca_cert is its root." if rejected else "Check that step-ca is running."
             # Only the type of the error is shown, as its text may contain parts of the request.
-            raise CaError(f"{method} {where} failed ({type(error).__name__}). {hint}") from error
+            raise CaError(f"{method} {request_url} failed ({type(error).__name__}). {hint}") from error
         try:
             data = response.json()
         except ValueError:
             data = None
         if response.status_code == 404:
-            raise CaNotFoundError(f"{method} {where} returned HTTP 404. Check that url is the address of step-ca.")
+            raise CaNotFoundError(
+                f"{method} {request_url} returned HTTP 404. Check that url is the address of step-ca."
+            )
         if not 200 <= response.status_code < 300:
             reason = data.get("message") if isinstance(data, dict) else None
             raise CaError(
-                f"{method} {where} returned HTTP {response.status_code}: {reason or 'no reason given'}. "
+                f"{method} {request_url} returned HTTP {response.status_code}: {reason or 'no reason given'}. "
                 "See the log of step-ca."
             )
         if not isinstance(data, dict):
             raise CaError(
-                f"{method} {where} returned a response that is not JSON. Check that url is the address of step-ca."
+                f"{method} {request_url} returned a response that is not JSON. Check that url is the address of "
+                "step-ca."
             )
         return data
 

@@ -69,13 +69,13 @@ class VaultPki:
     def issuers(self) -> list[Issuer]:
         """Return all issuers of the mount in the order that Vault lists them."""
         try:
-            listed = self._call("LIST", "issuers")
+            listing = self._call("LIST", "issuers")
         except VaultApiError as error:
             # Vault returns 404 for a mount without issuers.
             if error.status == 404:
                 return []
             raise
-        return [self.issuer(key) for key in listed.get("keys") or []]
+        return [self.issuer(key) for key in listing.get("keys") or []]
 
     def default(self) -> str:
         """Return the ID of the default issuer, or empty if the mount has none."""
@@ -84,18 +84,23 @@ class VaultPki:
     def describe_issuers(self) -> list[dict[str, Any]]:
         """See CertificateAuthority. The active issuer is the default of the mount."""
         default = self.default()
-        found = []
-        for one in self.issuers():
-            if one.revoked:
+        rows = []
+        for issuer in self.issuers():
+            if issuer.revoked:
                 state = "retired"
-            elif one.id == default:
+            elif issuer.id == default:
                 state = "active"
             else:
-                state = "standby" if one.key_id else "trusted"
-            found.append(
-                {"id": one.id, "name": one.name, "state": state, **describe_certificate(one.certificate, self.mount)}
+                state = "standby" if issuer.key_id else "trusted"
+            rows.append(
+                {
+                    "id": issuer.id,
+                    "name": issuer.name,
+                    "state": state,
+                    **describe_certificate(issuer.certificate, self.mount),
+                }
             )
-        return found
+        return rows
 
     def prepare(self, root: NewRoot, dry: bool = False) -> tuple[Optional[str], bool]:
         """See RotatingAuthority. The root's key never leaves Vault.
@@ -105,30 +110,30 @@ class VaultPki:
 
         Raises CaError if the root with this name is valid for less than `ttl`.
         """
-        requested = seconds(root.ttl)
-        made, new = next((issuer for issuer in self.issuers() if issuer.name == root.name), None), False
-        if made is None:
+        requested_seconds = seconds(root.ttl)
+        root_issuer, created = next((issuer for issuer in self.issuers() if issuer.name == root.name), None), False
+        if root_issuer is None:
             if dry:
                 return None, True
-            made, new = self._generate(root), True
-        lifetime = total_lifetime(made.certificate, self.mount)
-        if lifetime < requested:
+            root_issuer, created = self._generate(root), True
+        lifetime = total_lifetime(root_issuer.certificate, self.mount)
+        if lifetime < requested_seconds:
             raise CaError(
                 f"The root {root.name} of {self.mount} is valid for {lifetime / 86400:.0f} days, not for {root.ttl}: "
                 "Vault limits it to the mount's max_lease_ttl without a warning. This root is not used for signing. "
                 f"Raise the maximum (vault secrets tune -max-lease-ttl={root.ttl} {self.mount}), and use another name "
                 "or a shorter ttl."
             )
-        return made.id, new
+        return root_issuer.id, created
 
     def _generate(self, root: NewRoot) -> Issuer:
         config = self._call("GET", "config/issuers")
         if config.get("default") and config.get("default_follows_latest_issuer"):
-            self._call("POST", "config/issuers", _default(config["default"]))
+            self._call("POST", "config/issuers", _build_default_config(config["default"]))
         body: dict[str, Any] = {"issuer_name": root.name, "key_name": root.name, "common_name": root.common_name}
         body.update({"ttl": root.ttl, "key_type": root.key_type, "key_bits": ROOT_KEYS[root.key_type]})
-        made = self._call("POST", "root/rotate/internal", body)
-        return self.issuer(self._field(made, "issuer_id", "root/rotate/internal"))
+        response = self._call("POST", "root/rotate/internal", body)
+        return self.issuer(self._field(response, "issuer_id", "root/rotate/internal"))
 
     def activate(self, reference: str, dry: bool = False) -> bool:
         """Make an issuer the default and verify it. Return whether it changed. If `dry` is set, change nothing.
@@ -136,21 +141,21 @@ class VaultPki:
         Raises:
             CaError: the issuer has no key in this mount or is revoked, or Vault did not store the default.
         """
-        wanted = self.issuer(reference)
-        if not wanted.key_id or wanted.revoked:
-            fault = "is revoked" if wanted.revoked else "has no key in this mount"
+        issuer = self.issuer(reference)
+        if not issuer.key_id or issuer.revoked:
+            fault = "is revoked" if issuer.revoked else "has no key in this mount"
             raise CaError(
                 f"Issuer {reference} of {self.mount} {fault}, so it cannot sign and was not made the default. Specify "
                 "another issuer, or prepare a new one."
             )
-        if self.default() == wanted.id:
+        if self.default() == issuer.id:
             return False
         if dry:
             return True
-        self._call("POST", "config/issuers", _default(wanted.id))
-        if self.default() != wanted.id:
+        self._call("POST", "config/issuers", _build_default_config(issuer.id))
+        if self.default() != issuer.id:
             raise CaError(
-                f"{self.mount}/config/issuers accepted {wanted.id} as the default, but does not return it. "
+                f"{self.mount}/config/issuers accepted {issuer.id} as the default, but does not return it. "
                 "Check for another program that changes this mount, then run the module again."
             )
         return True
@@ -161,23 +166,23 @@ class VaultPki:
         Raises:
             CaError: the issuer is the default or a role uses it, so new certificates could no longer be issued.
         """
-        old = self.issuer(reference)
-        if old.revoked:
+        issuer = self.issuer(reference)
+        if issuer.revoked:
             return False
-        if self.default() == old.id:
+        if self.default() == issuer.id:
             raise CaError(
                 f"Issuer {reference} is still the default of {self.mount}, so it was not revoked. "
                 "Activate its successor first."
             )
-        bound = self._bound_to(old)
-        if bound:
+        bound_roles = self._bound_to(issuer)
+        if bound_roles:
             raise CaError(
-                f"These roles of {self.mount} issue from {reference}, so it was not revoked: {', '.join(bound)}. Run "
-                f"for each role: vault patch {self.mount}/roles/{bound[0]} issuer_ref=default"
+                f"These roles of {self.mount} issue from {reference}, so it was not revoked: {', '.join(bound_roles)}. "
+                f"Run for each role: vault patch {self.mount}/roles/{bound_roles[0]} issuer_ref=default"
             )
         if dry:
             return True
-        self._call("POST", f"issuer/{old.id}/revoke", {})
+        self._call("POST", f"issuer/{issuer.id}/revoke", {})
         return True
 
     def issue(self, name: str, role: str, ttl: str = "") -> list[str]:
@@ -197,16 +202,16 @@ class VaultPki:
         data = self._call("POST", f"issue/{role}", body)
         certificate = self._field(data, "certificate", f"issue/{role}")
         ca_chain = data.get("ca_chain") or [self._field(data, "issuing_ca", f"issue/{role}")]
-        return [certificate, *(str(one) for one in ca_chain)]
+        return [certificate, *(str(pem) for pem in ca_chain)]
 
     def _bound_to(self, issuer: Issuer) -> list[str]:
         """Return the roles that refer to the issuer by ID or name. Roles that this login cannot read are skipped."""
-        found = []
+        role_names = []
         for name in self._read_if_permitted("LIST", "roles").get("keys") or []:
             role = self._read_if_permitted("GET", f"roles/{name}")
             if role.get("issuer_ref") in {issuer.id, issuer.name} - {""}:
-                found.append(str(name))
-        return found
+                role_names.append(str(name))
+        return role_names
 
     def _read_if_permitted(self, method: str, path: str) -> Mapping[str, Any]:
         """Return the data of a path, or empty if it does not exist or this login has no permission to read it."""
@@ -236,14 +241,14 @@ class VaultPki:
         return value
 
 
-def _default(issuer: str) -> dict[str, Any]:
+def _build_default_config(issuer: str) -> dict[str, Any]:
     # Without this, Vault makes the next root, or an imported cross-signed certificate, the default automatically.
     return {"default": issuer, "default_follows_latest_issuer": False}
 
 
 def seconds(ttl: str) -> int:
     """Convert a Vault duration (``87600h``, ``3650d`` or a number of seconds) to seconds. Raises CaError."""
-    found = re.fullmatch(r"([0-9]{1,12})([smhd]?)", ttl.strip())
-    if not found:
+    match = re.fullmatch(r"([0-9]{1,12})([smhd]?)", ttl.strip())
+    if not match:
         raise CaError(f"'{ttl}' is not a valid duration. Set ttl to a number followed by s, m, h or d, such as 87600h.")
-    return int(found[1]) * {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400}[found[2]]
+    return int(match[1]) * {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400}[match[2]]

@@ -21,7 +21,7 @@ from .errors import DetectionError
 from .findings import Finding, found, one_line
 from .memory import utc
 
-SLACK = 1024 * 1024
+EXTRA_SEARCH_BYTES = 1024 * 1024
 """Bytes to read beyond the events of an interrupted run, because incomplete lines may be between them."""
 
 _APPEND = os.O_RDWR | os.O_APPEND | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
@@ -41,20 +41,20 @@ def append(path: str, events: Sequence[Mapping[str, Any]], max_bytes: int, keep:
 
     Raises DetectionError if the log cannot be written or the folder is not safe. Retry with the same events.
     """
-    lines = {str(event["id"]): _line(event) for event in events}
-    with _explained(path), _folder(path) as folder:
+    lines = {str(event["id"]): _encode_event(event) for event in events}
+    with _translate_os_errors(path), _open_folder(path) as folder:
         name = os.path.basename(path)
         if lines:
-            reach = sum(map(len, lines.values())) + SLACK
-            for number in _logged(folder, name, lines.keys(), reach, keep):
-                lines.pop(number, None)
+            search_bytes = sum(map(len, lines.values())) + EXTRA_SEARCH_BYTES
+            for event_id in _find_logged_ids(folder, name, lines.keys(), search_bytes, keep):
+                lines.pop(event_id, None)
         return _append(folder, path, b"".join(lines.values()), max_bytes, keep)
 
 
 def note(path: str, line: str, now: float, max_bytes: int, keep: int) -> None:
     """Append a timestamped line of text. Rotate, create and raise as `append` does, but do not sync."""
     text = f"{utc(now)} {one_line(line)}\n"
-    with _explained(path), _folder(path) as folder:
+    with _translate_os_errors(path), _open_folder(path) as folder:
         _append(folder, path, text.encode(), max_bytes, keep, sync=False)
 
 
@@ -66,40 +66,40 @@ def tampered(path: str, mark: Mapping[str, Any]) -> list[Finding]:
     """
     if mark.get("path") != path:
         return []
-    size = _size_now(path, mark["inode"])
+    size = _find_current_size(path, mark["inode"])
     if size is not None and size >= mark["size"]:
         return []
-    what = "is missing" if size is None else f"was truncated to {size}"
-    summary = f"The alert log had {mark['size']} bytes after the last run, and {what}. Events may be lost."
+    problem = "is missing" if size is None else f"was truncated to {size}"
+    summary = f"The alert log had {mark['size']} bytes after the last run, and {problem}. Events may be lost."
     evidence = {"inode": mark["inode"], "size": mark["size"], "size_now": size}
     return [found("log.tampered", path, summary, evidence, [path, str(mark["inode"]), str(mark["size"])])]
 
 
-def _size_now(path: str, inode: int) -> Optional[int]:
+def _find_current_size(path: str, inode: int) -> Optional[int]:
     """Return the size of the previous log (possibly renamed within its folder), or None if it does not exist."""
     folder, name = os.path.split(path)
     try:
-        beside = [each for each in os.listdir(folder) if each.startswith(name)]
+        sibling_names = [file_name for file_name in os.listdir(folder) if file_name.startswith(name)]
     except FileNotFoundError:
         return None
     except OSError as error:
         raise DetectionError(f"Cannot read {folder}: {explain(error)}.") from error
-    for each in beside:
+    for file_name in sibling_names:
         with suppress(FileNotFoundError):
-            info = os.lstat(os.path.join(folder, each))
+            info = os.lstat(os.path.join(folder, file_name))
             if info.st_ino == inode:
                 return info.st_size
     return None
 
 
-def _line(event: Mapping[str, Any]) -> bytes:
-    # `_logged` expects the ID at the start of the line.
+def _encode_event(event: Mapping[str, Any]) -> bytes:
+    # `_find_logged_ids` expects the ID at the start of the line.
     ordered = {"id": event["id"], **event}
     return json.dumps(ordered, ensure_ascii=True, separators=(",", ":")).encode("ascii") + b"\n"
 
 
 @contextmanager
-def _explained(path: str) -> Iterator[None]:
+def _translate_os_errors(path: str) -> Iterator[None]:
     try:
         yield
     except OSError as error:
@@ -110,7 +110,7 @@ def _explained(path: str) -> Iterator[None]:
 
 
 @contextmanager
-def _folder(path: str) -> Iterator[int]:
+def _open_folder(path: str) -> Iterator[int]:
     """Open the log's folder, so that it cannot be replaced while in use. Raises OSError and DetectionError."""
     folder = os.path.dirname(path)
     with suppress(FileExistsError):
@@ -135,14 +135,14 @@ def _append(folder: int, path: str, text: bytes, max_bytes: int, keep: int, *, s
     try:
         info = os.fstat(handle)
         if text and info.st_size and info.st_size + len(text) > max_bytes:
-            _close_line(handle, info.st_size)
+            _terminate_line(handle, info.st_size)
             os.fsync(handle)
             _rotate(folder, name, keep)
             os.close(handle)
             handle = -1
             handle = _open(folder, path)
         elif info.st_size:
-            _close_line(handle, info.st_size)
+            _terminate_line(handle, info.st_size)
         while text:
             text = text[os.write(handle, text) :]
         if sync:
@@ -171,7 +171,7 @@ def _open(folder: int, path: str) -> int:
     return handle
 
 
-def _close_line(handle: int, size: int) -> None:
+def _terminate_line(handle: int, size: int) -> None:
     """End an incomplete line, left by a killed run or a full disk, so that the next event starts on a new line."""
     if os.pread(handle, 1, size - 1) != b"\n":
         os.write(handle, b"\n")
@@ -182,8 +182,8 @@ def _rotate(folder: int, name: str, keep: int) -> None:
     numbers = range(1, keep + 1)
     gap = next((number for number in numbers if not _exists(folder, f"{name}.{number}")), keep)
     for number in range(gap, 0, -1):
-        older = name if number == 1 else f"{name}.{number - 1}"
-        os.rename(older, f"{name}.{number}", src_dir_fd=folder, dst_dir_fd=folder)
+        source_name = name if number == 1 else f"{name}.{number - 1}"
+        os.rename(source_name, f"{name}.{number}", src_dir_fd=folder, dst_dir_fd=folder)
     os.fsync(folder)
 
 
@@ -203,23 +203,23 @@ def _sync(folder: str) -> None:
         os.close(handle)
 
 
-def _logged(folder: int, name: str, numbers: Iterable[str], reach: int, keep: int) -> set[str]:
-    """Return the IDs that are in complete lines within the last `reach` bytes of the log and the rotated files."""
-    wanted = {b'{"id":"%s"' % number.encode(): number for number in numbers}
-    logged: set[str] = set()
-    for each in (name, *(f"{name}.{number}" for number in range(1, keep + 1))):
-        data = _tail(folder, each, reach)
-        reach -= len(data)
+def _find_logged_ids(folder: int, name: str, event_ids: Iterable[str], search_bytes: int, keep: int) -> set[str]:
+    """Return the IDs that are in complete lines within the last `search_bytes` of the log and the rotated files."""
+    ids_by_prefix = {b'{"id":"%s"' % number.encode(): number for number in event_ids}
+    logged_ids: set[str] = set()
+    for file_name in (name, *(f"{name}.{number}" for number in range(1, keep + 1))):
+        data = _read_tail(folder, file_name, search_bytes)
+        search_bytes -= len(data)
         for line in data.split(b"\n"):
-            number = wanted.get(line[: line.find(b'"', 7) + 1])
-            if number is not None and _is_whole(line):
-                logged.add(number)
-        if reach <= 0:
+            number = ids_by_prefix.get(line[: line.find(b'"', 7) + 1])
+            if number is not None and _is_complete_line(line):
+                logged_ids.add(number)
+        if search_bytes <= 0:
             break
-    return logged
+    return logged_ids
 
 
-def _is_whole(line: bytes) -> bool:
+def _is_complete_line(line: bytes) -> bool:
     try:
         json.loads(line)
     except ValueError:
@@ -227,7 +227,7 @@ def _is_whole(line: bytes) -> bool:
     return True
 
 
-def _tail(folder: int, name: str, most: int) -> bytes:
+def _read_tail(folder: int, name: str, max_bytes: int) -> bytes:
     """Return the last bytes of a file (empty if it does not exist or is not a regular file). Raises OSError."""
     try:
         handle = os.open(name, _READ, dir_fd=folder)
@@ -238,7 +238,7 @@ def _tail(folder: int, name: str, most: int) -> bytes:
         if not stat.S_ISREG(info.st_mode):
             return b""
         with os.fdopen(os.dup(handle), "rb") as file:
-            file.seek(max(0, info.st_size - most))
-            return file.read(most)
+            file.seek(max(0, info.st_size - max_bytes))
+            return file.read(max_bytes)
     finally:
         os.close(handle)

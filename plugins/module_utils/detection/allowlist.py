@@ -37,10 +37,10 @@ def read(
     """
     if not isinstance(entries, (list, type(None))):
         raise ConfigError(f"The configuration's {where} must be a list, not {entries!r:.80}.")
-    live, expired = [], []
-    for number, given in enumerate(entries or [], start=1):
+    active_entries, expired = [], []
+    for number, raw_entry in enumerate(entries or [], start=1):
         name = f"{where}, entry {number}"
-        entry = options.read(given, name, {**spec, "reason": (str, ...), "expires": (str, None)})
+        entry = options.read(raw_entry, name, {**spec, "reason": (str, ...), "expires": (str, None)})
         if not entry["reason"].strip():
             raise ConfigError(f"The configuration's {name} needs a reason.")
         if entry["expires"] is not None and not _DATE.fullmatch(entry["expires"]):
@@ -48,33 +48,35 @@ def read(
                 f"The configuration's {name} has an invalid date {entry['expires']!r:.80} in expires. Use YYYY-MM-DD."
             )
         if entry["expires"] is not None and entry["expires"] < today:
-            expired.append(_expired(given, where))
+            expired.append(_make_expired_finding(raw_entry, where))
         else:
-            live.append(entry)
-    return live, expired
+            active_entries.append(entry)
+    return active_entries, expired
 
 
-def _expired(given: Mapping[str, Any], where: str) -> Finding:
-    what = {name: value for name, value in given.items() if name not in ("reason", "expires") and value is not None}
-    text = ", ".join(f"{name} {value}" for name, value in what.items())
+def _make_expired_finding(raw_entry: Mapping[str, Any], where: str) -> Finding:
+    criteria = {
+        name: value for name, value in raw_entry.items() if name not in ("reason", "expires") and value is not None
+    }
+    text = ", ".join(f"{name} {value}" for name, value in criteria.items())
     return found(
         "allowlist.expired",
         f"{where}: {text}",
-        f"An entry of {where} expired on {given['expires']} and has no effect: {given['reason']}",
-        dict(given),
-        [where, json.dumps(what, sort_keys=True)],
+        f"An entry of {where} expired on {raw_entry['expires']} and has no effect: {raw_entry['reason']}",
+        dict(raw_entry),
+        [where, json.dumps(criteria, sort_keys=True)],
     )
 
 
 def general(entries: Any, today: str) -> tuple[list[dict[str, Any]], list[Finding]]:
     """Validate the general allowlist, as `read` does. Reject an entry that would allow everything."""
-    live, expired = read(entries, "allow", ENTRY, today)
-    for entry in live:
+    active_entries, expired = read(entries, "allow", ENTRY, today)
+    for entry in active_entries:
         if not entry["rule"].strip("*") and not entry["subject"].strip("*"):
             raise ConfigError(
                 "An entry in the configuration's allow list matches every finding. Set a rule or a subject."
             )
-    return live, expired
+    return active_entries, expired
 
 
 def apply(findings: Iterable[Finding], entries: Sequence[Mapping[str, Any]]) -> list[Finding]:

@@ -23,12 +23,12 @@ from .rules import RULES
 from .scanners import accounts
 
 VERSION = 1
-LARGEST = 64 * 2**20
+MAX_BASELINE_BYTES = 64 * 2**20
 """Maximum bytes of a baseline to read. A baseline of 400 items takes 60 kB."""
 
 _FILE = re.compile(rb'\{"sha256":"([0-9a-f]{64})","baseline":(\{.*\})\}\n\Z', re.DOTALL)
-_SHAPE = (str, str, str, int, int, int, str)
-_EMPTY = hashlib.sha256(b"").hexdigest()
+_FIELD_TYPES = (str, str, str, int, int, int, str)
+_EMPTY_SHA256 = hashlib.sha256(b"").hexdigest()
 _NEXT_STEP = "Keep the file, review the changes, then write a new baseline: custodes detect --rebaseline"
 
 
@@ -93,7 +93,7 @@ def load(path: Name) -> Baseline:
             raise BaselineDamaged(
                 f"{path} has format version {content['version']!r:.20}; this agent needs {VERSION}. {_NEXT_STEP}"
             )
-        items = {name: _item(fields) for name, fields in content["items"].items()}
+        items = {name: _parse_item(fields) for name, fields in content["items"].items()}
         return Baseline(items, str(content["host"]), str(content["written"]))
     except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
         raise BaselineDamaged(f"{path} does not contain a valid baseline: {error!r:.80}. {_NEXT_STEP}") from error
@@ -109,19 +109,19 @@ def _read(path: Name) -> bytes:
             raise BaselineDamaged(f"{path} belongs to user {status.st_uid}, who could have changed it. {_NEXT_STEP}")
         if status.st_mode & 0o022:
             raise BaselineDamaged(f"{path} can be written by others (mode {status.st_mode & 0o7777:04o}). {_NEXT_STEP}")
-        return file.read(LARGEST)
+        return file.read(MAX_BASELINE_BYTES)
 
 
-def _item(fields: Sequence[Any]) -> Item:
-    if tuple(map(type, fields)) != _SHAPE or fields[0] not in RULES:
+def _parse_item(fields: Sequence[Any]) -> Item:
+    if tuple(map(type, fields)) != _FIELD_TYPES or fields[0] not in RULES:
         raise ValueError("an item is invalid")
     return Item._make(fields)
 
 
 def renewed(old: Optional[Baseline], inventory: Inventory) -> dict[str, Item]:
     """Return the items for a new baseline: all current items, plus old items from locations that are now unreadable."""
-    kept = {path: item for path, item in (old.items if old else {}).items() if inventory.is_unseen(path)}
-    return {**kept, **inventory.items}
+    unreadable_items = {path: item for path, item in (old.items if old else {}).items() if inventory.is_unseen(path)}
+    return {**unreadable_items, **inventory.items}
 
 
 def pending(old: Baseline, inventory: Inventory) -> list[Change]:
@@ -130,15 +130,15 @@ def pending(old: Baseline, inventory: Inventory) -> list[Change]:
     A missing at job or a missing file in /run is not reported: at jobs end on their own, and /run is empty after a
     restart. A folder is reported only if its owner or mode changed.
     """
-    return [change for change in changes(old.items, inventory.items) if _counts(change, inventory)]
+    return [change for change in changes(old.items, inventory.items) if _is_reportable(change, inventory)]
 
 
-def _counts(change: Change, inventory: Inventory) -> bool:
+def _is_reportable(change: Change, inventory: Inventory) -> bool:
     if change.item.kind == "folder" and (change.before is None or change.after is None):
         return False
     if change.after is None:
-        vanishes = change.item.rule == "schedule.at" or change.path.startswith("/run/")
-        return not vanishes and not inventory.is_unseen(change.path)
+        is_transient = change.item.rule == "schedule.at" or change.path.startswith("/run/")
+        return not is_transient and not inventory.is_unseen(change.path)
     return True
 
 
@@ -156,84 +156,88 @@ def compare(
         reader: the reader from the same scan, used for file excerpts.
     """
     changed = pending(old, inventory) if old else []
-    explained = {}
+    package_by_path = {}
     if accept_package_changes and changed:
         from . import packages  # noqa: PLC0415 - most runs find no change
 
-        explained = packages.explain(reader, changed)
+        package_by_path = packages.explain(reader, changed)
     findings = [
-        _accepted(change, explained[change.path]) if change.path in explained else _finding(change, reader)
+        _make_package_finding(change, package_by_path[change.path])
+        if change.path in package_by_path
+        else _make_change_finding(change, reader)
         for change in changed
     ]
-    seen = {change.path for change in changed}
+    changed_paths = {change.path for change in changed}
     return findings + [
-        _standing(path, item, reader)
+        _make_permanent_finding(path, item, reader)
         for path, item in inventory.items.items()
-        if path not in seen and _is_always_reported(path, item)
+        if path not in changed_paths and _is_always_reported(path, item)
     ]
 
 
 def _is_always_reported(path: str, item: Item) -> bool:
     if item.rule == "persistence.uid0":
         return path != f"{accounts.PASSWD}:root"
-    return item.rule == "persistence.ld_preload" and item.sha256 != _EMPTY
+    return item.rule == "persistence.ld_preload" and item.sha256 != _EMPTY_SHA256
 
 
 def sentence(change: Change, reader: Reader) -> str:
     """Describe a change in one line: "A cron job was added: /etc/cron.d/x (root, 0644)"."""
     item = change.item
     noun = "A folder" if item.kind == "folder" else RULES[item.rule].noun
-    done = change.what[0] if change.after is None or change.before is None else f"changed ({', '.join(change.what)})"
-    return f"{noun} was {done}: {_described(change.path, item, reader)}"
+    action = change.what[0] if change.after is None or change.before is None else f"changed ({', '.join(change.what)})"
+    return f"{noun} was {action}: {_describe_item(change.path, item, reader)}"
 
 
-def _described(path: str, item: Item, reader: Reader) -> str:
+def _describe_item(path: str, item: Item, reader: Reader) -> str:
     if item.kind == "account":
         return path.rpartition(":")[2]
     if item.kind == "link":
         return f"{path} -> {item.note}"
-    return f"{path} ({_owner(item, reader)}, {item.mode:04o})"
+    return f"{path} ({_get_owner_name(item, reader)}, {item.mode:04o})"
 
 
-def _owner(item: Item, reader: Reader) -> str:
-    known = (account.name for account in reader.once(accounts.read).accounts if account.uid == item.uid)
-    return next(known, str(item.uid))
+def _get_owner_name(item: Item, reader: Reader) -> str:
+    names = (account.name for account in reader.once(accounts.read).accounts if account.uid == item.uid)
+    return next(names, str(item.uid))
 
 
-def _finding(change: Change, reader: Reader) -> Finding:
-    gone = change.after is None
-    severity = RULES[change.item.rule].deleted if gone else None
+def _make_change_finding(change: Change, reader: Reader) -> Finding:
+    is_deleted = change.after is None
+    severity = RULES[change.item.rule].deleted if is_deleted else None
     evidence: dict[str, Any] = {"what": list(change.what)}
     if change.before is not None:
-        evidence["before"] = _facts(change.before, reader)
+        evidence["before"] = _collect_facts(change.before, reader)
     if change.after is not None:
-        evidence["after"] = _facts(change.after, reader)
-        evidence.update(_content(change.path, change.after, reader))
-    key = _key(change.path, change.item, "deleted" if gone else "")
+        evidence["after"] = _collect_facts(change.after, reader)
+        evidence.update(_read_excerpt(change.path, change.after, reader))
+    key = _make_key(change.path, change.item, "deleted" if is_deleted else "")
     return found(change.item.rule, change.path, sentence(change, reader), evidence, key, severity)
 
 
-def _standing(path: str, item: Item, reader: Reader) -> Finding:
-    noun = (
+def _make_permanent_finding(path: str, item: Item, reader: Reader) -> Finding:
+    summary = (
         "Libraries are preloaded into every program"
         if item.kind != "account"
         else "An account besides root has the user ID 0"
     )
-    evidence = {"after": _facts(item, reader), **_content(path, item, reader)}
-    return found(item.rule, path, f"{noun}: {_described(path, item, reader)}", evidence, _key(path, item, ""))
+    evidence = {"after": _collect_facts(item, reader), **_read_excerpt(path, item, reader)}
+    return found(
+        item.rule, path, f"{summary}: {_describe_item(path, item, reader)}", evidence, _make_key(path, item, "")
+    )
 
 
-def _accepted(change: Change, package: str) -> Finding:
+def _make_package_finding(change: Change, package: str) -> Finding:
     summary = f"Package {package} has {'added' if change.before is None else 'changed'} {change.path}"
     evidence = {"package": package, "sha256": change.item.sha256, "rule": change.item.rule}
-    return found("package.changed", change.path, summary, evidence, _key(change.path, change.item, ""))
+    return found("package.changed", change.path, summary, evidence, _make_key(change.path, change.item, ""))
 
 
-def _facts(item: Item, reader: Reader) -> dict[str, Any]:
+def _collect_facts(item: Item, reader: Reader) -> dict[str, Any]:
     facts = {
         "kind": item.kind,
         "sha256": item.sha256,
-        "owner": _owner(item, reader),
+        "owner": _get_owner_name(item, reader),
         "uid": item.uid,
         "gid": item.gid,
         "mode": f"{item.mode:04o}",
@@ -242,19 +246,19 @@ def _facts(item: Item, reader: Reader) -> dict[str, Any]:
     return {name: value for name, value in facts.items() if value != ""}
 
 
-def _content(path: str, item: Item, reader: Reader) -> dict[str, Any]:
+def _read_excerpt(path: str, item: Item, reader: Reader) -> dict[str, Any]:
     if not item.sha256:
         return {}
     try:
         from . import excerpt  # noqa: PLC0415 - most runs find no change
 
-        shown = excerpt.lines(item.rule, os.fsdecode(reader.content(path)))
+        lines = excerpt.lines(item.rule, os.fsdecode(reader.content(path)))
     except OSError:
         return {}
-    return {"lines": shown} if shown else {}
+    return {"lines": lines} if lines else {}
 
 
-def _key(path: str, item: Item, state: str) -> tuple[str, ...]:
+def _make_key(path: str, item: Item, state: str) -> tuple[str, ...]:
     # Two different names that look the same when printed must produce separate findings.
     name = hashlib.sha256(os.fsencode(path)).hexdigest()
     return (path, name, state, item.kind, item.sha256, f"{item.uid}:{item.gid}", f"{item.mode:o}", item.note)

@@ -33,24 +33,24 @@ class Change(NamedTuple):
 
 def changes(old: Mapping[str, Item], new: Mapping[str, Item]) -> list[Change]:
     """Return all differences by path. Ignore the rule of an item: it changes when a timer starts to use a unit."""
-    found = []
+    differences = []
     for path in sorted(old.keys() | new.keys()):
         before, after = old.get(path), new.get(path)
         if before is None or after is None:
-            found.append(Change(path, before, after, ("added",) if before is None else ("deleted",)))
+            differences.append(Change(path, before, after, ("added",) if before is None else ("deleted",)))
         elif before[1:] != after[1:]:
-            found.append(Change(path, before, after, _differences(before, after)))
-    return found
+            differences.append(Change(path, before, after, _list_changed_attributes(before, after)))
+    return differences
 
 
-def _differences(before: Item, after: Item) -> tuple[str, ...]:
-    noted = "target" if "link" in (before.kind, after.kind) else "content"
-    pairs = {
+def _list_changed_attributes(before: Item, after: Item) -> tuple[str, ...]:
+    note_attribute = "target" if "link" in (before.kind, after.kind) else "content"
+    comparisons = {
         "kind": before.kind != after.kind,
         "content": before.sha256 != after.sha256,
         "owner": (before.uid, before.gid) != (after.uid, after.gid),
         "mode": before.mode != after.mode,
     }
     if before.note != after.note:
-        pairs[noted] = True
-    return tuple(name for name, differs in pairs.items() if differs)
+        comparisons[note_attribute] = True
+    return tuple(name for name, differs in comparisons.items() if differs)

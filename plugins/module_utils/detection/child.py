@@ -13,35 +13,35 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, NoReturn, Optional
 
-LONGEST_RESULT = 4 * 1024 * 1024
+MAX_RESULT_BYTES = 4 * 1024 * 1024
 """Maximum bytes of the result as JSON."""
 
 
 class Child:
     """A function that runs in a child process. Use it as a context manager to stop the process on exit.
 
-    The child process inherits no locks, and no open files except the standard streams. It exits after `longest` seconds
+    The child process inherits no locks, and no open files except the standard streams. It exits after `timeout` seconds
     even if its parent has died.
 
     Args:
         work: returns a JSON value. Its exceptions are printed to standard error.
-        longest: maximum duration in seconds.
+        timeout: maximum duration in seconds.
 
     Raises OSError if no process can be started. Create it while this process has only one thread.
     """
 
-    def __init__(self, work: Callable[[], Any], longest: float) -> None:
-        self._deadline = time.monotonic() + longest
-        self._source, sink = os.pipe()
+    def __init__(self, work: Callable[[], Any], timeout: float) -> None:
+        self._deadline = time.monotonic() + timeout
+        self._source, write_fd = os.pipe()
         try:
             self._pid: Optional[int] = os.fork()
         except OSError:
             os.close(self._source)
-            os.close(sink)
+            os.close(write_fd)
             raise
         if self._pid == 0:
-            _work(work, longest, sink)
-        os.close(sink)
+            _run_child(work, timeout, write_fd)
+        os.close(write_fd)
 
     def __enter__(self) -> Child:
         return self
@@ -71,32 +71,32 @@ class Child:
         import select  # noqa: PLC0415 - only needed in some processes that import this module
 
         data = b""
-        while len(data) <= LONGEST_RESULT:
-            left = self._deadline - time.monotonic()
-            if left <= 0 or not select.select([self._source], [], [], left)[0]:
+        while len(data) <= MAX_RESULT_BYTES:
+            remaining = self._deadline - time.monotonic()
+            if remaining <= 0 or not select.select([self._source], [], [], remaining)[0]:
                 break
-            part = os.read(self._source, 65536)
-            if not part:
+            chunk = os.read(self._source, 65536)
+            if not chunk:
                 return data
-            data += part
+            data += chunk
         return b""
 
 
-def _work(work: Callable[[], Any], longest: float, sink: int) -> NoReturn:
+def _run_child(work: Callable[[], Any], timeout: float, write_fd: int) -> NoReturn:
     code = 1
     try:
         # The parent may have signal handlers that raise exceptions and clean up the parent's resources.
         for number in (signal.SIGALRM, signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
             signal.signal(number, signal.SIG_DFL)
         signal.pthread_sigmask(signal.SIG_SETMASK, [])
-        signal.setitimer(signal.ITIMER_REAL, longest)
+        signal.setitimer(signal.ITIMER_REAL, timeout)
         # A lock on an open file is held until every process has closed the file.
         for handle in map(int, os.listdir("/proc/self/fd")):
-            if handle > 2 and handle != sink:
+            if handle > 2 and handle != write_fd:
                 with suppress(OSError):
                     os.close(handle)
         result = json.dumps(work()).encode()
-        with os.fdopen(sink, "wb") as file:
+        with os.fdopen(write_fd, "wb") as file:
             file.write(result)
         code = 0
     except Exception:

@@ -9,12 +9,12 @@ import os
 import re
 from collections.abc import Iterator
 
-HIDDEN = "***"
+MASK = "***"
 READ = 2 * 1024 * 1024
 """Maximum bytes to read from a command line. This is the kernel's default limit for a program's arguments."""
-MOST = 10_000
+MAX_ARGUMENTS = 10_000
 """Maximum number of arguments to scan. This limits the time spent on a malicious command line."""
-SHOWN = 4096
+MAX_DISPLAY_BYTES = 4096
 """Maximum bytes of a command line to show; the number of remaining bytes is appended."""
 
 _CONFIDENTIAL = (
@@ -25,52 +25,56 @@ _VALUE = r"""["']?(?:(?:bearer|basic|token)\s{1,3})?[^\s&;"',]+"""
 # Every repetition has a limit, so that malicious input cannot make the search slow.
 # Compiled on demand: most hosts never need them.
 _OPTION = rf"(?i)-{{1,2}}(?:[\w.-]{{0,40}}{_CONFIDENTIAL}[\w.-]{{0,40}}|(?:[\w-]{{0,40}}-)?(?:pass|auth|key)|p)"
-_NAMED = rf"""(?i)({_CONFIDENTIAL}[\w.-]{{0,40}}["']?\s{{0,3}}[=:]\s{{0,3}}){_VALUE}"""
-_FOLLOWED = rf"(?i)(-{_CONFIDENTIAL}[\w.-]{{0,40}}\s{{1,3}}|(?<!\S)--?pass[=:\s]){_VALUE}"
+_SECRET_ASSIGNMENT = rf"""(?i)({_CONFIDENTIAL}[\w.-]{{0,40}}["']?\s{{0,3}}[=:]\s{{0,3}}){_VALUE}"""
+_SECRET_AFTER_OPTION = rf"(?i)(-{_CONFIDENTIAL}[\w.-]{{0,40}}\s{{1,3}}|(?<!\S)--?pass[=:\s]){_VALUE}"
 # curl -u and similar options. Two numbers are a user ID and a group ID, not a password.
 _USER = r"((?<!\S)(?:-u|-U|--user|--proxy-user)[\s=]?[^\s:=@/]{1,100}[:%])(?!\d+(?:\s|$))[^\s\"']+"
-_ACCOUNT = ("-u", "-U", "--user", "--proxy-user")
-_GLUED = r"((?<!\S)-p)(?!(?:ools?|orts?|id|idfile|ath|refix|rofile|ass)\b)[^\s=/-][^\s]*"
-_IN_URL = r"(?i)\b([a-z][\w+.-]{0,30}://[^\s/@:]*):[^\s/@]+@"
-_ALONE_IN_URL = r"(?i)\b(https?://)[^\s/@:]+(?=@)"
+_USER_OPTIONS = ("-u", "-U", "--user", "--proxy-user")
+_ATTACHED_VALUE = r"((?<!\S)-p)(?!(?:ools?|orts?|id|idfile|ath|refix|rofile|ass)\b)[^\s=/-][^\s]*"
+_URL_CREDENTIALS = r"(?i)\b([a-z][\w+.-]{0,30}://[^\s/@:]*):[^\s/@]+@"
+_URL_USER_ONLY = r"(?i)\b(https?://)[^\s/@:]+(?=@)"
 
 
 def arguments(command: bytes) -> Iterator[str]:
-    """Yield up to MOST arguments of a command line. A process title is a single string and is split on spaces."""
+    """Yield up to MAX_ARGUMENTS arguments of a command line. A process title (one string) is split on spaces."""
     text = command.rstrip(b"\0")
-    for argument in text.split(b"\0", MOST)[:MOST] if b"\0" in text else text.split(None, MOST)[:MOST]:
+    for argument in (
+        text.split(b"\0", MAX_ARGUMENTS)[:MAX_ARGUMENTS]
+        if b"\0" in text
+        else text.split(None, MAX_ARGUMENTS)[:MAX_ARGUMENTS]
+    ):
         yield os.fsdecode(argument)
 
 
 def too_long(command: bytes) -> bool:
     """Return whether the command line is longer than the part that is scanned."""
-    if len(command) <= MOST:
+    if len(command) <= MAX_ARGUMENTS:
         return False
-    return len(command) >= READ or max(command.rstrip(b"\0").count(b"\0"), command.count(b" ")) >= MOST
+    return len(command) >= READ or max(command.rstrip(b"\0").count(b"\0"), command.count(b" ")) >= MAX_ARGUMENTS
 
 
 def shown(command: bytes) -> str:
     """Return the start of a command line for display, with ``***`` in place of passwords, tokens and keys."""
     parts: list[str] = []
-    secret, before = False, ""
-    for argument in command[:SHOWN].rstrip(b"\0").split(b"\0"):
+    expects_secret, previous = False, ""
+    for argument in command[:MAX_DISPLAY_BYTES].rstrip(b"\0").split(b"\0"):
         text = os.fsdecode(argument)
-        if secret and not text.startswith("/"):
-            parts.append(HIDDEN)
-        elif before in _ACCOUNT:
-            parts.append(masked(f"{before} {text}")[len(before) + 1 :])
+        if expects_secret and not text.startswith("/"):
+            parts.append(MASK)
+        elif previous in _USER_OPTIONS:
+            parts.append(masked(f"{previous} {text}")[len(previous) + 1 :])
         else:
             parts.append(masked(text))
-        before = text
-        secret = bool(re.fullmatch(_OPTION, text))
-    if len(command) > SHOWN:
-        parts.append(f"…({len(command) - SHOWN} more bytes)")
+        previous = text
+        expects_secret = bool(re.fullmatch(_OPTION, text))
+    if len(command) > MAX_DISPLAY_BYTES:
+        parts.append(f"…({len(command) - MAX_DISPLAY_BYTES} more bytes)")
     return " ".join(parts)
 
 
 def masked(argument: str) -> str:
     """Replace passwords, tokens and credentials in URLs with ``***`` in one argument."""
-    text = re.sub(_IN_URL, rf"\1:{HIDDEN}@", argument)
-    for pattern in (_ALONE_IN_URL, _NAMED, _FOLLOWED, _USER, _GLUED):
-        text = re.sub(pattern, rf"\1{HIDDEN}", text)
+    text = re.sub(_URL_CREDENTIALS, rf"\1:{MASK}@", argument)
+    for pattern in (_URL_USER_ONLY, _SECRET_ASSIGNMENT, _SECRET_AFTER_OPTION, _USER, _ATTACHED_VALUE):
+        text = re.sub(pattern, rf"\1{MASK}", text)
     return text

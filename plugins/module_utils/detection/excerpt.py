@@ -22,48 +22,52 @@ _KEY_TYPE = re.compile(r"(?:ssh|ecdsa|sk-ssh|sk-ecdsa)-[\w@.-]+\Z")
 
 def lines(rule: str, text: str) -> list[str]:
     """Return at most MOST_LINES lines that show the purpose of the content, or [] if it may contain secrets."""
-    shown = _SHOWN.get(rule, _nothing)(text)
-    if rule in _COMMANDS:
-        masked = [line if line.endswith("=…") else commands.masked(line) for line in shown[:MOST_LINES]]
-        shown = masked + shown[MOST_LINES:]
-    return shown if len(shown) <= MOST_LINES else [*shown[:MOST_LINES], f"… {len(shown) - MOST_LINES} more lines"]
+    excerpt = _EXTRACTORS.get(rule, _extract_nothing)(text)
+    if rule in _COMMAND_RULES:
+        masked = [line if line.endswith("=…") else commands.masked(line) for line in excerpt[:MOST_LINES]]
+        excerpt = masked + excerpt[MOST_LINES:]
+    return (
+        excerpt if len(excerpt) <= MOST_LINES else [*excerpt[:MOST_LINES], f"… {len(excerpt) - MOST_LINES} more lines"]
+    )
 
 
-def _plain(text: str) -> list[str]:
+def _extract_plain(text: str) -> list[str]:
     """Return lines without comments. For assignments, show only the name: cron's environment may contain a password."""
     stripped = (line.strip() for line in text.split("\n"))
-    kept = [line for line in stripped if line and (not line.startswith("#") or line.startswith(("#!", "#include")))]
-    return [_ASSIGNMENT.sub(r"\1…", line) if _ASSIGNMENT.match(line) else line for line in kept]
+    selected_lines = [
+        line for line in stripped if line and (not line.startswith("#") or line.startswith(("#!", "#include")))
+    ]
+    return [_ASSIGNMENT.sub(r"\1…", line) if _ASSIGNMENT.match(line) else line for line in selected_lines]
 
 
-def _sudoers(text: str) -> list[str]:
+def _extract_sudoers(text: str) -> list[str]:
     stripped = (line.strip() for line in text.split("\n"))
     return [line for line in stripped if line and (not line.startswith("#") or line.startswith("#include"))]
 
 
-def _unit(text: str) -> list[str]:
+def _extract_unit(text: str) -> list[str]:
     stripped = (line.strip() for line in text.split("\n"))
     return [line for line in stripped if _UNIT_LINE.match(line)]
 
 
-def _at(text: str) -> list[str]:
+def _extract_at_job(text: str) -> list[str]:
     """Return the lines after at's preamble, which contains the complete environment of the user."""
     start = _AT_PREAMBLE.search(text)
-    return _plain(text[start.end() :]) if start else []
+    return _extract_plain(text[start.end() :]) if start else []
 
 
-def _keys(text: str) -> list[str]:
+def _extract_keys(text: str) -> list[str]:
     """Return type, fingerprint (as in `ssh-keygen -l`) and comment of each key. Skip its options: they may be secret.
 
     For sshd_config, return the settings that specify key files.
     """
-    kept = []
+    selected_lines = []
     for line in text.split("\n"):
         words = line.split()
         if line.startswith("#"):
             continue
         if words and words[0].lower().startswith("authorizedkeys"):
-            kept.append(line.strip())
+            selected_lines.append(line.strip())
         for position, word in enumerate(words[:-1]):
             if _KEY_TYPE.match(word):
                 try:
@@ -71,23 +75,23 @@ def _keys(text: str) -> list[str]:
                 except (binascii.Error, ValueError):
                     continue
                 digest = base64.b64encode(hashlib.sha256(blob).digest()).decode().rstrip("=")
-                kept.append(" ".join([word, f"SHA256:{digest}", *words[position + 2 :]]))
+                selected_lines.append(" ".join([word, f"SHA256:{digest}", *words[position + 2 :]]))
                 break
-    return kept
+    return selected_lines
 
 
-def _nothing(_text: str) -> list[str]:
+def _extract_nothing(_text: str) -> list[str]:
     return []
 
 
-_SHOWN = {
-    "schedule.cron": _plain,
-    "schedule.at": _at,
-    "schedule.timer": _unit,
-    "persistence.unit": _unit,
-    "persistence.authorized_keys": _keys,
-    "persistence.ld_preload": _plain,
-    "persistence.sudoers": _sudoers,
+_EXTRACTORS = {
+    "schedule.cron": _extract_plain,
+    "schedule.at": _extract_at_job,
+    "schedule.timer": _extract_unit,
+    "persistence.unit": _extract_unit,
+    "persistence.authorized_keys": _extract_keys,
+    "persistence.ld_preload": _extract_plain,
+    "persistence.sudoers": _extract_sudoers,
 }
-_COMMANDS = ("schedule.cron", "schedule.at", "schedule.timer", "persistence.unit")
+_COMMAND_RULES = ("schedule.cron", "schedule.at", "schedule.timer", "persistence.unit")
 """Rules whose lines are command lines, which may contain passwords."""

@@ -13,7 +13,7 @@ from .rules import RULES
 
 LONGEST = 400
 """Maximum length of a value in characters; longer values are shortened in the middle."""
-MOST = 20
+MAX_ITEMS = 20
 """Maximum number of items in a list or keys in a mapping."""
 
 
@@ -99,10 +99,10 @@ def one_line(text: str, longest: int = LONGEST) -> str:
         text = f"{text[:half]}…({len(text) - 2 * half} more)…{text[-half:]}"
     if text.isprintable():
         return text
-    return "".join(char if char.isprintable() else _escaped(char) for char in text)
+    return "".join(char if char.isprintable() else _escape_char(char) for char in text)
 
 
-def _escaped(char: str) -> str:
+def _escape_char(char: str) -> str:
     code = ord(char)
     if 0xDC80 <= code <= 0xDCFF:
         return f"\\x{code - 0xDC00:02x}"
@@ -110,12 +110,12 @@ def _escaped(char: str) -> str:
 
 
 def safe(value: Any) -> Any:
-    """Return a JSON value with one_line() applied to every string and at most MOST items in each list or mapping."""
+    """Return a JSON value with one_line() applied to every string and at most MAX_ITEMS items per list or mapping."""
     if isinstance(value, str):
         return one_line(value)
     if isinstance(value, Mapping):
-        return {one_line(str(name)): safe(item) for name, item in list(value.items())[:MOST]}
+        return {one_line(str(name)): safe(item) for name, item in list(value.items())[:MAX_ITEMS]}
     if isinstance(value, (list, tuple)):
-        kept = [safe(item) for item in value[:MOST]]
-        return kept if len(value) <= MOST else [*kept, f"… {len(value) - MOST} more"]
+        items = [safe(item) for item in value[:MAX_ITEMS]]
+        return items if len(value) <= MAX_ITEMS else [*items, f"… {len(value) - MAX_ITEMS} more"]
     return value

@@ -30,7 +30,7 @@ MOST_ENTRIES = 20_000
 MOST_LISTED = 100_000
 """Maximum number of entries to read in one run. The limit is ten times higher for root-owned folders."""
 ROOT = 0
-MOST_LINKS = 40
+MAX_SYMLINKS = 40
 """Maximum number of symbolic links in one path, as in Linux (path_resolution(7))."""
 
 _CHUNK = 128 * 2**10
@@ -42,11 +42,13 @@ _KINDS = {
     stat.S_IFIFO: "fifo",
     stat.S_IFSOCK: "socket",
 }
-_ABSENT = (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ESRCH)
+_NOT_FOUND_ERRNOS = (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ESRCH)
 """Error numbers that mean that nothing exists at a path."""
 
-_NETWORK = frozenset(("9p", "afs", "autofs", "beegfs", "ceph", "cifs", "coda", "glusterfs", "gpfs", "lustre", "ncpfs"))
-_NETWORK |= {"nfs", "nfs4", "orangefs", "smb3", "smbfs"}
+_NETWORK_FILE_SYSTEMS = frozenset(
+    ("9p", "afs", "autofs", "beegfs", "ceph", "cifs", "coda", "glusterfs", "gpfs", "lustre", "ncpfs")
+)
+_NETWORK_FILE_SYSTEMS |= {"nfs", "nfs4", "orangefs", "smb3", "smbfs"}
 """File systems whose server may be unavailable. FUSE (fuse, fuse.sshfs …) counts too: a user may run the server."""
 
 Result = TypeVar("Result")
@@ -85,12 +87,12 @@ class Inventory(NamedTuple):
     blind: list[str]
     unseen: set[str]
 
-    def add_blind(self, path: str, sentence: str) -> None:
+    def add_blind(self, path: str, message: str) -> None:
         """Record that a path could not be read, and the reason, once."""
         self.unseen.add(path)
-        sentence = one_line(sentence)
-        if sentence not in self.blind:
-            self.blind.append(sentence)
+        message = one_line(message)
+        if message not in self.blind:
+            self.blind.append(message)
 
     def is_unseen(self, path: str) -> bool:
         """Return whether the path is at or below a location that could not be read."""
@@ -108,13 +110,13 @@ def empty() -> Inventory:
 
 def merge(*parts: Inventory) -> Inventory:
     """Merge inventories. If a path appears in more than one, the first takes precedence."""
-    whole = empty()
+    merged = empty()
     for part in parts:
         for path, item in part.items.items():
-            whole.items.setdefault(path, item)
-        whole.blind.extend(sentence for sentence in part.blind if sentence not in whole.blind)
-        whole.unseen.update(part.unseen)
-    return whole
+            merged.items.setdefault(path, item)
+        merged.blind.extend(message for message in part.blind if message not in merged.blind)
+        merged.unseen.update(part.unseen)
+    return merged
 
 
 class _SkippedError(OSError):
@@ -125,7 +127,7 @@ class _SkippedError(OSError):
         self.place, self.kind = place, kind
 
 
-class _TooMuchError(OSError):
+class _LimitExceededError(OSError):
     """A per-run limit was reached. `sentence` describes the limit."""
 
     def __init__(self, sentence: str) -> None:
@@ -143,7 +145,7 @@ class Reader:
 
     def __init__(self, root: str = "/", skip: Sequence[str] = ()) -> None:
         self.root = root.rstrip("/")
-        self._closed = {**_network_mounts(self.root), **dict.fromkeys((path.rstrip("/") for path in skip), "")}
+        self._closed = {**_find_network_mounts(self.root), **dict.fromkeys((path.rstrip("/") for path in skip), "")}
         self._targets: dict[str, str] = {}
         self._real: dict[str, str] = {}
         # Separate budgets, so that users cannot prevent the scan of root's files.
@@ -160,36 +162,36 @@ class Reader:
 
     def real(self, path: str) -> str:
         """Return the path with all symbolic links resolved. Raises OSError, with ELOOP for too many links."""
-        found = self._real.get(path)
-        if found is None:
-            found = self._real[path] = self._resolve(path)
-        return found
+        resolved = self._real.get(path)
+        if resolved is None:
+            resolved = self._real[path] = self._resolve(path)
+        return resolved
 
     def _resolve(self, path: str) -> str:
-        done, links = "", 0
-        waiting = path.split("/")
-        waiting.reverse()
-        while waiting:
-            name = waiting.pop()
+        resolved, links = "", 0
+        remaining_parts = path.split("/")
+        remaining_parts.reverse()
+        while remaining_parts:
+            name = remaining_parts.pop()
             if name in ("", "."):
                 continue
             if name == "..":
-                done = done.rpartition("/")[0]
+                resolved = resolved.rpartition("/")[0]
                 continue
-            here = f"{done}/{name}"
-            target = self._targets.get(here)
+            current_path = f"{resolved}/{name}"
+            target = self._targets.get(current_path)
             if target is None:
-                target = self._target(here)
+                target = self._target(current_path)
             if not target:
-                done = here
+                resolved = current_path
                 continue
             links += 1
-            if links > MOST_LINKS:
+            if links > MAX_SYMLINKS:
                 raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), path)
             if target.startswith("/"):
-                done = ""
-            waiting.extend(reversed(target.split("/")))
-        return done or "/"
+                resolved = ""
+            remaining_parts.extend(reversed(target.split("/")))
+        return resolved or "/"
 
     def _target(self, path: str) -> str:
         """Return the target of a link, or "" if the path is not a link."""
@@ -205,7 +207,7 @@ class Reader:
         self._targets[path] = target
         return target
 
-    def file(self, into: Inventory, path: str, rule: str, *, follow: bool = True) -> None:
+    def file(self, inventory: Inventory, path: str, rule: str, *, follow: bool = True) -> None:
         """Add the item at a path, if it exists.
 
         Args:
@@ -214,35 +216,37 @@ class Reader:
         folder, slash, name = path.rpartition("/")
         try:
             path = f"{self.real(folder).rstrip('/')}{slash}{name}"
-            into.items[path] = self._item(path, rule, follow=follow)
+            inventory.items[path] = self._item(path, rule, follow=follow)
         except OSError as error:
-            self.failed(into, path, error)
+            self.failed(inventory, path, error)
 
-    def entry(self, into: Inventory, path: str, entry: os.DirEntry[str], rule: str, *, follow: bool = True) -> None:
+    def entry(
+        self, inventory: Inventory, path: str, entry: os.DirEntry[str], rule: str, *, follow: bool = True
+    ) -> None:
         """Add one of the `entries` of a folder. `path` is the folder's resolved path with the entry's name."""
         try:
             if entry.is_file(follow_symlinks=False) and path not in self._closed:
-                into.items[path] = self._file(path, rule)
+                inventory.items[path] = self._file(path, rule)
             else:
-                into.items[path] = self._item(path, rule, follow=follow)
+                inventory.items[path] = self._item(path, rule, follow=follow)
         except OSError as error:
-            self.failed(into, path, error)
+            self.failed(inventory, path, error)
 
-    def folder(self, into: Inventory, path: str, rule: str, wanted: Callable[[str], bool] = bool) -> None:
+    def folder(self, inventory: Inventory, path: str, rule: str, wanted: Callable[[str], bool] = bool) -> None:
         """Add a folder and its entries, except subfolders.
 
         Args:
             wanted: returns whether to add the entry with this name.
         """
-        place, entries = self.entries(into, path)
-        if place:
-            self.file(into, place, rule)
+        real_path, entries = self.entries(inventory, path)
+        if real_path:
+            self.file(inventory, real_path, rule)
         for entry in entries:
             if wanted(entry.name) and not entry.is_dir(follow_symlinks=False):
-                self.entry(into, f"{place}/{entry.name}", entry, rule)
+                self.entry(inventory, f"{real_path}/{entry.name}", entry, rule)
 
     def entries(
-        self, into: Inventory, path: str, visited: Optional[set[str]] = None
+        self, inventory: Inventory, path: str, visited: Optional[set[str]] = None
     ) -> tuple[str, list[os.DirEntry[str]]]:
         """Return the resolved path of a folder, "" if it does not exist, and at most MOST_ENTRIES entries, unsorted.
 
@@ -250,32 +254,34 @@ class Reader:
             visited: resolved paths of folders to skip; this folder is added.
         """
         try:
-            place = self.real(path)
+            real_path = self.real(path)
             if visited is not None:
-                if place in visited:
+                if real_path in visited:
                     return "", []
-                visited.add(place)
-            with os.scandir(self.root + place) as listing:
+                visited.add(real_path)
+            with os.scandir(self.root + real_path) as listing:
                 if self._listed > MOST_LISTED and (
-                    os.stat(self.root + place).st_uid != ROOT or self._listed > 10 * MOST_LISTED
+                    os.stat(self.root + real_path).st_uid != ROOT or self._listed > 10 * MOST_LISTED
                 ):
-                    raise _TooMuchError(f"There are more than {MOST_LISTED} entries; the rest was not scanned.")
+                    raise _LimitExceededError(f"There are more than {MOST_LISTED} entries; the rest was not scanned.")
                 entries = list(islice(listing, MOST_ENTRIES + 1))
                 self._listed += len(entries)
         except OSError as error:
-            self.failed(into, path, error)
+            self.failed(inventory, path, error)
             return "", []
         if len(entries) > MOST_ENTRIES:
-            into.add_blind(place, f"{place} contains more than {MOST_ENTRIES} entries; the rest was not scanned.")
-        return place, entries[:MOST_ENTRIES]
+            inventory.add_blind(
+                real_path, f"{real_path} contains more than {MOST_ENTRIES} entries; the rest was not scanned."
+            )
+        return real_path, entries[:MOST_ENTRIES]
 
     def content(self, path: str, limit: int = HASHED) -> bytes:
         """Return at most `limit` bytes from the start of a regular file. Follow links. Raises OSError."""
-        full = self.root + self.real(path)
+        full_path = self.root + self.real(path)
         # Opening a device can have side effects, so only regular files are opened.
-        if not stat.S_ISREG(os.lstat(full).st_mode):
+        if not stat.S_ISREG(os.lstat(full_path).st_mode):
             raise OSError(errno.ENOENT, "is not a regular file", path)
-        handle = os.open(full, _FLAGS)
+        handle = os.open(full_path, _FLAGS)
         try:
             parts: list[bytes] = []
             while limit > 0 and (part := os.read(handle, min(_CHUNK, limit))):
@@ -285,39 +291,39 @@ class Reader:
         finally:
             os.close(handle)
 
-    def text(self, into: Inventory, path: str, limit: int = HASHED) -> str:
+    def text(self, inventory: Inventory, path: str, limit: int = HASHED) -> str:
         """Return the start of a file as text, or "" if it does not exist or cannot be read."""
         try:
             return os.fsdecode(self.content(path, limit))
         except OSError as error:
-            self.failed(into, path, error)
+            self.failed(inventory, path, error)
             return ""
 
-    def failed(self, into: Inventory, path: str, error: OSError) -> None:
+    def failed(self, inventory: Inventory, path: str, error: OSError) -> None:
         """Record why a path could not be read, unless nothing exists there."""
         if isinstance(error, _SkippedError):
             if error.kind:
-                sentence = f"{error.place} was not scanned: it is a network or FUSE file system ({error.kind})."
-                into.add_blind(error.place, sentence)
-            into.unseen.update((error.place, path))
-        elif isinstance(error, _TooMuchError):
-            into.add_blind(path, error.sentence)
-        elif error.errno not in _ABSENT:
-            into.add_blind(path, f"{path} cannot be read: {error.strerror or error}.")
+                message = f"{error.place} was not scanned: it is a network or FUSE file system ({error.kind})."
+                inventory.add_blind(error.place, message)
+            inventory.unseen.update((error.place, path))
+        elif isinstance(error, _LimitExceededError):
+            inventory.add_blind(path, error.sentence)
+        elif error.errno not in _NOT_FOUND_ERRNOS:
+            inventory.add_blind(path, f"{path} cannot be read: {error.strerror or error}.")
 
     def _item(self, path: str, rule: str, *, follow: bool, asked: Optional[int] = None) -> Item:
         """Return the item at a path whose folder is resolved. Raises OSError."""
-        kind_of_mount = self._closed.get(path)
-        if kind_of_mount is not None:
-            raise _SkippedError(path, kind_of_mount)
-        full = self.root + path
-        status = os.lstat(full)
+        mount_type = self._closed.get(path)
+        if mount_type is not None:
+            raise _SkippedError(path, mount_type)
+        full_path = self.root + path
+        status = os.lstat(full_path)
         kind = _KINDS.get(stat.S_IFMT(status.st_mode), "device")
         if kind == "file":
             return self._file(path, rule, asked)
         if kind == "link":
             return self._link(path, rule, status, follow=follow)
-        return _plain(rule, kind, status)
+        return _make_unhashed_item(rule, kind, status)
 
     def _link(self, path: str, rule: str, status: os.stat_result, *, follow: bool) -> Item:
         target = os.readlink(self.root + path)
@@ -328,9 +334,9 @@ class Reader:
                     kind="link", note=target
                 )
             except OSError as error:
-                if error.errno not in _ABSENT:
+                if error.errno not in _NOT_FOUND_ERRNOS:
                     raise
-        return _plain(rule, "link", status)._replace(note=target)
+        return _make_unhashed_item(rule, "link", status)._replace(note=target)
 
     def _file(self, path: str, rule: str, asked: Optional[int] = None) -> Item:
         handle = os.open(self.root + path, _FLAGS)
@@ -338,19 +344,19 @@ class Reader:
             status = os.fstat(handle)
             # The file may have been replaced since it was checked.
             if not stat.S_ISREG(status.st_mode):
-                return _plain(rule, _KINDS.get(stat.S_IFMT(status.st_mode), "device"), status)
-            of_root = (status.st_uid if asked is None else asked) == ROOT
-            digest, length = _digest(handle, status.st_size, min(HASHED, self._budgets[of_root]))
+                return _make_unhashed_item(rule, _KINDS.get(stat.S_IFMT(status.st_mode), "device"), status)
+            owned_by_root = (status.st_uid if asked is None else asked) == ROOT
+            digest, length = _hash_file(handle, status.st_size, min(HASHED, self._budgets[owned_by_root]))
         finally:
             os.close(handle)
-        self._budgets[of_root] -= length
-        if self._budgets[of_root] <= 0:
-            raise _TooMuchError(f"There are more than {MOST_HASHED} bytes to hash; the rest was not scanned.")
+        self._budgets[owned_by_root] -= length
+        if self._budgets[owned_by_root] <= 0:
+            raise _LimitExceededError(f"There are more than {MOST_HASHED} bytes to hash; the rest was not scanned.")
         note = f"{status.st_size} bytes, the first {HASHED} hashed" if length == HASHED < status.st_size else ""
         return Item(rule, "file", digest, status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode), note)
 
 
-def _digest(handle: int, size: int, limit: int) -> tuple[str, int]:
+def _hash_file(handle: int, size: int, limit: int) -> tuple[str, int]:
     """Return the SHA-256 of at most `limit` bytes, and the number of hashed bytes."""
     data = os.read(handle, min(size + 1, _CHUNK, limit))
     digest, length = hashlib.sha256(data), len(data)
@@ -362,11 +368,11 @@ def _digest(handle: int, size: int, limit: int) -> tuple[str, int]:
     return digest.hexdigest(), length
 
 
-def _plain(rule: str, kind: str, status: os.stat_result) -> Item:
+def _make_unhashed_item(rule: str, kind: str, status: os.stat_result) -> Item:
     return Item(rule, kind, "", status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode))
 
 
-def _network_mounts(root: str) -> dict[str, str]:
+def _find_network_mounts(root: str) -> dict[str, str]:
     """Return mount points and types of file systems that may not respond, except for the root file system.
 
     Format reference: proc_pid_mountinfo(5).
@@ -380,7 +386,7 @@ def _network_mounts(root: str) -> dict[str, str]:
     for line in lines:
         before, _separator, after = line.partition(" - ")
         kind = after.partition(" ")[0]
-        if kind in _NETWORK or kind.startswith("fuse"):
+        if kind in _NETWORK_FILE_SYSTEMS or kind.startswith("fuse"):
             fields = before.split(" ")
             mounts[re.sub(r"\\([0-7]{3})", lambda octal: chr(int(octal.group(1), 8)), fields[4])] = kind
     mounts.pop("/", None)

@@ -67,35 +67,41 @@ def scan_host(
 
     Start the child processes unless `background` is given. Raises FileError if the baseline cannot be written.
     """
-    with ExitStack() as ends:
+    with ExitStack() as stack:
         if background is None:
-            probes = ends.enter_context(infrastructure.start(settings.infrastructure, now))
-            background = Background(probes, ends.enter_context(programs.start(settings, root)))
+            probes = stack.enter_context(infrastructure.start(settings.infrastructure, now))
+            background = Background(probes, stack.enter_context(programs.start(settings, root)))
         reader = Reader(root, settings.persistence.skip_folders)
-        inventory = _inventory(reader, settings)
-        old, judged, report = _baseline(settings, memory, inventory, now, record=record)
+        inventory = _collect_inventory(reader, settings)
+        old, baseline_findings, report = _load_baseline(settings, memory, inventory, now, record=record)
         accept = settings.accept_package_changes
         changed = guarded(
             "files", lambda: Scan(baseline.compare(old, inventory, reader, accept_package_changes=accept), [])
         )
-        scans = {**background.programs.finish(), "allowlist": Scan(settings.expired, []), "baseline": Scan(judged, [])}
+        scans = {
+            **background.programs.finish(),
+            "allowlist": Scan(settings.expired, []),
+            "baseline": Scan(baseline_findings, []),
+        }
         # Without a baseline it is unknown whether earlier changes still exist, so their findings stay open.
         scans["files" if old else "standing"] = Scan(changed.findings, [*inventory.blind, *changed.blind])
-        scans["infrastructure"], store = background.probes.finish()
-    allowed = {name: Scan(allowlist.apply(scan.findings, settings.allow), scan.blind) for name, scan in scans.items()}
-    return ScanResult(allowed, inventory, reader, store, report)
+        scans["infrastructure"], store_state = background.probes.finish()
+    filtered_scans = {
+        name: Scan(allowlist.apply(scan.findings, settings.allow), scan.blind) for name, scan in scans.items()
+    }
+    return ScanResult(filtered_scans, inventory, reader, store_state, report)
 
 
-def _inventory(reader: Reader, settings: Settings) -> Inventory:
+def _collect_inventory(reader: Reader, settings: Settings) -> Inventory:
     try:
         return merge(schedules.scan(reader), persistence.scan(reader, settings.persistence))
     except Exception as error:  # noqa: BLE001 - a bug must not stop the other scanners
-        lost = empty()
-        lost.add_blind("/", f"The file scanner failed because of a bug: {type(error).__name__}: {error}")
-        return lost
+        inventory = empty()
+        inventory.add_blind("/", f"The file scanner failed because of a bug: {type(error).__name__}: {error}")
+        return inventory
 
 
-def _baseline(
+def _load_baseline(
     settings: Settings, memory: Memory, inventory: Inventory, now: float, *, record: bool
 ) -> tuple[Optional[Baseline], list[Finding], dict[str, Any]]:
     """Return the baseline, findings about the baseline itself, and its part of the report."""
@@ -113,8 +119,8 @@ def _baseline(
             return None, [], {"state": "none"}
         old, state = baseline.write(path, inventory.items, now), "written"
     summary = f"A baseline was written at {old.written}. It treats everything on the host at that time as legitimate."
-    written = found("baseline.written", path, summary, {"items": len(old.items)}, [old.written])
-    return old, [written], {"state": state, "written": old.written, "items": len(old.items)}
+    finding = found("baseline.written", path, summary, {"items": len(old.items)}, [old.written])
+    return old, [finding], {"state": state, "written": old.written, "items": len(old.items)}
 
 
 def preview(
@@ -125,12 +131,12 @@ def preview(
     background: Optional[Background] = None,
 ) -> dict[str, Any]:
     """Scan now and return the report without recording or sending anything. For `background` see scan_host()."""
-    began, now = time.monotonic(), clock()
+    start_time, now = time.monotonic(), clock()
     memory = Memory.load(settings.memory)
-    seen = scan_host(settings, memory, now, record=False, root=root, background=background)
-    memory.update(seen.scans, now, os.uname().nodename, settings.reminder)
-    report = _report(seen, memory, version, now)
-    report["duration"] = time.monotonic() - began
+    result = scan_host(settings, memory, now, record=False, root=root, background=background)
+    memory.update(result.scans, now, os.uname().nodename, settings.reminder)
+    report = _build_report(result, memory, version, now)
+    report["duration"] = time.monotonic() - start_time
     return {**report, "findings": memory.active()}
 
 
@@ -177,39 +183,39 @@ def run(
 def _run(
     settings: Settings, version: str, clock: Callable[[], float], root: str, background: Optional[Background]
 ) -> dict[str, Any]:
-    began, now = time.monotonic(), clock()
+    start_time, now = time.monotonic(), clock()
     with locked(settings.state_directory, "scan"):
         memory = Memory.load(settings.memory)
-        seen = scan_host(settings, memory, now, record=True, root=root, background=background)
+        result = scan_host(settings, memory, now, record=True, root=root, background=background)
         log = os.path.join(settings.log_directory, "alerts.log")
         problems: list[str] = []
-        seen.scans["log"] = guarded("log", lambda: Scan(alerts.tampered(log, memory.log), []))
+        result.scans["log"] = guarded("log", lambda: Scan(alerts.tampered(log, memory.log), []))
         if settings.delivery.destinations:
-            seen.scans["delivery"] = Scan(
+            result.scans["delivery"] = Scan(
                 [found(*problem, (problem.subject,)) for problem in spool.problems(memory.delivery)], []
             )
-        memory.update(seen.scans, now, os.uname().nodename, settings.reminder)
-        report = _report(seen, memory, version, now)
+        memory.update(result.scans, now, os.uname().nodename, settings.reminder)
+        report = _build_report(result, memory, version, now)
         # Without events, one save at the end is sufficient, and the scan does not wait for the disk.
-        busy = bool(memory.pending or memory.delivery.get("queue"))
+        has_events = bool(memory.pending or memory.delivery.get("queue"))
 
         def save() -> None:
-            if busy:
+            if has_events:
                 memory.save(settings.memory)
 
-        remembered = _saved(save, problems)
-        _notify(settings, memory, log if remembered else None, seen.log_store, report, problems, save)
+        is_saved = _try_save(save, problems)
+        _notify(settings, memory, log if is_saved else None, result.log_store, report, problems, save)
         report["problem"] = " ".join(problems) or None
-        report["duration"] = time.monotonic() - began
+        report["duration"] = time.monotonic() - start_time
         memory.last_run = report
-        if not _saved(lambda: memory.save(settings.memory, sync=busy), problems):
+        if not _try_save(lambda: memory.save(settings.memory, sync=has_events), problems):
             report["problem"] = " ".join(problems)
         report = {**report, "findings": memory.active()}
         _write_metrics(settings, report, clock())
         return report
 
 
-def _saved(save: Callable[[], None], problems: list[str]) -> bool:
+def _try_save(save: Callable[[], None], problems: list[str]) -> bool:
     try:
         save()
     except FileError as error:
@@ -223,7 +229,7 @@ def _notify(
     settings: Settings,
     memory: Memory,
     log: Optional[str],
-    store: str,
+    store_state: str,
     report: dict[str, Any],
     problems: list[str],
     save: Callable[[], None],
@@ -240,14 +246,14 @@ def _notify(
             problems.append(str(error))
     if settings.delivery.destinations:
         try:
-            report["delivery"] = delivery.deliver(events, store, memory.delivery, settings.delivery, save)
+            report["delivery"] = delivery.deliver(events, store_state, memory.delivery, settings.delivery, save)
         except FileError as error:
             if str(error) not in problems:
                 problems.append(str(error))
     try:
         alerts.note(
             os.path.join(settings.log_directory, "degraded-mode.log"),
-            _line(report, problems),
+            _format_log_line(report, problems),
             time.time(),
             settings.log_max_bytes,
             settings.log_keep,
@@ -256,29 +262,31 @@ def _notify(
         problems.append(str(error))
 
 
-def _line(report: dict[str, Any], problems: list[str]) -> str:
+def _format_log_line(report: dict[str, Any], problems: list[str]) -> str:
     counts = ", ".join(f"{count} {severity}" for severity, count in report["counts"].items() if count) or "no findings"
-    sent = report["delivery"]
-    webhooks = f"; webhooks: {sent['sent']} sent, {sent['waiting']} waiting" if sent else ""
+    delivery_report = report["delivery"]
+    webhooks = (
+        f"; webhooks: {delivery_report['sent']} sent, {delivery_report['waiting']} waiting" if delivery_report else ""
+    )
     failed = f"; FAILED: {' '.join(problems)}" if problems else ""
     blind = f"; blind: {len(report['blind'])}" if report["blind"] else ""
     state = report["baseline"]["state"]
     return f"{counts}{blind}; baseline {state}; log store {report['log_store']}{webhooks}{failed}"
 
 
-def _report(seen: ScanResult, memory: Memory, version: str, now: float) -> dict[str, Any]:
+def _build_report(result: ScanResult, memory: Memory, version: str, now: float) -> dict[str, Any]:
     counts = dict.fromkeys(reversed(SEVERITIES), 0)
-    for known in memory.known.values():
-        counts[known.finding.severity] += 1
+    for episode in memory.known.values():
+        counts[episode.finding.severity] += 1
     return {
         "version": version,
         "host": os.uname().nodename,
         "started": utc(now),
         "duration": None,
-        "baseline": seen.baseline,
+        "baseline": result.baseline,
         "counts": counts,
-        "blind": [sentence for scan in seen.scans.values() for sentence in scan.blind],
-        "log_store": seen.log_store,
+        "blind": [message for scan in result.scans.values() for message in scan.blind],
+        "log_store": result.log_store,
         "delivery": {},
         "problem": None,
     }
@@ -302,13 +310,13 @@ def rebaseline(
     """
     with locked(settings.state_directory, "scan"):
         reader = Reader(root, settings.persistence.skip_folders)
-        inventory = _inventory(reader, settings)
+        inventory = _collect_inventory(reader, settings)
         old = None
         with suppress(BaselineMissing, BaselineDamaged):
             old = baseline.load(settings.baseline)
         changed = changes(old.items, inventory.items) if old else []
-        lines = [baseline.sentence(change, reader) for change in changed if not _unseen(change, inventory)]
-        lines += [f"Not scanned, the old baseline applies: {sentence}" for sentence in inventory.blind]
+        lines = [baseline.sentence(change, reader) for change in changed if not _is_unreadable(change, inventory)]
+        lines += [f"Not scanned, the old baseline applies: {message}" for message in inventory.blind]
     # Release the lock while waiting for the operator's answer, so that scheduled scans can run.
     if not confirm(lines):
         return None
@@ -316,5 +324,5 @@ def rebaseline(
         return baseline.write(settings.baseline, baseline.renewed(old, inventory), now)
 
 
-def _unseen(change: Change, inventory: Inventory) -> bool:
+def _is_unreadable(change: Change, inventory: Inventory) -> bool:
     return change.after is None and inventory.is_unseen(change.path)

@@ -36,7 +36,7 @@ MOST_KNOWN = 500
 """Maximum recorded findings per severity, so that many minor findings cannot displace a critical one."""
 MOST_PENDING = 10_000
 """Maximum number of events queued while the log is unwritable. At this limit, new findings are deferred."""
-MOST_DAMAGED = 5
+MAX_DAMAGED_COPIES = 5
 """Maximum number of damaged files to keep."""
 
 _HEAD = b'{"memory":'
@@ -119,7 +119,7 @@ class Memory:
         if content["format"] != FORMAT:
             raise ValueError(f"format {content['format']}, this version needs {FORMAT}")
         memory = cls()
-        memory.known = {name: _known(row) for name, row in content["known"].items()}
+        memory.known = {name: _parse_episode(row) for name, row in content["known"].items()}
         memory.scans = content["scans"]
         memory.pending, memory.log = content["pending"], content["log"]
         memory.delivery, memory.last_run = content["delivery"], content["last_run"]
@@ -131,13 +131,13 @@ class Memory:
         Without `sync` it does not wait for the disk. This is sufficient if there is nothing new to store.
         """
         if self.damage:
-            _keep(os.fspath(path))
+            _back_up_damaged_file(os.fspath(path))
         digest = hashlib.sha256()
         with new_file(path, sync=sync) as file:
             file.write(_HEAD)
-            for piece in self._pieces():
-                digest.update(piece)
-                file.write(piece)
+            for chunk in self._pieces():
+                digest.update(chunk)
+                file.write(chunk)
             file.write(_TAIL % digest.hexdigest().encode())
         self.damage = ""
 
@@ -154,23 +154,23 @@ class Memory:
         """
         if len(self.pending) >= MOST_PENDING:
             return []
-        second = int(now)
+        timestamp = int(now)
         self.scans += 1
-        seen, whole = self._seen(scans)
-        gone = self._gone(seen, whole, second - reminder)
-        _limit(seen, self.known, gone)
+        findings, scan_complete = self._seen(scans)
+        ended_fingerprints = self._gone(findings, scan_complete, timestamp - reminder)
+        _enforce_limits(findings, self.known, ended_fingerprints)
         events: list[Event] = []
-        for name in gone - seen.keys():
+        for name in ended_fingerprints - findings.keys():
             known = self.known.pop(name)
             if not known.quiet:
-                events.append(_event("resolved", known, second, host))
+                events.append(_make_event("resolved", known, timestamp, host))
         events.sort(key=lambda event: str(event["fingerprint"]))
-        for name, (scanner, finding) in seen.items():
-            known = self._again(self.known.get(name), scanner, finding, second, reminder)
+        for name, (scanner, finding) in findings.items():
+            known = self._again(self.known.get(name), scanner, finding, timestamp, reminder)
             self.known[name] = known
             if known.state != "ongoing":
-                events.append(_event(known.state, known, second, host))
-        self._settle(seen, second)
+                events.append(_make_event(known.state, known, timestamp, host))
+        self._settle(findings, timestamp)
         self.pending += events
         return events
 
@@ -179,25 +179,27 @@ class Memory:
 
         They have the fields of an event except id, host and time. Their state is new, ongoing or reminded.
         """
-        order = sorted(self.known.values(), key=lambda one: (-SEVERITIES.index(one.finding.severity), -one.first_seen))
-        return [{"state": one.state, **_fields(one)} for one in order]
+        ordered = sorted(
+            self.known.values(), key=lambda episode: (-SEVERITIES.index(episode.finding.severity), -episode.first_seen)
+        )
+        return [{"state": episode.state, **_build_event_fields(episode)} for episode in ordered]
 
     def _pieces(self) -> Iterator[bytes]:
         """Yield the content as JSON chunks. Encoding thousands of findings together takes several times the memory."""
-        small = {
+        header = {
             "format": FORMAT,
             "scans": self.scans,
             "delivery": self.delivery,
             "last_run": self.last_run,
             "log": self.log,
         }
-        yield _json(small)[:-1] + b',"pending":['
+        yield _encode_json(header)[:-1] + b',"pending":['
         for number, event in enumerate(self.pending):
-            yield (b"," if number else b"") + _json(event)
+            yield (b"," if number else b"") + _encode_json(event)
         yield b'],"known":{'
-        for number, (name, one) in enumerate(self.known.items()):
-            row = {**one._asdict(), "finding": one.finding._asdict()}
-            yield (b'%s"%s":' % (b"," if number else b"", name.encode())) + _json(row)
+        for number, (name, episode) in enumerate(self.known.items()):
+            row = {**episode._asdict(), "finding": episode.finding._asdict()}
+            yield (b'%s"%s":' % (b"," if number else b"", name.encode())) + _encode_json(row)
         yield b"}}"
 
     def _seen(self, scans: Mapping[str, Scan]) -> tuple[dict[str, tuple[str, Finding]], dict[str, bool]]:
@@ -208,15 +210,15 @@ class Memory:
         all_scans = {"memory": Scan(self._own(), [])}
         for name, scan in scans.items():
             all_scans[name] = scan
-            all_scans[f"blind:{name}"] = Scan([_blind(name, sentence) for sentence in scan.blind], [])
-        seen: dict[str, tuple[str, Finding]] = {}
+            all_scans[f"blind:{name}"] = Scan([_make_blind_finding(name, message) for message in scan.blind], [])
+        findings: dict[str, tuple[str, Finding]] = {}
         for name, scan in all_scans.items():
             for finding in scan.findings:
-                other = seen.get(finding.fingerprint)
+                other = findings.get(finding.fingerprint)
                 if other is None or _rank(finding) > _rank(other[1]):
-                    seen[finding.fingerprint] = name, finding
-        order = sorted(seen.items(), key=lambda item: -_rank(item[1][1]))
-        return dict(order), {name: not scan.blind for name, scan in all_scans.items()}
+                    findings[finding.fingerprint] = name, finding
+        ordered = sorted(findings.items(), key=lambda item: -_rank(item[1][1]))
+        return dict(ordered), {name: not scan.blind for name, scan in all_scans.items()}
 
     def _own(self) -> list[Finding]:
         if not self.damage:
@@ -224,34 +226,34 @@ class Memory:
         summary = f"The record of earlier scans was damaged: {self.damage}. A copy is in the same folder."
         return [found("state.damaged", "state.json", summary, {}, [self.damage])]
 
-    def _gone(self, seen: Mapping[str, object], whole: Mapping[str, bool], horizon: float) -> set[str]:
-        """Return the fingerprints of the episodes that end now; quiet ones end if last seen before `horizon`."""
-        gone = set()
+    def _gone(self, findings: Mapping[str, object], scan_complete: Mapping[str, bool], cutoff: float) -> set[str]:
+        """Return the fingerprints of the episodes that end now; quiet ones end if last seen before `cutoff`."""
+        ended_fingerprints = set()
         for name, known in self.known.items():
-            looked = whole.get(known.scanner, False)
-            if name not in seen and looked and (not known.quiet or known.last_seen <= horizon):
-                gone.add(name)
-        return gone
+            fully_scanned = scan_complete.get(known.scanner, False)
+            if name not in findings and fully_scanned and (not known.quiet or known.last_seen <= cutoff):
+                ended_fingerprints.add(name)
+        return ended_fingerprints
 
-    def _again(self, known: Optional[Known], scanner: str, finding: Finding, second: int, reminder: float) -> Known:
+    def _again(self, known: Optional[Known], scanner: str, finding: Finding, timestamp: int, reminder: float) -> Known:
         """Return the updated episode for a finding, or start a new episode."""
         if known is None:
-            episode = f"{second}.{self.scans}"
-            return Known(scanner, episode, second, second, second, 0, _quiet(finding), "new", finding)
-        quiet = known.quiet and _quiet(finding)
-        due = second - known.last_reported >= reminder or _rank(finding) > _rank(known.finding)
-        known = known._replace(scanner=scanner, last_seen=second, quiet=quiet, state="ongoing", finding=finding)
-        if _quiet(finding) or not due:
+            episode = f"{timestamp}.{self.scans}"
+            return Known(scanner, episode, timestamp, timestamp, timestamp, 0, _is_quiet(finding), "new", finding)
+        quiet = known.quiet and _is_quiet(finding)
+        due = timestamp - known.last_reported >= reminder or _rank(finding) > _rank(known.finding)
+        known = known._replace(scanner=scanner, last_seen=timestamp, quiet=quiet, state="ongoing", finding=finding)
+        if _is_quiet(finding) or not due:
             return known
-        return known._replace(state="reminded", last_reported=second, reminders=known.reminders + 1)
+        return known._replace(state="reminded", last_reported=timestamp, reminders=known.reminders + 1)
 
-    def _settle(self, seen: Mapping[str, object], second: int) -> None:
+    def _settle(self, findings: Mapping[str, object], timestamp: int) -> None:
         """Set findings that this scan did not see to ongoing. Correct future timestamps after the clock was set back:
         otherwise there would be no reminder until that time."""
         for name, known in self.known.items():
-            if name not in seen or known.last_reported > second:
-                reported, last = min(known.last_reported, second), min(known.last_seen, second)
-                state = known.state if name in seen else "ongoing"
+            if name not in findings or known.last_reported > timestamp:
+                reported, last = min(known.last_reported, timestamp), min(known.last_seen, timestamp)
+                state = known.state if name in findings else "ongoing"
                 self.known[name] = known._replace(last_reported=reported, last_seen=last, state=state)
 
 
@@ -260,34 +262,36 @@ def utc(seconds: float) -> str:
     return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
 
 
-def _limit(seen: dict[str, tuple[str, Finding]], known: Mapping[str, Known], gone: set[str]) -> None:
-    """Remove new findings above the limits from `seen`, and add one finding that counts them."""
-    room = dict.fromkeys(SEVERITIES, MOST_KNOWN)
-    for name, one in known.items():
-        room[one.finding.severity] -= 0 if name in gone else 1
-    over: dict[str, int] = {}
-    for name, (_scanner, finding) in list(seen.items()):
+def _enforce_limits(
+    findings: dict[str, tuple[str, Finding]], known: Mapping[str, Known], ended_fingerprints: set[str]
+) -> None:
+    """Remove new findings above the limits from `findings`, and add one finding that counts them."""
+    capacity = dict.fromkeys(SEVERITIES, MOST_KNOWN)
+    for name, episode in known.items():
+        capacity[episode.finding.severity] -= 0 if name in ended_fingerprints else 1
+    overflow: dict[str, int] = {}
+    for name, (_scanner, finding) in list(findings.items()):
         if name in known:
             continue
-        room[finding.severity] -= 1
-        if room[finding.severity] < 0:
-            del seen[name]
-            over[finding.severity] = over.get(finding.severity, 0) + 1
-    if over:
-        counts = ", ".join(f"{count} {severity}" for severity, count in over.items())
+        capacity[finding.severity] -= 1
+        if capacity[finding.severity] < 0:
+            del findings[name]
+            overflow[finding.severity] = overflow.get(finding.severity, 0) + 1
+    if overflow:
+        counts = ", ".join(f"{count} {severity}" for severity, count in overflow.items())
         summary = (
             f"There are more findings than the limit of {MOST_KNOWN} per severity. Not listed individually: {counts}."
         )
-        worst = max(over, key=SEVERITIES.index)
-        flood = found("state.full", "findings", summary, over, [], severity=worst)
-        seen[flood.fingerprint] = "memory", flood
+        worst = max(overflow, key=SEVERITIES.index)
+        overflow_finding = found("state.full", "findings", summary, overflow, [], severity=worst)
+        findings[overflow_finding.fingerprint] = "memory", overflow_finding
 
 
-def _blind(scanner: str, sentence: str) -> Finding:
-    return found("scan.blind", scanner, sentence, {}, [scanner, sentence])
+def _make_blind_finding(scanner: str, message: str) -> Finding:
+    return found("scan.blind", scanner, message, {}, [scanner, message])
 
 
-def _quiet(finding: Finding) -> bool:
+def _is_quiet(finding: Finding) -> bool:
     return finding.severity == "info" or (finding.rule in RULES and RULES[finding.rule].past)
 
 
@@ -295,7 +299,7 @@ def _rank(finding: Finding) -> int:
     return SEVERITIES.index(finding.severity)
 
 
-def _fields(known: Known) -> dict[str, Any]:
+def _build_event_fields(known: Known) -> dict[str, Any]:
     finding = known.finding
     # Another version may have had a rule that does not exist in this version.
     rule = RULES.get(finding.rule)
@@ -313,24 +317,24 @@ def _fields(known: Known) -> dict[str, Any]:
     }
 
 
-def _event(state: str, known: Known, second: int, host: str) -> Event:
-    which = [host, known.finding.fingerprint, known.episode, state, known.reminders if state == "reminded" else 0]
-    number = hashlib.sha256(json.dumps(which).encode()).hexdigest()[:32]
-    return {"id": number, "time": utc(second), "state": state, "host": host, **_fields(known)}
+def _make_event(state: str, known: Known, timestamp: int, host: str) -> Event:
+    identity = [host, known.finding.fingerprint, known.episode, state, known.reminders if state == "reminded" else 0]
+    event_id = hashlib.sha256(json.dumps(identity).encode()).hexdigest()[:32]
+    return {"id": event_id, "time": utc(timestamp), "state": state, "host": host, **_build_event_fields(known)}
 
 
-def _json(value: Any) -> bytes:
+def _encode_json(value: Any) -> bytes:
     return json.dumps(value, separators=(",", ":")).encode()
 
 
-def _known(row: Mapping[str, Any]) -> Known:
+def _parse_episode(row: Mapping[str, Any]) -> Known:
     finding = row["finding"]
     return Known(**{**row, "finding": Finding(**{**finding, "key": tuple(finding["key"])})})
 
 
-def _keep(path: str) -> None:
+def _back_up_damaged_file(path: str) -> None:
     """Keep a damaged file under a second name. If there are too many, replace the last one."""
-    names = [f"{path}.damaged.{number}" for number in range(1, MOST_DAMAGED + 1)]
+    names = [f"{path}.damaged.{number}" for number in range(1, MAX_DAMAGED_COPIES + 1)]
     try:
         for name in names:
             if not os.path.exists(name):

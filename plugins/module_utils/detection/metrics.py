@@ -33,13 +33,13 @@ def render(report: Mapping[str, Any], ended: float) -> str:
     families: list[Family] = [
         ("last_run_timestamp_seconds", "End of the last run, successful or not.", [({}, ended)]),
         ("last_run_duration_seconds", "Duration of the last run.", [({}, report.get("duration"))]),
-        ("last_run_success", "1 if the last run succeeded, else 0.", [({}, _success(report))]),
-        ("findings", "Number of open findings.", _findings(report)),
-        ("blind", "Number of locations that the last run could not scan.", [({}, _length(report.get("blind")))]),
+        ("last_run_success", "1 if the last run succeeded, else 0.", [({}, _get_success_value(report))]),
+        ("findings", "Number of open findings.", _count_findings(report)),
+        ("blind", "Number of locations that the last run could not scan.", [({}, _count_items(report.get("blind")))]),
         (
             "baseline_timestamp_seconds",
             "Time at which the baseline was written.",
-            [({}, _seconds(baseline.get("written")))],
+            [({}, _parse_timestamp(baseline.get("written")))],
         ),
         (
             "log_store_ready",
@@ -52,7 +52,7 @@ def render(report: Mapping[str, Any], ended: float) -> str:
     return gauges(PREFIX, families)
 
 
-def _findings(report: Mapping[str, Any]) -> list[tuple[Mapping[str, str], Any]]:
+def _count_findings(report: Mapping[str, Any]) -> list[tuple[Mapping[str, str], Any]]:
     """Count findings by severity and rule. Add a zero-valued series per severity so that sums are never absent."""
     findings = report.get("findings")
     if findings is None:
@@ -64,14 +64,14 @@ def _findings(report: Mapping[str, Any]) -> list[tuple[Mapping[str, str], Any]]:
     return [({"severity": severity, "rule": rule}, count) for (severity, rule), count in sorted(counts.items())]
 
 
-def _success(report: Mapping[str, Any]) -> int:
+def _get_success_value(report: Mapping[str, Any]) -> int:
     return 0 if report.get("problem") else 1
 
 
-def _length(value: Any) -> Any:
+def _count_items(value: Any) -> Any:
     return None if value is None else len(value)
 
 
-def _seconds(time: Any) -> Any:
+def _parse_timestamp(time: Any) -> Any:
     # Python 3.9 cannot parse the Z.
     return datetime.fromisoformat(time.replace("Z", "+00:00")).timestamp() if time else None

@@ -33,15 +33,15 @@ ENABLED = {
     "/etc/systemd/user/": "/var/lib/systemd/deb-systemd-user-helper-enabled/",
 }
 """Folders in which deb-systemd-helper(1p) records the links that package scripts created."""
-LARGEST = 64 * 2**20
+MAX_DPKG_FILE_BYTES = 64 * 2**20
 """Maximum bytes to read from a dpkg file."""
 
-_NEVER = ("persistence.ld_preload", "persistence.uid0")
-_PLACES = ("/etc/", "/usr/", "/lib", "/bin/", "/sbin/")
-_MERGED = ("/usr/bin/", "/usr/sbin/", "/usr/lib")
+_NEVER_ACCEPTED_RULES = ("persistence.ld_preload", "persistence.uid0")
+_PACKAGE_PREFIXES = ("/etc/", "/usr/", "/lib", "/bin/", "/sbin/")
+_MERGED_USR_PREFIXES = ("/usr/bin/", "/usr/sbin/", "/usr/lib")
 
 
-class _Wanted(NamedTuple):
+class _Candidate(NamedTuple):
     """Attributes: path and MD5 of the file to find in a package; link, the link that leads to it, or ""."""
 
     path: str
@@ -49,7 +49,7 @@ class _Wanted(NamedTuple):
     link: str
 
 
-_Lookups = dict[str, list[tuple[str, _Wanted]]]
+_Lookups = dict[str, list[tuple[str, _Candidate]]]
 """Maps each file name to the changed path and the file to find."""
 
 
@@ -58,111 +58,111 @@ def explain(reader: Reader, changes: Sequence[Change]) -> dict[str, str]:
 
     This takes 50 ms on a host with 700 packages, and 5 ms if only files in /etc have changed.
     """
-    wanted: _Lookups = {}
+    lookups: _Lookups = {}
     for change in changes:
-        candidate = _wanted(reader, change)
+        candidate = _find_candidate(reader, change)
         if candidate is not None:
-            for name in _names(candidate.path):
-                wanted.setdefault(name, []).append((change.path, candidate))
-    explained: dict[str, str] = {}
-    if wanted:
-        _by_conffiles(reader, wanted, explained)
-        _by_checksums(reader, wanted, explained)
-    return explained
+            for name in _list_dpkg_names(candidate.path):
+                lookups.setdefault(name, []).append((change.path, candidate))
+    package_by_path: dict[str, str] = {}
+    if lookups:
+        _search_conffiles(reader, lookups, package_by_path)
+        _search_checksums(reader, lookups, package_by_path)
+    return package_by_path
 
 
-def _wanted(reader: Reader, change: Change) -> Optional[_Wanted]:
+def _find_candidate(reader: Reader, change: Change) -> Optional[_Candidate]:
     """Return the file that a package must contain to accept the change, or None if the change is never accepted."""
     after = change.after
-    if after is None or after.rule in _NEVER or not change.path.startswith(_PLACES):
+    if after is None or after.rule in _NEVER_ACCEPTED_RULES or not change.path.startswith(_PACKAGE_PREFIXES):
         return None
     added = change.before is None
     if after.kind == "link" and added:
-        return _content_of(reader, change.path, None)
+        return _hash_candidate(reader, change.path, None)
     if after.kind != "file" or after.note:
         return None
     if added and (after.uid or after.gid or after.mode & 0o7022):
         return None
     if not added and change.what != ("content",):
         return None
-    return _content_of(reader, change.path, after)
+    return _hash_candidate(reader, change.path, after)
 
 
-def _content_of(reader: Reader, path: str, item: Optional[Item]) -> Optional[_Wanted]:
+def _hash_candidate(reader: Reader, path: str, item: Optional[Item]) -> Optional[_Candidate]:
     """Return the file's MD5 for dpkg's lists. With an item, return it only if the content still matches the item."""
     try:
-        real = reader.real(path)
-        content = reader.content(real, HASHED)
+        real_path = reader.real(path)
+        content = reader.content(real_path, HASHED)
     except OSError:
         return None
     if item is not None and hashlib.sha256(content).hexdigest() != item.sha256:
         return None
     md5 = hashlib.md5(content, usedforsecurity=False).hexdigest().encode()
-    return _Wanted(real, md5, "" if item is not None else path)
+    return _Candidate(real_path, md5, "" if item is not None else path)
 
 
-def _names(path: str) -> list[str]:
+def _list_dpkg_names(path: str) -> list[str]:
     """Return the file's names in dpkg's lists, including the name from before the merge of /lib into /usr/lib."""
-    return [path, path[len("/usr") :]] if path.startswith(_MERGED) else [path]
+    return [path, path[len("/usr") :]] if path.startswith(_MERGED_USR_PREFIXES) else [path]
 
 
-def _by_conffiles(reader: Reader, wanted: _Lookups, explained: dict[str, str]) -> None:
+def _search_conffiles(reader: Reader, lookups: _Lookups, package_by_path: dict[str, str]) -> None:
     """Search Conffiles in the status file: " PATH MD5 [obsolete]". Format reference: deb-conffiles(5)."""
-    names = [name for name in wanted if name.startswith("/etc/")]
+    names = [name for name in lookups if name.startswith("/etc/")]
     if not names:
         return
     status, ucf = _read(reader, STATUS), _read(reader, UCF)
     for name in names:
-        for path, candidate in wanted[name]:
+        for path, candidate in lookups[name]:
             if candidate.link:
                 continue
-            at = status.find(b"\n %s %s" % (os.fsencode(name), candidate.md5))
-            if at >= 0:
-                start = status.rfind(b"\nPackage: ", 0, at)
+            offset = status.find(b"\n %s %s" % (os.fsencode(name), candidate.md5))
+            if offset >= 0:
+                start = status.rfind(b"\nPackage: ", 0, offset)
                 package = status[start + len(b"\nPackage: ") :].partition(b"\n")[0] if start >= 0 else b"dpkg"
-                explained[path] = os.fsdecode(package)
+                package_by_path[path] = os.fsdecode(package)
             elif b"\n%s  %s\n" % (candidate.md5, os.fsencode(name)) in b"\n" + ucf:
-                explained[path] = "ucf"
+                package_by_path[path] = "ucf"
 
 
-def _by_checksums(reader: Reader, wanted: _Lookups, explained: dict[str, str]) -> None:
+def _search_checksums(reader: Reader, lookups: _Lookups, package_by_path: dict[str, str]) -> None:
     """Search the checksum lists: "MD5  PATH", without the leading slash. Format reference: deb-md5sums(5)."""
-    lines: dict[bytes, list[tuple[str, _Wanted]]] = {}
-    for name, candidates in wanted.items():
+    lines: dict[bytes, list[tuple[str, _Candidate]]] = {}
+    for name, candidates in lookups.items():
         if not name.startswith("/etc/"):
             for path, candidate in candidates:
                 lines.setdefault(b"%s  %s" % (candidate.md5, os.fsencode(name[1:])), []).append((path, candidate))
-    left = {path for candidates in lines.values() for path, _one in candidates}
-    for package in _newest_first(reader) if left else ():
+    unmatched_paths = {path for candidates in lines.values() for path, _candidate in candidates}
+    for package in _list_packages_newest_first(reader) if unmatched_paths else ():
         for line in lines.keys() & _read(reader, f"{INFO}/{package}.md5sums").split(b"\n"):
             for path, candidate in lines[line]:
-                if not candidate.link or _is_link_of(reader, candidate.link, package):
-                    explained[path] = package.partition(":")[0]
-                    left.discard(path)
-        if not left:
+                if not candidate.link or _is_package_link(reader, candidate.link, package):
+                    package_by_path[path] = package.partition(":")[0]
+                    unmatched_paths.discard(path)
+        if not unmatched_paths:
             return
 
 
-def _newest_first(reader: Reader) -> list[str]:
+def _list_packages_newest_first(reader: Reader) -> list[str]:
     """Return package names as in the file names, newest first, because a recent update is the likely cause."""
-    dated: list[tuple[int, str]] = []
+    packages: list[tuple[int, str]] = []
     with suppress(OSError), os.scandir(f"{reader.root}{INFO}") as entries:
-        sums = [entry for entry in entries if entry.name.endswith(".md5sums")]
-        dated = [(entry.stat().st_mtime_ns, entry.name[: -len(".md5sums")]) for entry in sums]
-    return [package for _time, package in sorted(dated, reverse=True)]
+        checksum_files = [entry for entry in entries if entry.name.endswith(".md5sums")]
+        packages = [(entry.stat().st_mtime_ns, entry.name[: -len(".md5sums")]) for entry in checksum_files]
+    return [package for _time, package in sorted(packages, reverse=True)]
 
 
-def _is_link_of(reader: Reader, link: str, package: str) -> bool:
+def _is_package_link(reader: Reader, link: str, package: str) -> bool:
     """Return whether the package contains the link, or one of its scripts created the link to enable a unit."""
-    for folder, notes in ENABLED.items():
-        if link.startswith(folder) and os.path.lexists(f"{reader.root}{notes}{link[len(folder) :]}"):
+    for folder, record_folder in ENABLED.items():
+        if link.startswith(folder) and os.path.lexists(f"{reader.root}{record_folder}{link[len(folder) :]}"):
             return True
-    listed = _read(reader, f"{INFO}/{package}.list").split(b"\n")
-    return any(os.fsencode(name) in listed for name in _names(link))
+    package_files = _read(reader, f"{INFO}/{package}.list").split(b"\n")
+    return any(os.fsencode(name) in package_files for name in _list_dpkg_names(link))
 
 
 def _read(reader: Reader, path: str) -> bytes:
     try:
-        return reader.content(path, LARGEST)
+        return reader.content(path, MAX_DPKG_FILE_BYTES)
     except OSError:
         return b""

@@ -19,7 +19,7 @@ from typing import Any, NamedTuple, Union
 from . import commands
 from .sockets import Socket, tcp, udp
 
-_COMMAND_FIRST = 64 * 1024
+_FIRST_READ_BYTES = 64 * 1024
 LINKS_MOST = 500_000
 """Maximum number of open files to check when searching for the processes that own sockets."""
 _KERNEL_THREAD = 0x00200000
@@ -84,13 +84,13 @@ class Proc:
         """Return a process's arguments, each terminated by NUL, up to commands.READ bytes."""
         fd = os.open(f"{self.root}/{pid}/cmdline", os.O_RDONLY | os.O_CLOEXEC)
         try:
-            text = os.read(fd, _COMMAND_FIRST)
-            if len(text) < _COMMAND_FIRST:
+            text = os.read(fd, _FIRST_READ_BYTES)
+            if len(text) < _FIRST_READ_BYTES:
                 return text
             parts, size = [text], len(text)
-            while size < commands.READ and (more := os.read(fd, commands.READ - size)):
-                parts.append(more)
-                size += len(more)
+            while size < commands.READ and (chunk := os.read(fd, commands.READ - size)):
+                parts.append(chunk)
+                size += len(chunk)
             return b"".join(parts)
         finally:
             os.close(fd)
@@ -132,10 +132,10 @@ class Proc:
     def has_file_named(self, pid: str, exe: str) -> bool:
         """Return whether the program's file exists and its name just ends in " (deleted)"."""
         try:
-            running, there = os.stat(f"{self.root}/{pid}/exe"), os.lstat(f"{self.root}/{pid}/root{exe}")
+            running, on_disk = os.stat(f"{self.root}/{pid}/exe"), os.lstat(f"{self.root}/{pid}/root{exe}")
         except OSError:
             return False
-        return os.path.samestat(running, there)
+        return os.path.samestat(running, on_disk)
 
     def uid(self, pid: str) -> int:
         """Return the effective user ID."""
@@ -176,9 +176,9 @@ class Proc:
     def describe(self, pid: str) -> dict[str, Any]:
         """Return the readable facts about a process as evidence for a finding."""
         facts: dict[str, Any] = {}
-        for look in (self._origin, self._program, self._surroundings):
+        for read_facts in (self._origin, self._program, self._surroundings):
             try:
-                facts.update(look(pid))
+                facts.update(read_facts(pid))
             except (OSError, KeyError, IndexError):
                 continue
         return facts
@@ -186,8 +186,8 @@ class Proc:
     def _origin(self, pid: str) -> dict[str, Any]:
         fields = self.stat(pid)
         if self._booted is None:
-            found = re.search(rb"^btime (\d+)", self.read("stat", 4 * 1024 * 1024), re.MULTILINE)
-            self._booted = float(found.group(1)) if found else 0.0
+            match = re.search(rb"^btime (\d+)", self.read("stat", 4 * 1024 * 1024), re.MULTILINE)
+            self._booted = float(match.group(1)) if match else 0.0
         started = self._booted + int(fields[19]) / os.sysconf("SC_CLK_TCK")
         return {"ppid": int(fields[1]), "started": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(started))}
 
@@ -200,8 +200,12 @@ class Proc:
         uid = int(status[b"Uid"].split()[1])
         if not container:
             return {"user": self.user(uid)}
-        inside = status.get(b"NSpid", b"").split()[-1:]
-        return {"user": str(uid), "container": container, **({"pid_in_container": int(inside[0])} if inside else {})}
+        inner_pids = status.get(b"NSpid", b"").split()[-1:]
+        return {
+            "user": str(uid),
+            "container": container,
+            **({"pid_in_container": int(inner_pids[0])} if inner_pids else {}),
+        }
 
     def _status(self, pid: str) -> dict[bytes, bytes]:
         lines = self.read(f"{pid}/status", 8192).splitlines()
@@ -209,9 +213,9 @@ class Proc:
 
     def hidden(self) -> list[tuple[str, str]]:
         """Return the mounts over processes' folders: mount point, and the mounted path within its file system."""
-        covered = re.compile(rb"^\S+ \S+ \S+ (\S+) (/proc/\d+)(?:/\S*)? ", re.MULTILINE)
-        whole = b"".join(_chunks(f"{self.root}/self/mountinfo"))
-        return [(os.fsdecode(point), os.fsdecode(source)) for source, point in covered.findall(whole)]
+        pattern = re.compile(rb"^\S+ \S+ \S+ (\S+) (/proc/\d+)(?:/\S*)? ", re.MULTILINE)
+        mountinfo = b"".join(_read_chunks(f"{self.root}/self/mountinfo"))
+        return [(os.fsdecode(point), os.fsdecode(source)) for source, point in pattern.findall(mountinfo)]
 
     def ephemeral_ports(self) -> tuple[int, int]:
         """Return the first and last port of the range from which the kernel assigns ports to clients."""
@@ -254,10 +258,10 @@ class Proc:
     def established(self, folder: str) -> bool:
         """Return whether a network namespace may have TCP connections. Reads only its counter CurrEstab (RFC 4022)."""
         try:
-            found = re.search(rb"^Tcp:(?: -?\d+){8} (\d+)", self.read(f"{folder}/snmp"), re.MULTILINE)
+            match = re.search(rb"^Tcp:(?: -?\d+){8} (\d+)", self.read(f"{folder}/snmp"), re.MULTILINE)
         except OSError:
             return True
-        return found is None or int(found.group(1)) > 0
+        return match is None or int(match.group(1)) > 0
 
     def _read_table(self, protocol: str, ports: frozenset[int], folder: str) -> tuple[list[Socket], list[Socket]]:
         # To read a table, the kernel walks the connections of all namespaces.
@@ -265,7 +269,7 @@ class Proc:
         if self._unused(protocol, folder):
             return [], []
         try:
-            chunks = _chunks(f"{self.root}/{folder}/{protocol}")
+            chunks = _read_chunks(f"{self.root}/{folder}/{protocol}")
             return (udp(chunks), []) if protocol.startswith("udp") else tcp(chunks, ports)
         except FileNotFoundError:
             # A kernel without IPv6 has no such table.
@@ -274,9 +278,9 @@ class Proc:
             raise
 
     def _unused(self, protocol: str, folder: str) -> bool:
-        six = "6" if protocol.endswith("6") else ""
+        suffix = "6" if protocol.endswith("6") else ""
         try:
-            counts = self.read(f"{folder}/sockstat{six}")
+            counts = self.read(f"{folder}/sockstat{suffix}")
         except OSError:
             return False
         return bool(re.search(rb"^%s: inuse 0\b" % protocol.upper().encode(), counts, re.MULTILINE))
@@ -287,10 +291,10 @@ class Proc:
 
     def owners(self, inodes: Iterable[int]) -> Owners:
         """Find the processes that have sockets open. Sockets without a process belong to the kernel."""
-        wanted = {f"socket:[{inode}]": inode for inode in inodes if inode}
-        found: dict[int, str] = {}
-        denied, left = False, LINKS_MOST
-        for pid in self.pids() if wanted else ():
+        inode_by_link = {f"socket:[{inode}]": inode for inode in inodes if inode}
+        pid_by_inode: dict[int, str] = {}
+        denied, budget = False, LINKS_MOST
+        for pid in self.pids() if inode_by_link else ():
             folder = f"{self.root}/{pid}/fd"
             try:
                 names = os.listdir(folder)
@@ -299,17 +303,17 @@ class Proc:
                 continue
             except OSError:
                 continue
-            for name in names[:left]:
+            for name in names[:budget]:
                 try:
-                    inode = wanted.pop(os.readlink(f"{folder}/{name}"), None)
+                    inode = inode_by_link.pop(os.readlink(f"{folder}/{name}"), None)
                 except OSError:
                     continue
                 if inode is not None:
-                    found[inode] = pid
-            left -= len(names)
-            if not wanted or left <= 0:
+                    pid_by_inode[inode] = pid
+            budget -= len(names)
+            if not inode_by_link or budget <= 0:
                 break
-        return Owners(found, denied, bool(wanted) and left <= 0)
+        return Owners(pid_by_inode, denied, bool(inode_by_link) and budget <= 0)
 
 
 def container_of(cgroup: str) -> str:
@@ -324,7 +328,9 @@ def container_of(cgroup: str) -> str:
         if not match:
             continue
         if match.group("id"):
-            runtime = match.group("prefix") or next((one for one in ("docker", "kubepods") if one in line), "container")
+            runtime = match.group("prefix") or next(
+                (word for word in ("docker", "kubepods") if word in line), "container"
+            )
             return f"{runtime} {match.group('id')[:12]}"
         name = match.group("lxc") or match.group("nspawn") or match.group("machine")
         return f"{'lxc' if match.group('lxc') else 'machine'} {name}"
@@ -334,7 +340,7 @@ def container_of(cgroup: str) -> str:
 def _read_users(path: str) -> dict[int, str]:
     names: dict[int, str] = {}
     try:
-        lines = b"".join(_chunks(path)).splitlines()
+        lines = b"".join(_read_chunks(path)).splitlines()
     except OSError:
         return names
     for line in lines:
@@ -344,15 +350,15 @@ def _read_users(path: str) -> dict[int, str]:
     return names
 
 
-def _chunks(path: str) -> Iterator[bytes]:
+def _read_chunks(path: str) -> Iterator[bytes]:
     """Yield a file in chunks that end on line boundaries."""
     fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK)
     try:
         rest = b""
         while chunk := os.read(fd, 65536):
-            whole, newline, after = chunk.rpartition(b"\n")
+            complete_lines, newline, after = chunk.rpartition(b"\n")
             if newline:
-                yield rest + whole + newline
+                yield rest + complete_lines + newline
                 rest = after
             else:
                 rest += chunk

@@ -50,8 +50,8 @@ class Running:
         if result is not None:
             return {name: Scan.from_json(scan) for name, scan in result.items()}
         if self._child is not None and time.monotonic() >= self._late:
-            lost = f"The scan of {{}} did not finish within {LONGEST:.0f} seconds: reading a process may block."
-            return {name: Scan([], [lost.format(name)]) for name in ("processes", "listeners")}
+            message = f"The scan of {{}} did not finish within {LONGEST:.0f} seconds: reading a process may block."
+            return {name: Scan([], [message.format(name)]) for name in ("processes", "listeners")}
         return self._work()
 
 

@@ -17,10 +17,10 @@ from ..notify.events import SEVERITIES
 SUMMARY, UNFINISHED = "summary.json", "unfinished"
 ROWS = 40
 """Maximum number of hosts in the table, failed ones first. The JSON file contains all hosts."""
-_DESCENDING = SEVERITIES[::-1]
+_SEVERITY_ORDER = SEVERITIES[::-1]
 
-_TROUBLE = ("failed", "unreachable")
-_HEADS = ("HOST", "STATE", "VERSION", "BASELINE", *(name.upper() for name in _DESCENDING), "BLIND")
+_FAILURE_STATES = ("failed", "unreachable")
+_HEADERS = ("HOST", "STATE", "VERSION", "BASELINE", *(name.upper() for name in _SEVERITY_ORDER), "BLIND")
 
 Hosts = dict[str, dict[str, Any]]
 
@@ -46,10 +46,10 @@ def outcome(result: Optional[Mapping[str, Any]]) -> dict[str, Any]:
         return {"state": "unreachable", "reason": _first_line(result.get("msg"))}
     if result.get("failed"):
         return {"state": "failed", "reason": _first_line(result.get("msg"))}
-    kept = ("version", "baseline", "counts", "findings", "blind", "log_store", "changes")
+    fields = ("version", "baseline", "counts", "findings", "blind", "log_store", "changes")
     return {
         "state": "changed" if result.get("changed") else "unchanged",
-        **{name: result.get(name) for name in kept},
+        **{name: result.get(name) for name in fields},
     }
 
 
@@ -58,13 +58,13 @@ def add(folder: Path, batch: Batch, now: datetime, *, write: bool = True) -> dic
 
     If the folder cannot be written, the table includes a warning and the rollout continues.
     """
-    of_batch = {host: outcome(batch.results.get(host)) for host in batch.hosts}
+    batch_outcomes = {host: outcome(batch.results.get(host)) for host in batch.hosts}
     hosts: Hosts = {}
     if not batch.first:
         with suppress(FileNotFoundError, FileError):
             hosts = dict(read_json(folder / SUMMARY).get("hosts") or {})
-    hosts.update(of_batch)
-    unfinished = [host for host in batch.every if hosts.get(host, {}).get("state", "failed") in _TROUBLE]
+    hosts.update(batch_outcomes)
+    unfinished = [host for host in batch.every if hosts.get(host, {}).get("state", "failed") in _FAILURE_STATES]
     lines = table(hosts, [host for host in batch.every if host not in hosts])
     if write:
         try:
@@ -73,29 +73,31 @@ def add(folder: Path, batch: Batch, now: datetime, *, write: bool = True) -> dic
             lines += [f"To continue, add: --limit @{folder / UNFINISHED}"] if unfinished else []
         except FileError as error:
             lines += ["", f"The summary was not saved. {error}"]
-    failed = {host: entry["reason"] for host, entry in of_batch.items() if entry["state"] in _TROUBLE}
+    failed = {host: entry["reason"] for host, entry in batch_outcomes.items() if entry["state"] in _FAILURE_STATES}
     return {"table": lines, "reasons": failed}
 
 
 def table(hosts: Mapping[str, Mapping[str, Any]], waiting: Sequence[str]) -> list[str]:
     """Return the lines of the table and a line of totals. `waiting` contains the hosts of later batches."""
-    order = sorted(hosts, key=lambda host: (_rank(hosts[host]), host))
-    rows = [_row(host, hosts[host]) for host in order[:ROWS]]
-    widths = [max(len(row[column]) for row in [_HEADS, *rows]) for column in range(len(_HEADS))]
-    lines = [_line(_HEADS, widths), *(_line(row, widths) + _reason(hosts[row[0]]) for row in rows)]
-    if len(order) > ROWS:
-        lines.append(f"and {len(order) - ROWS} more hosts, none in a worse state")
+    sorted_hosts = sorted(hosts, key=lambda host: (_rank(hosts[host]), host))
+    rows = [_build_row(host, hosts[host]) for host in sorted_hosts[:ROWS]]
+    widths = [max(len(row[column]) for row in [_HEADERS, *rows]) for column in range(len(_HEADERS))]
+    lines = [_format_row(_HEADERS, widths), *(_format_row(row, widths) + _format_reason(hosts[row[0]]) for row in rows)]
+    if len(sorted_hosts) > ROWS:
+        lines.append(f"and {len(sorted_hosts) - ROWS} more hosts, none in a worse state")
     states = [entry["state"] for entry in hosts.values()]
-    done = len(states) - sum(states.count(state) for state in _TROUBLE)
-    sums = {name: sum((entry.get("counts") or {}).get(name, 0) for entry in hosts.values()) for name in _DESCENDING}
-    found = ", ".join(f"{count} {name}" for name, count in sums.items() if count) or "none"
-    progress = f"{done} done ({states.count('changed')} changed), " + ", ".join(
-        f"{states.count(state)} {state}" for state in _TROUBLE
+    done_count = len(states) - sum(states.count(state) for state in _FAILURE_STATES)
+    totals = {
+        name: sum((entry.get("counts") or {}).get(name, 0) for entry in hosts.values()) for name in _SEVERITY_ORDER
+    }
+    findings = ", ".join(f"{count} {name}" for name, count in totals.items() if count) or "none"
+    progress = f"{done_count} done ({states.count('changed')} changed), " + ", ".join(
+        f"{states.count(state)} {state}" for state in _FAILURE_STATES
     )
     return [
         *lines,
         "",
-        f"{len(hosts) + len(waiting)} hosts: {progress}, {len(waiting)} not tried yet. Findings: {found}.",
+        f"{len(hosts) + len(waiting)} hosts: {progress}, {len(waiting)} not tried yet. Findings: {findings}.",
     ]
 
 
@@ -111,23 +113,23 @@ def _write(folder: Path, hosts: Hosts, unfinished: Iterable[str], now: datetime)
 
 def _rank(entry: Mapping[str, Any]) -> tuple[int, ...]:
     counts = entry.get("counts") or {}
-    trouble = _TROUBLE.index(entry["state"]) if entry["state"] in _TROUBLE else len(_TROUBLE)
-    return (trouble, *(-counts.get(name, 0) for name in _DESCENDING[:-1]), -len(entry.get("blind") or []))
+    state_rank = _FAILURE_STATES.index(entry["state"]) if entry["state"] in _FAILURE_STATES else len(_FAILURE_STATES)
+    return (state_rank, *(-counts.get(name, 0) for name in _SEVERITY_ORDER[:-1]), -len(entry.get("blind") or []))
 
 
-def _row(host: str, entry: Mapping[str, Any]) -> tuple[str, ...]:
+def _build_row(host: str, entry: Mapping[str, Any]) -> tuple[str, ...]:
     counts, baseline = entry.get("counts") or {}, entry.get("baseline") or {}
     scanned = entry.get("version") is not None
-    numbers = [str(counts.get(name, 0)) if scanned else "-" for name in _DESCENDING]
+    numbers = [str(counts.get(name, 0)) if scanned else "-" for name in _SEVERITY_ORDER]
     blind = str(len(entry.get("blind") or [])) if scanned else "-"
     return (host, entry["state"], entry.get("version") or "-", baseline.get("state") or "-", *numbers, blind)
 
 
-def _line(row: Sequence[str], widths: Sequence[int]) -> str:
+def _format_row(row: Sequence[str], widths: Sequence[int]) -> str:
     return "  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip()
 
 
-def _reason(entry: Mapping[str, Any]) -> str:
+def _format_reason(entry: Mapping[str, Any]) -> str:
     return f"  {entry['reason']}" if entry.get("reason") else ""
 
 

@@ -39,12 +39,14 @@ class Rule(NamedTuple):
     past: bool = False
 
 
-_INSPECT = "Find out who started it and how before you kill it. While it runs, /proc/PID/exe can still be copied."
-_CHANGED = (
+_PROCESS_ADVICE = (
+    "Find out who started it and how before you kill it. While it runs, /proc/PID/exe can still be copied."
+)
+_CHANGE_ADVICE = (
     "Ask the administrators who changed it. If none of them did, keep a copy, remove it, and find out how the intruder "
     "got in."
 )
-_SERVICE = "Check that server, and the network between this host and it."
+_SERVER_ADVICE = "Check that server, and the network between this host and it."
 
 RULES = {
     "process.miner_name": Rule(
@@ -52,56 +54,56 @@ RULES = {
         technique="T1496",
         detects="a program that has, or was started with, the name of a cryptocurrency miner",
         false_positives="a program of your own with such a name",
-        advice=_INSPECT,
+        advice=_PROCESS_ADVICE,
     ),
     "process.miner_arguments": Rule(
         severity="critical",
         technique="T1496",
         detects="a stratum URL, a mining pool or a miner's flags in the arguments, regardless of the program's name",
         false_positives="a tool that searches or monitors for these words",
-        advice=_INSPECT,
+        advice=_PROCESS_ADVICE,
     ),
     "process.pool_connection": Rule(
         severity="high",
         technique="T1496",
         detects="a connection to a mining pool port",
         false_positives="a service of your own on such a port",
-        advice=_INSPECT,
+        advice=_PROCESS_ADVICE,
     ),
     "process.deleted_executable": Rule(
         severity="medium",
         technique="T1070.004",
         detects="the executable of a running process was deleted",
         false_positives="a service that was not restarted after its update",
-        advice="After an update, restart it. Otherwise: " + _INSPECT,
+        advice="After an update, restart it. Otherwise: " + _PROCESS_ADVICE,
     ),
     "process.memfd_executable": Rule(
         severity="critical",
         technique="T1620",
         detects="a program that runs from memory and never existed as a file",
         false_positives="a container runtime that starts a copy of itself",
-        advice=_INSPECT,
+        advice=_PROCESS_ADVICE,
     ),
     "process.temporary_executable": Rule(
         severity="high",
         technique="T1059",
         detects="a program that runs from `/tmp`, `/var/tmp` or `/dev/shm`",
         false_positives="installers, compilers and tests that run what they have built",
-        advice=_INSPECT,
+        advice=_PROCESS_ADVICE,
     ),
     "process.kernel_thread_imitation": Rule(
         severity="critical",
         technique="T1036.004",
         detects="a program that has the name of a kernel thread",
         false_positives="",
-        advice=_INSPECT,
+        advice=_PROCESS_ADVICE,
     ),
     "process.hidden": Rule(
         severity="critical",
         technique="T1564.013",
         detects="a mount over the folder of a process in `/proc`",
         false_positives="",
-        advice="Unmount it, then inspect the process that it covered. " + _INSPECT,
+        advice="Unmount it, then inspect the process that it covered. " + _PROCESS_ADVICE,
     ),
     "listener.unexpected": Rule(
         severity="high",
@@ -122,7 +124,7 @@ RULES = {
         technique="T1053.003",
         detects="a crontab, a cron script or the anacrontab was added, changed or deleted",
         false_positives="configuration management that changes cron jobs",
-        advice=_CHANGED,
+        advice=_CHANGE_ADVICE,
         noun="A cron job",
         deleted="medium",
     ),
@@ -131,7 +133,7 @@ RULES = {
         technique="T1053.002",
         detects="an `at` job, or the list of users who may create one",
         false_positives="an administrator who uses `at`",
-        advice=_CHANGED,
+        advice=_CHANGE_ADVICE,
         noun="An at job",
         deleted="medium",
     ),
@@ -140,7 +142,7 @@ RULES = {
         technique="T1053.006",
         detects="a system or user systemd timer, or the service that it starts",
         false_positives="software that was installed without a package",
-        advice=_CHANGED,
+        advice=_CHANGE_ADVICE,
         noun="A timer or the service that it starts",
         deleted="medium",
     ),
@@ -149,7 +151,7 @@ RULES = {
         technique="T1098.004",
         detects="SSH keys, and the sshd settings that specify the key files",
         false_positives="new colleagues",
-        advice=_CHANGED,
+        advice=_CHANGE_ADVICE,
         noun="An SSH key or configuration file",
         deleted="medium",
     ),
@@ -158,7 +160,7 @@ RULES = {
         technique="T1574.006",
         detects="`/etc/ld.so.preload`",
         false_positives="memory allocators and profilers that are preloaded for every program",
-        advice=_CHANGED,
+        advice=_CHANGE_ADVICE,
         noun="The list of preloaded libraries",
         deleted="low",
     ),
@@ -167,7 +169,7 @@ RULES = {
         technique="T1548.003",
         detects="`/etc/sudoers` and `/etc/sudoers.d`",
         false_positives="configuration management that changes sudo rules",
-        advice=_CHANGED,
+        advice=_CHANGE_ADVICE,
         noun="A sudoers file",
         deleted="medium",
     ),
@@ -176,7 +178,7 @@ RULES = {
         technique="T1548.001",
         detects="a setuid or setgid file in the scanned folders",
         false_positives="software that was installed without a package",
-        advice=_CHANGED,
+        advice=_CHANGE_ADVICE,
         noun="A setuid or setgid file",
         deleted="low",
     ),
@@ -185,7 +187,7 @@ RULES = {
         technique="T1543.002",
         detects="a systemd unit, `rc.local` or an init script",
         false_positives="software that was installed without a package; snapd mounts",
-        advice=_CHANGED,
+        advice=_CHANGE_ADVICE,
         noun="A systemd unit or init script",
         deleted="medium",
     ),
@@ -194,7 +196,7 @@ RULES = {
         technique="T1546.004",
         detects="a system-wide or per-user startup file for sh, bash, zsh, ksh or csh",
         false_positives="users who customize their shell",
-        advice=_CHANGED,
+        advice=_CHANGE_ADVICE,
         noun="A shell startup file",
         deleted="low",
     ),
@@ -203,7 +205,7 @@ RULES = {
         technique="T1136.001",
         detects="an account with the user ID 0 besides root",
         false_positives="",
-        advice=_CHANGED,
+        advice=_CHANGE_ADVICE,
         noun="An account with the user ID 0",
         deleted="low",
     ),
@@ -219,14 +221,14 @@ RULES = {
         technique="",
         detects="Vault, the log store, Prometheus or Alertmanager is unreachable from this host",
         false_positives="",
-        advice=_SERVICE,
+        advice=_SERVER_ADVICE,
     ),
     "infrastructure.unhealthy": Rule(
         severity="high",
         technique="",
         detects="the server responds but is unhealthy: sealed, not ready, or without a leader",
         false_positives="",
-        advice=_SERVICE,
+        advice=_SERVER_ADVICE,
     ),
     "infrastructure.certificate": Rule(
         severity="high",

@@ -84,7 +84,7 @@ class Settings(NamedTuple):
                 raise ConfigError(f"The configuration's {name} must be an absolute path, not {values[name]!r:.80}.")
         today = time.strftime("%Y-%m-%d", time.gmtime(now))
         allow, expired = allowlist.general(values["allow"], today)
-        listening = listeners.Options.from_config(values["listeners"], today)
+        listener_options = listeners.Options.from_config(values["listeners"], today)
         return cls(
             values["state_directory"],
             values["log_directory"],
@@ -94,9 +94,9 @@ class Settings(NamedTuple):
             values["log_keep"],
             values["accept_package_changes"],
             allow,
-            [*expired, *listening.expired],
+            [*expired, *listener_options.expired],
             processes.Options.from_config(values["processes"]),
-            listening,
+            listener_options,
             persistence.Options.from_config(values["persistence"]),
             infrastructure.Options.from_config(values["infrastructure"]),
             delivery.Options.from_config(values["delivery"], version),

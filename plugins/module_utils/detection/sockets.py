@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 _LISTEN = re.compile(rb":0000 0A ")
 _UNCONNECTED = re.compile(rb":0000 07 ")
-_MAPPED = bytes(10) + b"\xff\xff"
+_IPV4_MAPPED_PREFIX = bytes(10) + b"\xff\xff"
 
 
 class Socket(NamedTuple):
@@ -48,12 +48,12 @@ def tcp(chunks: Iterable[bytes], ports: frozenset[int]) -> tuple[list[Socket], l
 
     Incoming connections are ignored. Without ports, reading stops after the listeners.
     """
-    either = b"|".join(b"%04X" % port for port in sorted(ports))
-    wanted = re.compile(rb":(?:0000 0A|(?:" + either + rb") 0[12]) ") if ports else _LISTEN
+    port_pattern = b"|".join(b"%04X" % port for port in sorted(ports))
+    pattern = re.compile(rb":(?:0000 0A|(?:" + port_pattern + rb") 0[12]) ") if ports else _LISTEN
     listeners: dict[int, list[Socket]] = {}
     connections = []
     for chunk in chunks:
-        for socket in _matching(chunk, wanted, "tcp"):
+        for socket in _parse_matching_lines(chunk, pattern, "tcp"):
             # The kernel lists all listeners first. Connections to listeners of the other family are in the other table.
             if socket.peer_port == 0:
                 listeners.setdefault(socket.port, []).append(socket)
@@ -61,16 +61,16 @@ def tcp(chunks: Iterable[bytes], ports: frozenset[int]) -> tuple[list[Socket], l
                 connections.append(socket)
         if not ports and chunk[chunk.rfind(b"\n", 0, -1) + 1 :].split()[3:4] not in ([b"0A"], [b"st"]):
             break
-    return [one for several in listeners.values() for one in several], connections
+    return [listener for group in listeners.values() for listener in group], connections
 
 
 def udp(chunks: Iterable[bytes]) -> list[Socket]:
     """Return the bound sockets that accept packets from any sender."""
-    return [socket for chunk in chunks for socket in _matching(chunk, _UNCONNECTED, "udp")]
+    return [socket for chunk in chunks for socket in _parse_matching_lines(chunk, _UNCONNECTED, "udp")]
 
 
-def _matching(chunk: bytes, wanted: re.Pattern[bytes], protocol: str) -> Iterator[Socket]:
-    for match in wanted.finditer(chunk):
+def _parse_matching_lines(chunk: bytes, pattern: re.Pattern[bytes], protocol: str) -> Iterator[Socket]:
+    for match in pattern.finditer(chunk):
         start = chunk.rfind(b"\n", 0, match.start()) + 1
         end = chunk.find(b"\n", match.end())
         fields = chunk[start : end if end >= 0 else len(chunk)].split()
@@ -89,8 +89,8 @@ def packed(text: bytes, little: bool = sys.byteorder == "little") -> bytes:
     """
     raw = bytes.fromhex(text.decode("ascii"))
     if little:
-        raw = b"".join(raw[at : at + 4][::-1] for at in range(0, len(raw), 4))
-    return raw[12:] if raw.startswith(_MAPPED) else raw
+        raw = b"".join(raw[offset : offset + 4][::-1] for offset in range(0, len(raw), 4))
+    return raw[12:] if raw.startswith(_IPV4_MAPPED_PREFIX) else raw
 
 
 def text_of(address: bytes) -> str:

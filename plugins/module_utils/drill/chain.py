@@ -30,9 +30,9 @@ def canonical(record: Record) -> bytes:
     Raises:
         DrillError: the record has a value that is not valid JSON.
     """
-    covered = {name: value for name, value in record.items() if name not in NOT_HASHED}
+    hashed_fields = {name: value for name, value in record.items() if name not in NOT_HASHED}
     try:
-        text = json.dumps(covered, sort_keys=True, separators=(",", ":"), ensure_ascii=False, allow_nan=False)
+        text = json.dumps(hashed_fields, sort_keys=True, separators=(",", ":"), ensure_ascii=False, allow_nan=False)
         return text.encode()
     except (ValueError, TypeError) as error:
         raise DrillError(
@@ -67,44 +67,46 @@ def problems(records: Sequence[tuple[str, Record]], known_sha256: Optional[str] 
         known_sha256: hash of a record that was stored elsewhere. Without it, the removal of the newest records is not
             detected.
     """
-    found = []
-    before: Optional[tuple[str, Record]] = None
+    messages = []
+    predecessor: Optional[tuple[str, Record]] = None
     for name, record in records:
-        found += _problems_of_record(name, record, before)
-        before = (name, record)
+        messages += _check_record(name, record, predecessor)
+        predecessor = (name, record)
     if known_sha256 and known_sha256 not in [record.get("sha256") for _name, record in records]:
-        found.append(
+        messages.append(
             f"No record has the hash {known_sha256}: the newest records were removed, or all records were rewritten."
         )
-    return found
+    return messages
 
 
-def _problems_of_record(name: str, record: Record, before: Optional[tuple[str, Record]]) -> list[str]:
-    found = []
+def _check_record(name: str, record: Record, predecessor: Optional[tuple[str, Record]]) -> list[str]:
+    messages = []
     try:
         if record.get("sha256") != digest(record):
-            found.append(f"{name} was modified after it was written: its hash does not match.")
+            messages.append(f"{name} was modified after it was written: its hash does not match.")
     except DrillError as error:
-        found.append(f"{name}: {error}")
+        messages.append(f"{name}: {error}")
     previous = record.get("previous")
-    expected = None if before is None else {"file": before[0], "sha256": before[1].get("sha256")}
+    expected = None if predecessor is None else {"file": predecessor[0], "sha256": predecessor[1].get("sha256")}
     if previous == expected:
-        return found
+        return messages
     if expected is None:
-        found.append(f"{name} is the oldest record here, but its previous record {_file_of(previous)} is missing.")
-    elif not isinstance(previous, Mapping):
-        found.append(f"{name} has no previous record, but {expected['file']} is older.")
-    elif previous.get("file") == expected["file"]:
-        found.append(f"{name} contains a hash for {expected['file']} that does not match that record.")
-    else:
-        found.append(
-            f"The previous record of {name} is {_file_of(previous)}, but the folder has {expected['file']} in its "
-            "place: a record was removed, added or renamed."
+        messages.append(
+            f"{name} is the oldest record here, but its previous record {_get_file_name(previous)} is missing."
         )
-    return found
+    elif not isinstance(previous, Mapping):
+        messages.append(f"{name} has no previous record, but {expected['file']} is older.")
+    elif previous.get("file") == expected["file"]:
+        messages.append(f"{name} contains a hash for {expected['file']} that does not match that record.")
+    else:
+        messages.append(
+            f"The previous record of {name} is {_get_file_name(previous)}, but the folder has {expected['file']} in "
+            "its place: a record was removed, added or renamed."
+        )
+    return messages
 
 
-def _file_of(previous: Any) -> str:
+def _get_file_name(previous: Any) -> str:
     return str(previous.get("file")) if isinstance(previous, Mapping) else repr(previous)
 
 

@@ -29,7 +29,7 @@ FOLDER = Path("/run/custodes-drill")
 SYSTEMD = Path("/run/systemd/system")
 """This folder exists if systemd is the init system. Source: sd_booted(3)."""
 _NAME = re.compile(r"[a-z][a-z0-9-]{0,40}\Z")
-_POLL = 0.2
+_POLL_SECONDS = 0.2
 _TIMEOUT = 120.0
 
 # Run the rollback command, up to 10 times, and write the time of the rollback to a file.
@@ -109,14 +109,16 @@ def desired_replicas(
     argv = [*kubectl, "--namespace", namespace, "get", workload, "-o", "jsonpath={.spec.replicas}"]
     status, output = run(argv)
     if status != 0 or not output.strip().isdigit():
-        raise DrillError(f"Cannot read the replicas of {workload} in {namespace}: {_failure(argv, status, output)}")
+        raise DrillError(
+            f"Cannot read the replicas of {workload} in {namespace}: {_describe_failure(argv, status, output)}"
+        )
     return int(output)
 
 
 def run_command(argv: Sequence[str]) -> tuple[int, str]:
     """Run a command, with a timeout of two minutes."""
     try:
-        finished = subprocess.run(
+        process = subprocess.run(
             list(argv),
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
@@ -128,7 +130,7 @@ def run_command(argv: Sequence[str]) -> tuple[int, str]:
         return 124, f"timeout after {_TIMEOUT:g} s"
     except OSError as error:
         return 127, explain(error)
-    return finished.returncode, finished.stdout.decode(errors="replace")
+    return process.returncode, process.stdout.decode(errors="replace")
 
 
 class Injector:
@@ -169,15 +171,15 @@ class Injector:
             FileError: the state cannot be written.
         """
         _check_name(fault.name)
-        known = self.state(fault.name)
-        if known is not None:
-            if known["rollback"] != list(fault.rollback):
+        saved_state = self.state(fault.name)
+        if saved_state is not None:
+            if saved_state["rollback"] != list(fault.rollback):
                 raise DrillError(
                     f"Nothing was injected: another fault named {fault.name} is active on this host: "
-                    f"{known['description']}. Roll it back first, with state: rolled_back."
+                    f"{saved_state['description']}. Roll it back first, with state: rolled_back."
                 )
             if self.in_force(fault) and not self._timer_file(fault.name).exists():
-                return {"changed": False, "fault": _result(known)}
+                return {"changed": False, "fault": _build_result(saved_state)}
             self.roll_back(fault, wait)
         self.check(fault)
         state: dict[str, Any] = {"description": fault.description, "rollback": list(fault.rollback)}
@@ -189,7 +191,7 @@ class Injector:
         status, output = self._run(fault.inject)
         if status != 0 or not self._wait(lambda: self.in_force(fault), wait):
             reason = (
-                _failure(fault.inject, status, output)
+                _describe_failure(fault.inject, status, output)
                 if status != 0
                 else f"'{' '.join(fault.check)}' still succeeds after {wait:g} s."
             )
@@ -197,7 +199,7 @@ class Injector:
             raise DrillError(f"The fault had no effect and was rolled back: {reason}")
         state["confirmed_at"] = stamp(self._now())
         self._write(fault.name, state)
-        return {"changed": True, "fault": _result(state)}
+        return {"changed": True, "fault": _build_result(state)}
 
     def check(self, fault: Fault) -> None:
         """Check that the service is healthy, so that the fault can be injected. Change nothing.
@@ -209,8 +211,8 @@ class Injector:
         status, output = self._run(fault.check)
         if status != 0:
             raise DrillError(
-                f"Nothing was injected: {_failure(fault.check, status, output)} This check must succeed before a "
-                "drill. Repair the service, then run the drill again."
+                f"Nothing was injected: {_describe_failure(fault.check, status, output)} This check must succeed "
+                "before a drill. Repair the service, then run the drill again."
             )
 
     def roll_back(self, fault: Fault, wait: float) -> dict[str, Any]:
@@ -228,20 +230,21 @@ class Injector:
         if state is None:
             return {"changed": False, "fault": None}
         timer_file = self._timer_file(fault.name)
-        was_in_force = timer_file.exists() or self.in_force(fault)
+        was_active = timer_file.exists() or self.in_force(fault)
         # Run the rollback command of the injected fault, even if the options have changed since. After the timer has
         # run, a second rollback does no harm.
         status, output = self._run(state["rollback"])
         # Many rollback commands fail if there is nothing to roll back.
         if status != 0 and self.in_force(fault):
             raise DrillError(
-                f"Cannot roll back the fault: {_failure(state['rollback'], status, output)} It is still active. The "
-                f"rollback timer on this host tries again. To roll back manually: {' '.join(state['rollback'])}"
+                f"Cannot roll back the fault: {_describe_failure(state['rollback'], status, output)} It is still "
+                "active. The rollback timer on this host tries again. To roll back manually: "
+                f"{' '.join(state['rollback'])}"
             )
         if timer_file.exists():
             state.update(rolled_back_at=timer_file.read_text().strip(), rolled_back_by="timer")
         else:
-            state.update(rolled_back_at=stamp(self._now()), rolled_back_by="drill" if was_in_force else "other")
+            state.update(rolled_back_at=stamp(self._now()), rolled_back_by="drill" if was_active else "other")
         if not self._wait(lambda: self._run(fault.check)[0] == 0, wait):
             raise DrillError(
                 f"The service is not healthy after the rollback: '{' '.join(state['rollback'])}' was run, and "
@@ -249,7 +252,7 @@ class Injector:
             )
         self._stop_timer(fault.name, state)
         self._delete_state(fault.name)
-        return {"changed": True, "fault": _result(state)}
+        return {"changed": True, "fault": _build_result(state)}
 
     def in_force(self, fault: Fault) -> bool:
         """Return whether the check command of the fault fails."""
@@ -260,13 +263,13 @@ class Injector:
         while not condition():
             if (self._now() - started).total_seconds() >= seconds:
                 return False
-            self._sleep(_POLL)
+            self._sleep(_POLL_SECONDS)
         return True
 
     def _start_timer(self, fault: Fault, seconds: float, state: dict[str, Any]) -> None:
         file = str(self._timer_file(fault.name))
         if self._systemd:
-            unit = _unit(fault.name)
+            unit = _get_unit_name(fault.name)
             argv = ["systemd-run", "--quiet", f"--unit={unit}", f"--on-active={seconds:g}"]
             argv += ["--timer-property=AccuracySec=1s", "--collect"]
             argv += [f"--setenv={name}={os.environ[name]}" for name in _ENVIRONMENT if name in os.environ]
@@ -276,7 +279,8 @@ class Injector:
             if status != 0:
                 self._delete_state(fault.name)
                 raise DrillError(
-                    f"Nothing was injected: cannot start the rollback timer. {_failure(argv[:4], status, output)}"
+                    "Nothing was injected: cannot start the rollback timer. "
+                    f"{_describe_failure(argv[:4], status, output)}"
                 )
             return
         try:
@@ -290,14 +294,14 @@ class Injector:
         except OSError as error:
             self._delete_state(fault.name)
             raise DrillError(f"Nothing was injected: cannot start the rollback timer: {explain(error)}.") from error
-        state.update(timer_pid=process.pid, timer_started=_start_time(process.pid))
+        state.update(timer_pid=process.pid, timer_started=_read_start_time(process.pid))
 
     def _stop_timer(self, name: str, state: dict[str, Any]) -> None:
         if self._systemd:
-            self._run(["systemctl", "stop", f"{_unit(name)}.timer"])
+            self._run(["systemctl", "stop", f"{_get_unit_name(name)}.timer"])
             return
         pid, started = state.get("timer_pid"), state.get("timer_started")
-        if pid and started and _start_time(pid) == started:
+        if pid and started and _read_start_time(pid) == started:
             # The shell has its own session, so the signal also terminates its sleep command.
             os.killpg(pid, signal.SIGTERM)
 
@@ -333,11 +337,11 @@ def _check_name(name: str) -> None:
         )
 
 
-def _unit(name: str) -> str:
+def _get_unit_name(name: str) -> str:
     return f"custodes-drill-{name}-rollback"
 
 
-def _start_time(pid: int) -> Optional[str]:
+def _read_start_time(pid: int) -> Optional[str]:
     """Return the start time of a process, which is used to detect PID reuse."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[19]
@@ -345,11 +349,11 @@ def _start_time(pid: int) -> Optional[str]:
         return None
 
 
-def _result(state: dict[str, Any]) -> dict[str, Any]:
+def _build_result(state: dict[str, Any]) -> dict[str, Any]:
     keys = ("description", "injected_at", "confirmed_at", "rolled_back_at", "rolled_back_by")
     return {key: state.get(key) for key in keys}
 
 
-def _failure(argv: Sequence[str], status: int, output: str) -> str:
+def _describe_failure(argv: Sequence[str], status: int, output: str) -> str:
     text = " ".join(output.split())[:300]
     return f"'{' '.join(argv)}' failed with status {status}{': ' + text.rstrip('.') if text else ''}."

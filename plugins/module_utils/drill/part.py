@@ -32,8 +32,8 @@ def skip_reason(window_end: Optional[str], firing: Mapping[str, Any], now: datet
     """
     if window_end is None:
         return ""
-    minutes = len("2026-11-27T22:00")
-    if stamp(now)[:minutes] >= window_end[:minutes]:
+    prefix_length = len("2026-11-27T22:00")
+    if stamp(now)[:prefix_length] >= window_end[:prefix_length]:
         return f"the maintenance window ended at {window_end}"
     if "alerts" not in firing:
         return str(firing.get("msg") or "Alertmanager was not queried")
@@ -41,13 +41,13 @@ def skip_reason(window_end: Optional[str], firing: Mapping[str, Any], now: datet
     return f"a real alert is firing: {', '.join(names)}" if names else ""
 
 
-def merge(result: Result, more: Mapping[str, Any]) -> Result:
+def merge(result: Result, updates: Mapping[str, Any]) -> Result:
     """Merge additional values into the result. Lists, measurements and failure reasons accumulate."""
     merged = dict(result)
-    for name, value in more.items():
+    for name, value in updates.items():
         if name == "failure_reason" and value:
-            known = result.get(name, "")
-            merged[name] = value if known in value else known if value in known else f"{known} {value}"
+            existing = result.get(name, "")
+            merged[name] = value if existing in value else existing if value in existing else f"{existing} {value}"
         elif isinstance(value, list):
             merged[name] = [*result.get(name, []), *value]
         elif name == "measurements":
@@ -59,29 +59,33 @@ def merge(result: Result, more: Mapping[str, Any]) -> Result:
 
 def of_failure(task: Mapping[str, Any]) -> Result:
     """Return the reason for a failure from the result of the failed task, with or without a loop."""
-    failed = [one for one in task.get("results", [task]) if one.get("failed")]
-    texts = dict.fromkeys(str(one[key]) for key in ("msg", "problem", "stderr") for one in failed if one.get(key))
+    failed_items = [item for item in task.get("results", [task]) if item.get("failed")]
+    texts = dict.fromkeys(
+        str(item[key]) for key in ("msg", "problem", "stderr") for item in failed_items if item.get(key)
+    )
     return {"failure_reason": " ".join(texts) or "The part failed without an error message."}
 
 
-def of_fault(task: Mapping[str, Any], known: Optional[Mapping[str, Any]]) -> Result:
+def of_fault(task: Mapping[str, Any], recorded_fault: Optional[Mapping[str, Any]]) -> Result:
     """Return the fault and any rollback problems.
 
     Args:
         task: result of the drill_fault module, with its ``host`` and the requested ``state``.
-        known: the fault as it was recorded before.
+        recorded_fault: the fault as it was recorded before.
     """
     if "fault" not in task:
         return {"failure_reason": task.get("msg") or "Cannot roll back the fault: its host is unreachable."}
-    fault = known
+    fault = recorded_fault
     if task["fault"]:
         fault = {**task["fault"], "description": f"{task['fault']['description']} on {task['host']}"}
     if not fault or task["state"] == "injected":
         return {"fault": fault}
     if fault["rolled_back_at"]:
         return {"fault": fault, "failure_reason": _EARLY_ROLLBACK.get(fault["rolled_back_by"])}
-    lost = "The host has lost the state of the fault, for example after a reboot. Check that this fault is rolled back"
-    return {"fault": fault, "failure_reason": f"{lost}: {fault['description']}."}
+    lost_message = (
+        "The host has lost the state of the fault, for example after a reboot. Check that this fault is rolled back"
+    )
+    return {"fault": fault, "failure_reason": f"{lost_message}: {fault['description']}."}
 
 
 def outcome(part: Mapping[str, Any], result: Result, stop_on_failure: bool) -> dict[str, str]:

@@ -35,7 +35,7 @@ RETIRED_DAYS = 200
 """Days without a drill or rehearsal after which a part is considered retired and its metric is dropped."""
 
 # Text that differs in each drill: log markers, recovery folders and recovery records.
-_VARIABLE = re.compile(r"\bmarker-[0-9a-f-]{8,}|\brecovery-\d{8}T[\w.-]+")
+_VARIABLE_TEXT = re.compile(r"\bmarker-[0-9a-f-]{8,}|\brecovery-\d{8}T[\w.-]+")
 
 Json = dict[str, Any]
 
@@ -73,9 +73,11 @@ class Drill:
             except OSError as error:
                 raise FileError(f"Cannot create {self.folder}: {explain(error)}. Use another folder.") from error
             playbook_lock.acquire(self.folder, playbook_lock.current_holder(), LOCK)
-            killed = self._journal()
-            if killed is not None:
-                killed_record = self._write(killed, ABORTED, "The drill was killed, or its controller was lost.", now)
+            killed_drill = self._journal()
+            if killed_drill is not None:
+                killed_record = self._write(
+                    killed_drill, ABORTED, "The drill was killed, or its controller was lost.", now
+                )
         records = chain.read(self.folder)
         problems = chain.problems(records)
         if problems:
@@ -83,7 +85,7 @@ class Drill:
                 f"Cannot start a drill: the records in {self.folder} were tampered with. {' '.join(problems)} Keep the "
                 "folder as evidence, find the cause, and use an empty folder for new drills."
             )
-        findings = _open_findings(records, closed, now)
+        findings = _carry_over_findings(records, closed, now)
         if records and f"drill-{now.astimezone(timezone.utc):%Y%m%dT%H%M%SZ}.json" <= records[-1][0]:
             raise DrillError(
                 f"Cannot start a drill: this machine's clock reads {stamp(now)}, but the newest record, "
@@ -149,7 +151,7 @@ class Drill:
             DrillError: the part was not started.
         """
         drill = self._drill()
-        part = next((one for one in drill["parts"] if one["name"] == name and one["finished_at"] is None), None)
+        part = next((entry for entry in drill["parts"] if entry["name"] == name and entry["finished_at"] is None), None)
         if part is None and not self.writes:
             return {"changed": True, "drill": drill}
         if part is None:
@@ -166,7 +168,7 @@ class Drill:
             evidence=list(result.get("evidence") or []),
             deviations=list(result.get("deviations") or []),
         )
-        failure = _failure(part, result, drill["mode"])
+        failure = _get_failure_reason(part, result, drill["mode"])
         part["verdict"] = SKIPPED if result.get("skip_reason") else FAILED if failure else PASSED
         if result.get("skip_reason"):
             part["deviations"].append(f"Skipped: {result['skip_reason']}")
@@ -233,7 +235,7 @@ class Drill:
             write_json(self.folder / JOURNAL, drill)
 
 
-def _failure(part: Mapping[str, Any], result: Mapping[str, Any], mode: str) -> Optional[str]:
+def _get_failure_reason(part: Mapping[str, Any], result: Mapping[str, Any], mode: str) -> Optional[str]:
     if result.get("failure_reason"):
         return str(result["failure_reason"])
     if result.get("skip_reason") or mode == "rehearsal":
@@ -248,12 +250,19 @@ def _failure(part: Mapping[str, Any], result: Mapping[str, Any], mode: str) -> O
 
 
 def _add_finding(drill: Json, part: str, text: str, owner: str, due: str) -> None:
-    known = next((one for one in drill["findings"] if one["part"] == part and _same(one["text"], text)), None)
-    if known is not None:
+    existing = next(
+        (
+            finding
+            for finding in drill["findings"]
+            if finding["part"] == part and _is_same_finding(finding["text"], text)
+        ),
+        None,
+    )
+    if existing is not None:
         # The problem has recurred, so reopen the finding.
-        known.update(status="open", closed=None, text=text)
+        existing.update(status="open", closed=None, text=text)
         return
-    number = 1 + sum(one["first_seen_in"] == drill["id"] for one in drill["findings"])
+    number = 1 + sum(finding["first_seen_in"] == drill["id"] for finding in drill["findings"])
     drill["findings"].append(
         {
             "id": f"F-{drill['id']}-{number}",
@@ -268,35 +277,38 @@ def _add_finding(drill: Json, part: str, text: str, owner: str, due: str) -> Non
     )
 
 
-def _same(one: str, other: str) -> bool:
-    return _VARIABLE.sub("#", one) == _VARIABLE.sub("#", other)
+def _is_same_finding(first: str, second: str) -> bool:
+    return _VARIABLE_TEXT.sub("#", first) == _VARIABLE_TEXT.sub("#", second)
 
 
-def _open_findings(
+def _carry_over_findings(
     records: Sequence[tuple[str, Mapping[str, Any]]], closed: Sequence[Mapping[str, Any]], now: datetime
 ) -> list[Json]:
     """Return the open findings of the newest record. Findings listed in `closed` are marked as closed."""
-    newest = records[-1][1]["findings"] if records else []
-    findings = [dict(one) for one in newest if one["status"] == "open"]
-    by_id = {one["id"]: one for one in findings}
-    earlier = [one for _name, record in records for one in record["findings"]]
-    for closing in closed:
-        finding = by_id.get(closing["id"])
-        entry = (closing["by"], closing["text"])
-        if any(closing["id"] == one["id"] and one["closed"] and _entry(one["closed"]) == entry for one in earlier):
+    latest_findings = records[-1][1]["findings"] if records else []
+    findings = [dict(item) for item in latest_findings if item["status"] == "open"]
+    by_id = {item["id"]: item for item in findings}
+    past_findings = [item for _name, record in records for item in record["findings"]]
+    for closure in closed:
+        finding = by_id.get(closure["id"])
+        entry = (closure["by"], closure["text"])
+        if any(
+            closure["id"] == item["id"] and item["closed"] and _get_closure_key(item["closed"]) == entry
+            for item in past_findings
+        ):
             # An earlier drill already used this entry, but it is still in the operator's variables. If the finding was
             # reopened since, only a new entry closes it.
             continue
         if finding is None:
-            if any(closing["id"] == one["id"] for one in earlier):
+            if any(closure["id"] == item["id"] for item in past_findings):
                 continue
-            known = ", ".join(by_id) or "none"
-            raise DrillError(f"Cannot close the finding {closing['id']}: it does not exist. Open findings: {known}.")
-        finding.update(status="closed", closed={"by": closing["by"], "text": closing["text"], "at": stamp(now)})
+            open_ids = ", ".join(by_id) or "none"
+            raise DrillError(f"Cannot close the finding {closure['id']}: it does not exist. Open findings: {open_ids}.")
+        finding.update(status="closed", closed={"by": closure["by"], "text": closure["text"], "at": stamp(now)})
     return findings
 
 
-def _entry(closed: Mapping[str, Any]) -> tuple[str, str]:
+def _get_closure_key(closed: Mapping[str, Any]) -> tuple[str, str]:
     return closed["by"], closed["text"]
 
 
@@ -306,14 +318,19 @@ def metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
     Only a drill sets the time at which a part last passed. A rehearsal does not, but its parts get a metric, too.
     """
     by_time = [(seconds(record["finished_at"]), record) for _name, record in records]
-    drills = [(at, record) for at, record in by_time if record["mode"] == "drill"]
-    newest = max((at for at, _record in by_time), default=0.0)
-    parts = {name for at, record in by_time if at > newest - RETIRED_DAYS * 86400 for name in record["scope"]}
-    passed = dict.fromkeys(sorted(parts), 0.0)
-    for at, record in drills:
+    drills = [(finished_at, record) for finished_at, record in by_time if record["mode"] == "drill"]
+    newest = max((finished_at for finished_at, _record in by_time), default=0.0)
+    parts = {
+        name
+        for finished_at, record in by_time
+        if finished_at > newest - RETIRED_DAYS * 86400
+        for name in record["scope"]
+    }
+    last_passed = dict.fromkeys(sorted(parts), 0.0)
+    for finished_at, record in drills:
         for part in record["parts"]:
-            if part["verdict"] == PASSED and part["name"] in passed:
-                passed[part["name"]] = max(passed[part["name"]], at)
+            if part["verdict"] == PASSED and part["name"] in last_passed:
+                last_passed[part["name"]] = max(last_passed[part["name"]], finished_at)
     findings = [finding for finding in (drills[-1][1]["findings"] if drills else []) if finding["status"] == "open"]
     return textfile.gauges(
         "custodes_drill_",
@@ -321,12 +338,12 @@ def metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
             (
                 "last_passed_timestamp_seconds",
                 "End of the last drill in which the part passed.",
-                [({"part": name}, at) for name, at in passed.items()] or [({}, 0)],
+                [({"part": name}, finished_at) for name, finished_at in last_passed.items()] or [({}, 0)],
             ),
             (
                 "last_run_timestamp_seconds",
                 "End of the last drill.",
-                [({}, max((at for at, _record in drills), default=0))],
+                [({}, max((finished_at for finished_at, _record in drills), default=0))],
             ),
             ("open_findings", "Number of open findings of the last drill.", [({}, len(findings))]),
         ],

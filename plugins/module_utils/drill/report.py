@@ -48,13 +48,13 @@ def html(records: Records, problems: Sequence[str], today: str) -> str:
         drills=drills,
         newest=records[-1][1] if records else None,
         newest_name=records[-1][0] if records else None,
-        open_findings=_open(drill),
+        open_findings=_get_open_findings(drill),
         problems=problems,
         rehearsals=[record for _name, record in records if record["mode"] != "drill"],
         timeline=drawing(timeline(drill)) if drill else None,
         today=today,
         took=seconds(drill["finished_at"]) - seconds(drill["started_at"]) if drill else None,
-        trends=[(title, drawing(chart)) for title, chart in _trends(drills)],
+        trends=[(title, drawing(chart)) for title, chart in _draw_trends(drills)],
     )
 
 
@@ -64,14 +64,14 @@ def timeline(record: Record) -> str:
     bars = []
     for part in record["parts"]:
         begin, end = seconds(part["started_at"]) - started, seconds(part["finished_at"]) - started
-        label = _part(part["name"])
+        label = _get_part_label(part["name"])
         tip = f"{label}: {duration(end - begin)}, {part['verdict']}"
-        bars.append(Bar(label, begin, end, part["verdict"], tip, _in_force(part, started)))
-    whole = seconds(record["finished_at"]) - started
-    return charts.timeline(bars, whole, f"Timeline of {len(bars)} parts over {duration(whole)}")
+        bars.append(Bar(label, begin, end, part["verdict"], tip, _get_fault_span(part, started)))
+    total_seconds = seconds(record["finished_at"]) - started
+    return charts.timeline(bars, total_seconds, f"Timeline of {len(bars)} parts over {duration(total_seconds)}")
 
 
-def _in_force(part: Record, started: float) -> Optional[tuple[float, float, str]]:
+def _get_fault_span(part: Record, started: float) -> Optional[tuple[float, float, str]]:
     fault = part.get("fault")
     if not fault or not fault.get("injected_at"):
         return None
@@ -83,9 +83,9 @@ def markdown(records: Records, problems: Sequence[str], today: str) -> str:
     """Return the report as Markdown, without the charts. Takes the same arguments as `html`."""
     drills = [record for _name, record in records if record["mode"] == "drill"]
     lines = ["# Disaster recovery drills", ""]
-    lines += [f"**The records were tampered with.** {_plain(problem)}" for problem in problems]
+    lines += [f"**The records were tampered with.** {_escape_markdown(problem)}" for problem in problems]
     if drills:
-        lines += _newest(drills[-1], today)
+        lines += _render_newest_drill(drills[-1], today)
     lines += [
         "## All drills and rehearsals",
         "",
@@ -93,40 +93,45 @@ def markdown(records: Records, problems: Sequence[str], today: str) -> str:
         "| --- | --- | --- | --- | --- |",
     ]
     lines += [
-        f"| {_when(one)} | {one['mode']} | {one['outcome']} | {one['verdict']} | {_plain(_not_passed(one))} |"
-        for _name, one in reversed(records)
+        f"| {_format_start_time(entry)} | {entry['mode']} | {entry['outcome']} | {entry['verdict']} | "
+        f"{_escape_markdown(_format_unpassed_parts(entry))} |"
+        for _name, entry in reversed(records)
     ]
     if records:
         lines += ["", f"Newest hash: `{records[-1][1].get('sha256')}`"]
     return "\n".join(lines) + "\n"
 
 
-def _newest(drill: Record, today: str) -> list[str]:
+def _render_newest_drill(drill: Record, today: str) -> list[str]:
     lines = [
-        f"{_when(drill)} by {_plain(drill['operator'])}: **{drill['outcome']}, {drill['verdict']}**. "
-        f"{_plain(drill['abort_reason'] or '')}".strip(),
+        f"{_format_start_time(drill)} by {_escape_markdown(drill['operator'])}: **{drill['outcome']}, "
+        f"{drill['verdict']}**. "
+        f"{_escape_markdown(drill['abort_reason'] or '')}".strip(),
         "",
         "| part | measured | objective | verdict |",
         "| --- | ---: | ---: | --- |",
     ]
     for part in drill["parts"]:
         unit = part["objective"]["unit"]
-        measured, maximum = _value(part["measured"], unit), _value(part["objective"]["maximum"], unit)
-        lines.append(f"| {_plain(part['title'])} | {measured} | {maximum} | {part['verdict']} |")
+        measured, maximum = _format_value(part["measured"], unit), _format_value(part["objective"]["maximum"], unit)
+        lines.append(f"| {_escape_markdown(part['title'])} | {measured} | {maximum} | {part['verdict']} |")
     lines += ["", "## Open findings", ""]
-    for one in _open(drill):
-        due = f"due {one['due']}{', OVERDUE' if one['due'] < today else ''}"
-        lines.append(f"- {one['id']} ({one['part']}): {_plain(one['text'])} {_plain(one['owner'])}, {due}")
-    return [*lines, *([] if _open(drill) else ["None."]), ""]
+    for finding in _get_open_findings(drill):
+        due = f"due {finding['due']}{', OVERDUE' if finding['due'] < today else ''}"
+        lines.append(
+            f"- {finding['id']} ({finding['part']}): {_escape_markdown(finding['text'])} "
+            f"{_escape_markdown(finding['owner'])}, {due}"
+        )
+    return [*lines, *([] if _get_open_findings(drill) else ["None."]), ""]
 
 
-def _trends(drills: Sequence[Record]) -> list[tuple[str, str]]:
+def _draw_trends(drills: Sequence[Record]) -> list[tuple[str, str]]:
     trends = []
     for name, title in TRENDS.items():
         parts = [
-            (drill["started_at"][:10], one) for drill in drills for one in drill["parts"] if one["name"] == "vault"
+            (drill["started_at"][:10], part) for drill in drills for part in drill["parts"] if part["name"] == "vault"
         ]
-        points = [(day, one["measurements"].get(name), one["verdict"] == "passed") for day, one in parts]
+        points = [(day, part["measurements"].get(name), part["verdict"] == "passed") for day, part in parts]
         # A drill has no objective for the age of the snapshot.
         objective = parts[-1][1]["objective"]["maximum"] if parts and name == "rto_seconds" else None
         if any(value is not None for _day, value, _passed in points):
@@ -134,30 +139,30 @@ def _trends(drills: Sequence[Record]) -> list[tuple[str, str]]:
     return trends
 
 
-def _open(drill: Optional[Record]) -> list[Record]:
-    return [one for one in drill["findings"] if one["status"] == "open"] if drill else []
+def _get_open_findings(drill: Optional[Record]) -> list[Record]:
+    return [finding for finding in drill["findings"] if finding["status"] == "open"] if drill else []
 
 
-def _part(name: str) -> str:
+def _get_part_label(name: str) -> str:
     return PARTS.get(name, name)
 
 
-def _when(record: Record) -> str:
+def _format_start_time(record: Record) -> str:
     return str(record["started_at"])[:16].replace("T", " ") + " UTC"
 
 
-def _value(value: Optional[float], unit: str) -> str:
+def _format_value(value: Optional[float], unit: str) -> str:
     if value is None:
         return "-"
     return duration(value) if unit == "s" else f"{value:g} {unit}"
 
 
-def _not_passed(record: Record) -> str:
-    names = [f"{one['name']} ({one['verdict']})" for one in record["parts"] if one["verdict"] != "passed"]
+def _format_unpassed_parts(record: Record) -> str:
+    names = [f"{part['name']} ({part['verdict']})" for part in record["parts"] if part["verdict"] != "passed"]
     return ", ".join(names) or "none"
 
 
-def _evidence(part: Record) -> list[str]:
+def _list_evidence(part: Record) -> list[str]:
     lines = [*part["evidence"], *(f"Deviation: {text}" for text in part["deviations"])]
     fault, measured = part["fault"], sorted(part["measurements"].items())
     if fault:
@@ -171,20 +176,20 @@ def _evidence(part: Record) -> list[str]:
     return lines + [f"{name}: {value if isinstance(value, str) else round(value, 1)}" for name, value in measured]
 
 
-def _plain(text: str) -> str:
+def _escape_markdown(text: str) -> str:
     """Return the text on one line, with Markdown and HTML special characters escaped."""
-    flat = " ".join(str(text).split())
-    for sign in "\\`*_[]<>|#":
-        flat = flat.replace(sign, f"\\{sign}")
-    return flat
+    line = " ".join(str(text).split())
+    for char in "\\`*_[]<>|#":
+        line = line.replace(char, f"\\{char}")
+    return line
 
 
 PAGE = Page(
     Path(__file__).with_name("report.html.j2"),
     duration=duration,
-    evidence=_evidence,
-    not_passed=_not_passed,
-    part=_part,
-    value=_value,
-    when=_when,
+    evidence=_list_evidence,
+    not_passed=_format_unpassed_parts,
+    part=_get_part_label,
+    value=_format_value,
+    when=_format_start_time,
 )

@@ -25,7 +25,7 @@ def vault(record: Mapping[str, Any], file: str, tries: int) -> Result:
         tries: number of failed attempts to connect from the DR cluster to production.
     """
     snapshot, canaries = record["snapshot"], record["secrets"]
-    readable = sum(bool(one["readable"]) for one in canaries)
+    readable = sum(bool(canary["readable"]) for canary in canaries)
     measured = {name: record[name] for name in ("rto_seconds", "rpo_seconds") if record[name] is not None}
     return {
         "measured": record["rto_seconds"],
@@ -37,8 +37,8 @@ def vault(record: Mapping[str, Any], file: str, tries: int) -> Result:
             f"recovery record {os.path.basename(file)}",
         ],
         "findings": [
-            f"Snapshot {os.path.basename(one['path'])} cannot be used: {one['problem']}"
-            for one in record["rejected_snapshots"]
+            f"Snapshot {os.path.basename(rejection['path'])} cannot be used: {rejection['problem']}"
+            for rejection in record["rejected_snapshots"]
         ],
     }
 
@@ -51,7 +51,7 @@ def logs(markers: Sequence[Mapping[str, Any]], found: Sequence[Mapping[str, Any]
         found: the search results for these lines, in the same order.
         backend: name of the log backend that was searched.
     """
-    ages = [one["backends"][backend]["age"] for one in found]
+    ages = [result["backends"][backend]["age"] for result in found]
     return {
         "measured": max(ages),
         "evidence": [
@@ -73,13 +73,13 @@ def certificates(
         failed_renewal: result of the renewal command while the CA was unavailable.
         seconds: time from CA recovery until the new certificate is served.
     """
-    new = {one["serial"] for one in after} - {one["serial"] for one in before}
+    new_serials = {certificate["serial"] for certificate in after} - {certificate["serial"] for certificate in before}
     return {
         "measured": round(seconds, 3),
         "evidence": [
             f"{len(before)} endpoints valid while the CA was unavailable",
             f"renewal without the CA failed with status {failed_renewal['rc']}",
-            f"new serial {', '.join(sorted(new))}",
+            f"new serial {', '.join(sorted(new_serials))}",
         ],
     }
 

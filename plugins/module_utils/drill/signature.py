@@ -30,12 +30,12 @@ Run = Callable[[Sequence[str], bytes], tuple[int, str, str]]
 def run_command(argv: Sequence[str], stdin: bytes) -> tuple[int, str, str]:
     """Run a command without a terminal, so that it does not prompt for a passphrase."""
     try:
-        finished = subprocess.run(
+        process = subprocess.run(
             list(argv), input=stdin, capture_output=True, check=False, start_new_session=True, timeout=60
         )
     except (OSError, subprocess.TimeoutExpired) as error:
         return 127, "", explain(error) if isinstance(error, OSError) else "timeout after 60 s"
-    return finished.returncode, finished.stdout.decode(errors="replace"), finished.stderr.decode(errors="replace")
+    return process.returncode, process.stdout.decode(errors="replace"), process.stderr.decode(errors="replace")
 
 
 class Ssh:
@@ -57,10 +57,10 @@ class Ssh:
     def sign(self, digest: str) -> str:
         """Return the signature of a digest. Raises DrillError."""
         argv = ["ssh-keygen", "-Y", "sign", "-f", self.key, "-n", NAMESPACE]
-        status, output, problem = self._run(argv, digest.encode())
+        status, output, stderr = self._run(argv, digest.encode())
         if status != 0 or "SIGNATURE" not in output:
             raise DrillError(
-                f"ssh-keygen cannot sign with {self.key}: {' '.join(problem.split())[:300]}. If the key has a "
+                f"ssh-keygen cannot sign with {self.key}: {' '.join(stderr.split())[:300]}. If the key has a "
                 "passphrase, add the key to ssh-agent."
             )
         return output
@@ -75,9 +75,9 @@ class Ssh:
             file.write(signature)
             file.flush()
             argv = ["ssh-keygen", "-Y", "verify", "-f", self._signers, "-I", self.key, "-n", NAMESPACE, "-s", file.name]
-            status, _output, problem = self._run(argv, digest.encode())
+            status, _output, stderr = self._run(argv, digest.encode())
         if status == 127:
-            raise DrillError(f"Cannot run ssh-keygen: {problem.strip()}.")
+            raise DrillError(f"Cannot run ssh-keygen: {stderr.strip()}.")
         return status == 0
 
 
@@ -99,7 +99,7 @@ class Transit:
 
     def sign(self, digest: str) -> str:
         """Return the signature of a digest. Raises VaultError, DrillError."""
-        data = self._call("sign", {"input": _input(digest)})
+        data = self._call("sign", {"input": _encode_input(digest)})
         signature = data.get("signature")
         if not isinstance(signature, str) or not signature.startswith("vault:"):
             raise DrillError(
@@ -109,7 +109,7 @@ class Transit:
 
     def verify(self, digest: str, signature: str) -> bool:
         """Return whether any version of the key signed the digest. Raises VaultError, DrillError."""
-        return self._call("verify", {"input": _input(digest), "signature": signature}).get("valid") is True
+        return self._call("verify", {"input": _encode_input(digest), "signature": signature}).get("valid") is True
 
     def _call(self, verb: str, body: Mapping[str, Any]) -> Mapping[str, Any]:
         response = self._request("POST", f"{self._mount}/{verb}/{self.key}", json=body)
@@ -121,7 +121,7 @@ class Transit:
         return data
 
 
-def _input(digest: str) -> str:
+def _encode_input(digest: str) -> str:
     return base64.b64encode(digest.encode()).decode()
 
 

@@ -40,20 +40,22 @@ def refuse_when_reachable(
             raise EscrowError(f"'{target}' in must_not_reach is not HOST:PORT. Nothing was started. Correct it.")
         addresses.append((match.group(1), int(match.group(2))))
 
-    found = [target for target, reachable in zip(targets, accepting(addresses, timeout, connect)) if reachable]
-    if found:
+    reachable_targets = [
+        target for target, reachable in zip(targets, accepting(addresses, timeout, connect)) if reachable
+    ]
+    if reachable_targets:
         raise EscrowError(
-            f"This host can reach {', '.join(found)}: a restored copy of Vault would revoke leases there that are in "
-            "use. Nothing was started. Isolate this host, so that it reaches only the KMS and the stores, or use "
-            "another host."
+            f"This host can reach {', '.join(reachable_targets)}: a restored copy of Vault would revoke leases there "
+            "that are in use. Nothing was started. Isolate this host, so that it reaches only the KMS and the stores, "
+            "or use another host."
         )
 
 
 def not_checked(targets: Sequence[str], key_counts: dict[str, int]) -> str:
     """Return a warning about the systems whose isolation was not checked."""
     leases = sum(number for prefix, number in key_counts.items() if prefix.startswith("sys/expire"))
-    checked = f"The snapshot has {leases} leases, and only the isolation from {', '.join(targets)} was checked"
+    summary = f"The snapshot has {leases} leases, and only the isolation from {', '.join(targets)} was checked"
     return (
-        f"{checked if targets else 'must_not_reach is empty, so no isolation was checked'}. This host may reach other "
+        f"{summary if targets else 'must_not_reach is empty, so no isolation was checked'}. This host may reach other "
         "systems whose leases a restored copy revokes. They cannot be listed, because the snapshot is encrypted."
     )

@@ -97,12 +97,12 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
         )
     isolation.refuse_when_reachable(request.must_not_reach, 3.0)
     result: dict[str, Any] = {"not_checked": isolation.not_checked(request.must_not_reach, source["key_counts"])}
-    kept = {store.label: _existing(store, source["sha256"]) for store in request.stores}
-    missing = [store for store in request.stores if kept[store.label] is None]
-    result["stores"] = list(kept)
+    existing_manifests = {store.label: _find_existing(store, source["sha256"]) for store in request.stores}
+    missing = [store for store in request.stores if existing_manifests[store.label] is None]
+    result["stores"] = list(existing_manifests)
     verified: set[str] = set()
     for store in request.stores:
-        manifest = kept[store.label]
+        manifest = existing_manifests[store.label]
         if manifest is not None:
             result.update(name=manifest["name"], manifest=manifest)
             if not check_mode and manifest["sha256"] not in verified:
@@ -167,7 +167,7 @@ def _verify_existing(
 def _store(escrow_file: Path, store: Store, manifest: Mapping[str, Any]) -> None:
     """Write the escrow snapshot to the store, read it back, and only then write its manifest."""
     name = str(manifest["name"])
-    if any(one.name == name and not one.has_manifest for one in store.listing()):
+    if any(entry.name == name and not entry.has_manifest for entry in store.listing()):
         # A killed run left this unverified file behind.
         store.delete(name)
     with escrow_file.open("rb") as file, store.writer(name) as writer:
@@ -177,11 +177,11 @@ def _store(escrow_file: Path, store: Store, manifest: Mapping[str, Any]) -> None
     store.write_manifest(name, manifest)
 
 
-def _existing(store: Store, sha256: str) -> Optional[dict[str, Any]]:
+def _find_existing(store: Store, sha256: str) -> Optional[dict[str, Any]]:
     """Return the manifest of an intact escrow snapshot of the source with this SHA-256, or None if there is none."""
 
-    def escrow_manifest(one: Stored) -> Optional[dict[str, Any]]:
-        manifest = store.read_manifest(one.name) if one.has_manifest else None
+    def escrow_manifest(entry: Stored) -> Optional[dict[str, Any]]:
+        manifest = store.read_manifest(entry.name) if entry.has_manifest else None
         return manifest if ((manifest or {}).get("escrow_of") or {}).get("sha256") == sha256 else None
 
     for manifest in filter(None, map(escrow_manifest, store.listing())):

@@ -48,16 +48,16 @@ def scratch_folder(parent: Path) -> Iterator[Path]:
         FileError: The folder cannot be created or removed.
     """
     try:
-        with open_folder(parent) as here:
-            for name in here.names():
+        with open_folder(parent) as parent_folder:
+            for name in parent_folder.names():
                 if name.startswith(PREFIX):
-                    _remove_unless_in_use(here, name)
+                    _remove_unless_in_use(parent_folder, name)
         folder = Path(tempfile.mkdtemp(prefix=PREFIX, dir=parent))
         lock = os.open(folder / "lock", os.O_RDWR | os.O_CREAT, 0o600)
     except OSError as error:
         raise FileError(f"Cannot create a work folder in {parent}: {explain(error)}. Set another folder.") from error
     exit_signals = (signal.SIGTERM, signal.SIGHUP)
-    before = {number: signal.signal(number, _exit_on_signal) for number in exit_signals}
+    previous_handlers = {number: signal.signal(number, _exit_on_signal) for number in exit_signals}
     try:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield folder
@@ -72,7 +72,7 @@ def scratch_folder(parent: Path) -> Iterator[Path]:
             ) from error
         finally:
             os.close(lock)
-            for number, handler in before.items():
+            for number, handler in previous_handlers.items():
                 signal.signal(number, handler)
 
 
@@ -82,9 +82,9 @@ def _exit_on_signal(number: int, _frame: Optional[FrameType]) -> None:
 
 def _remove_unless_in_use(parent: Folder, name: str) -> None:
     """Remove the folder of a killed run. It may also belong to another user, who controls its content."""
-    with contextlib.suppress(OSError), parent.below(name) as left:
-        if left.status.st_uid == os.geteuid():
-            with left.read("lock") as lock:
+    with contextlib.suppress(OSError), parent.below(name) as leftover:
+        if leftover.status.st_uid == os.geteuid():
+            with leftover.read("lock") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 parent.remove(name)
 
@@ -117,7 +117,7 @@ class ScratchNode:
         certificate, key = loopback_certificate(datetime.now(timezone.utc))
         self._write("ca.pem", certificate)
         self._write("key.pem", key)
-        self._ports = _free_ports(2)
+        self._ports = _find_free_ports(2)
 
     def __enter__(self) -> ScratchNode:
         return self
@@ -180,8 +180,8 @@ class ScratchNode:
                 if not ended and condition():
                     return
             if ended or self._monotonic() >= deadline:
-                why = "exited" if ended else f"did not {what} within {self.timeout:g} s"
-                raise EscrowError(f"The ephemeral Vault node {why}. Its log ends with: {self.log_tail()}")
+                reason = "exited" if ended else f"did not {what} within {self.timeout:g} s"
+                raise EscrowError(f"The ephemeral Vault node {reason}. Its log ends with: {self.log_tail()}")
             self._sleep(0.1)
 
     def stop(self) -> None:
@@ -203,8 +203,10 @@ class ScratchNode:
     def log_tail(self) -> str:
         """Return the last warnings and errors of Vault's log. Vault writes no secrets there."""
         lines = self._log.read_text(errors="replace").splitlines() if self._log.exists() else []
-        bad = [line for line in lines if "[ERROR]" in line or "[WARN]" in line or line.lower().startswith("error")]
-        return " / ".join((bad or lines)[-4:]) or "(nothing)"
+        problem_lines = [
+            line for line in lines if "[ERROR]" in line or "[WARN]" in line or line.lower().startswith("error")
+        ]
+        return " / ".join((problem_lines or lines)[-4:]) or "(nothing)"
 
     def _write(self, name: str, content: bytes) -> None:
         with os.fdopen(os.open(self.folder / name, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
@@ -235,9 +237,9 @@ class ScratchNode:
         }
 
 
-def _free_ports(number: int) -> list[int]:
+def _find_free_ports(count: int) -> list[int]:
     with contextlib.ExitStack() as stack:
-        probes = [stack.enter_context(socket.socket()) for _unused in range(number)]
+        probes = [stack.enter_context(socket.socket()) for _unused in range(count)]
         for probe in probes:
             probe.bind((LOOPBACK, 0))
         return [probe.getsockname()[1] for probe in probes]

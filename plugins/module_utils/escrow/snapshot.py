@@ -43,13 +43,13 @@ class Steps:
     @contextmanager
     def step(self, name: str) -> Iterator[None]:
         """Measure a step. Prefix the message of an EscrowError with the name of the step."""
-        began = self.monotonic()
+        start_time = self.monotonic()
         try:
             yield
         except EscrowError as error:
             error.args = (f"{name}: {error}",)
             raise
-        self.done.append({"name": name, "seconds": round(self.monotonic() - began, 1)})
+        self.done.append({"name": name, "seconds": round(self.monotonic() - start_time, 1)})
 
 
 def migrate(
@@ -90,12 +90,12 @@ def migrate(
             )
     with steps.step("Take the escrow snapshot"):
         client = node.client(generate_root(node.client(), shares))
-        client = node.client(_short_lived(client))
-        taken = take(client, dest, wait)
-    return taken.info, taken.manifest
+        client = node.client(_create_short_lived_token(client))
+        snapshot = take(client, dest, wait)
+    return snapshot.info, snapshot.manifest
 
 
-def _short_lived(root: VaultClient) -> str:
+def _create_short_lived_token(root: VaultClient) -> str:
     """Return a root token that expires (even in copies of the snapshot), and revoke the current root token."""
     response = root.request("POST", "auth/token/create-orphan", json={"policies": ["root"], "ttl": TOKEN_TTL})
     operator.revoke(root)

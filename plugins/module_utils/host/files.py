@@ -26,7 +26,7 @@ Name = Union[str, "os.PathLike[str]"]
 RESERVED = 64 * 1024
 """Bytes to reserve for a key file. Five shares encrypted with 4096-bit PGP keys use a fifth of this space."""
 
-LONGEST_JSON = 64 * 1024 * 1024
+MAX_JSON_BYTES = 64 * 1024 * 1024
 """Maximum size of a JSON file in bytes."""
 
 
@@ -55,9 +55,9 @@ def new_file(dest: Name, *, sync: bool = True) -> Iterator[IO[bytes]]:
     # Avoid tempfile: importing it would account for a tenth of a host scan's run time.
     partial = os.path.join(folder, f"{prefix}{os.urandom(8).hex()}{suffix}")
     try:
-        for left in os.listdir(folder):
-            if left.startswith(prefix) and left.endswith(suffix):
-                remove_unless_in_use(os.path.join(folder, left))
+        for entry in os.listdir(folder):
+            if entry.startswith(prefix) and entry.endswith(suffix):
+                remove_unless_in_use(os.path.join(folder, entry))
         handle = os.open(partial, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
     except OSError as error:
         raise FileError(
@@ -85,11 +85,11 @@ def new_file(dest: Name, *, sync: bool = True) -> Iterator[IO[bytes]]:
             os.unlink(partial)
 
 
-def remove_unless_in_use(left: Name) -> bool:
+def remove_unless_in_use(path: Name) -> bool:
     """Delete a partial file if no process is still writing to it. Return whether it was deleted."""
-    with suppress(OSError), open(left, "rb", opener=_open_nonblocking) as file:
+    with suppress(OSError), open(path, "rb", opener=_open_nonblocking) as file:
         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        os.unlink(left)
+        os.unlink(path)
         return True
     return False
 
@@ -117,12 +117,12 @@ def write_json(dest: Name, value: Mapping[str, Any]) -> None:
 def check_unused(dest: Path) -> None:
     """Raise FileError if the file is not empty or cannot be read."""
     try:
-        used = dest.exists() and dest.read_bytes().strip()
+        has_content = dest.exists() and dest.read_bytes().strip()
     except OSError as error:
         raise FileError(
             f"Cannot write {dest}: {explain(error)}. Choose a folder that this user can write to."
         ) from error
-    if used:
+    if has_content:
         raise _exists_error(dest)
 
 
@@ -183,7 +183,7 @@ def _open_for_keys(dest: Path) -> int:
         return os.open(dest, flags | os.O_CREAT | os.O_EXCL, 0o600)
     # In a folder that other users can write to, an attacker could prepare a file or a link, and would then receive the
     # keys.
-    refused = FileError(
+    refusal = FileError(
         f"Cannot write keys to {dest}: it exists, and is not a file that only this user can open. Nothing was "
         "changed. Find out who created it, rename it, and choose a folder that only this user can write to."
     )
@@ -191,41 +191,41 @@ def _open_for_keys(dest: Path) -> int:
         handle = os.open(dest, flags)
     except OSError as error:
         if error.errno in (errno.ELOOP, errno.EACCES, errno.ENXIO, errno.EISDIR):
-            raise refused from error
+            raise refusal from error
         raise
-    found = os.fstat(handle)
-    ours = stat.S_ISREG(found.st_mode) and found.st_uid == os.geteuid() and found.st_nlink == 1
-    if not ours or stat.S_IMODE(found.st_mode) & 0o077:
+    status = os.fstat(handle)
+    is_own_file = stat.S_ISREG(status.st_mode) and status.st_uid == os.geteuid() and status.st_nlink == 1
+    if not is_own_file or stat.S_IMODE(status.st_mode) & 0o077:
         os.close(handle)
-        raise refused
+        raise refusal
     return handle
 
 
-def read_regular(path: Name, longest: int) -> bytes:
-    """Return the content of a regular file of at most `longest` bytes. Never block on a FIFO. Raises OSError."""
+def read_regular(path: Name, max_bytes: int) -> bytes:
+    """Return the content of a regular file of at most `max_bytes` bytes. Never block on a FIFO. Raises OSError."""
     handle = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
     try:
         if not stat.S_ISREG(os.fstat(handle).st_mode):
             raise OSError(0, "it is not a regular file")
         data = b""
-        while len(data) <= longest and (part := os.read(handle, longest + 1 - len(data))):
+        while len(data) <= max_bytes and (part := os.read(handle, max_bytes + 1 - len(data))):
             data += part
     finally:
         os.close(handle)
-    if len(data) > longest:
-        raise OSError(0, f"it is larger than {longest} bytes")
+    if len(data) > max_bytes:
+        raise OSError(0, f"it is larger than {max_bytes} bytes")
     return data
 
 
-def read_json(path: Name, longest: int = LONGEST_JSON) -> dict[str, Any]:
-    """Read a JSON object from a file of at most `longest` bytes.
+def read_json(path: Name, max_bytes: int = MAX_JSON_BYTES) -> dict[str, Any]:
+    """Read a JSON object from a file of at most `max_bytes` bytes.
 
     Raises:
         FileNotFoundError: the file does not exist.
         FileError: the file cannot be read, or is not a JSON object.
     """
     try:
-        data = read_regular(path, longest)
+        data = read_regular(path, max_bytes)
     except FileNotFoundError:
         raise
     except OSError as error:
@@ -233,19 +233,19 @@ def read_json(path: Name, longest: int = LONGEST_JSON) -> dict[str, Any]:
     return parse_json(data, path)
 
 
-def parse_json(data: bytes, where: Name) -> dict[str, Any]:
-    """Parse a JSON object. Raises FileError with `where` as the source in the message."""
+def parse_json(data: bytes, source: Name) -> dict[str, Any]:
+    """Parse a JSON object. Raises FileError with `source` as the source in the message."""
     try:
         value = json.loads(data.decode())
     except ValueError as error:
-        raise damaged(where, str(error)) from error
+        raise damaged(source, str(error)) from error
     except RecursionError:
-        raise damaged(where, "it is nested too deeply") from None
+        raise damaged(source, "it is nested too deeply") from None
     if not isinstance(value, dict):
-        raise damaged(where, "it does not contain a JSON object")
+        raise damaged(source, "it does not contain a JSON object")
     return value
 
 
-def damaged(where: Name, why: str) -> FileError:
+def damaged(source: Name, reason: str) -> FileError:
     """Return the error for invalid content."""
-    return FileError(f"{where} is damaged: {why}. Rename it if it is not needed.")
+    return FileError(f"{source} is damaged: {reason}. Rename it if it is not needed.")

@@ -18,8 +18,8 @@ from typing import IO
 
 from .files import Name
 
-_FOLDER = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
-_MOST_LINKS = 40
+_FOLDER_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
+_MAX_LINKS = 40
 
 
 class Folder:
@@ -47,24 +47,24 @@ class Folder:
         """Open a subfolder. Its owner must be the current user or the owner of this folder."""
         with self._enter(name) as folder:
             if folder.status.st_uid not in (os.geteuid(), self.status.st_uid):
-                raise _foreign(folder)
+                raise _make_owner_error(folder)
             yield folder
 
     @contextmanager
     def create(self, name: str) -> Iterator[Folder]:
         """Create a subfolder that only the current user can open, and open it."""
         os.mkdir(name, 0o700, dir_fd=self.handle)
-        with self.below(name) as made:
-            if made.status.st_uid != os.geteuid():
-                raise _refused(made.path, "was replaced by another folder")
-            yield made
+        with self.below(name) as subfolder:
+            if subfolder.status.st_uid != os.geteuid():
+                raise _make_permission_error(subfolder.path, "was replaced by another folder")
+            yield subfolder
 
     def read(self, name: str) -> IO[bytes]:
         """Open a regular file for reading. Fails for other types, such as a FIFO, without waiting."""
         handle = self.open(name, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
         if not stat.S_ISREG(os.fstat(handle).st_mode):
             os.close(handle)
-            raise _refused(os.path.join(self.path, name), "is not a regular file")
+            raise _make_permission_error(os.path.join(self.path, name), "is not a regular file")
         return os.fdopen(handle, "rb")
 
     def write(self, name: str) -> IO[bytes]:
@@ -89,9 +89,9 @@ class Folder:
             with suppress(FileNotFoundError):
                 os.unlink(partial, dir_fd=self.handle)
 
-    def rename(self, name: str, to: Folder, new: str) -> None:
+    def rename(self, name: str, destination: Folder, new_name: str) -> None:
         """Move an entry to another open folder on the same file system. A link is moved, not followed."""
-        os.rename(name, new, src_dir_fd=self.handle, dst_dir_fd=to.handle)
+        os.rename(name, new_name, src_dir_fd=self.handle, dst_dir_fd=destination.handle)
 
     def remove(self, name: str) -> None:
         """Remove a file, a link or a folder with its content, if it exists. A link is not followed."""
@@ -106,7 +106,7 @@ class Folder:
 
     @contextmanager
     def _enter(self, name: str) -> Iterator[Folder]:
-        folder = Folder(self.open(name, _FOLDER), os.path.join(self.path, name))
+        folder = Folder(self.open(name, _FOLDER_FLAGS), os.path.join(self.path, name))
         try:
             yield folder
         finally:
@@ -119,7 +119,9 @@ class Folder:
         except OSError as error:
             # With O_DIRECTORY, a link is reported as "Not a directory".
             if error.errno in (errno.ELOOP, errno.ENOTDIR) and stat.S_ISLNK(self.mode(name)):
-                raise _refused(os.path.join(self.path, name), "is a link, which is not followed") from error
+                raise _make_permission_error(
+                    os.path.join(self.path, name), "is a link, which is not followed"
+                ) from error
             raise
 
 
@@ -131,28 +133,28 @@ def open_folder(path: Name) -> Iterator[Folder]:
     can replace it. Another user's folder is opened only if its parent is owned by root or the current user. Its
     subfolders must be owned by that other user, root or the current user.
     """
-    here, left, links = Folder(os.open("/", _FOLDER), "/"), _parts(os.path.abspath(path)), 0
+    current, remaining_parts, links = Folder(os.open("/", _FOLDER_FLAGS), "/"), _split_path(os.path.abspath(path)), 0
     try:
-        while left:
-            name = left.pop(0)
-            target = _trusted_link(here, name)
+        while remaining_parts:
+            name = remaining_parts.pop(0)
+            target = _read_trusted_link(current, name)
             if target is not None:
                 links += 1
-                if links > _MOST_LINKS:
+                if links > _MAX_LINKS:
                     raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), os.fspath(path))
-                left = [*_parts(target), *left]
+                remaining_parts = [*_split_path(target), *remaining_parts]
                 if target.startswith("/"):
-                    here = _close_and_switch(here, Folder(os.open("/", _FOLDER), "/"))
+                    current = _close_and_switch(current, Folder(os.open("/", _FOLDER_FLAGS), "/"))
                 continue
-            found = Folder(here.open(name, _FOLDER), os.path.join(here.path, name))
-            owners = {0, os.geteuid(), here.status.st_uid}
-            foreign = found.status.st_uid not in owners and not _is_ours(here)
-            here = _close_and_switch(here, found)
+            child = Folder(current.open(name, _FOLDER_FLAGS), os.path.join(current.path, name))
+            owners = {0, os.geteuid(), current.status.st_uid}
+            foreign = child.status.st_uid not in owners and not _is_trusted(current)
+            current = _close_and_switch(current, child)
             if foreign:
-                raise _foreign(found)
-        yield here
+                raise _make_owner_error(child)
+        yield current
     finally:
-        os.close(here.handle)
+        os.close(current.handle)
 
 
 def like(status: os.stat_result, handle: int) -> None:
@@ -161,7 +163,7 @@ def like(status: os.stat_result, handle: int) -> None:
     os.fchmod(handle, stat.S_IMODE(status.st_mode) & 0o777)
 
 
-def _parts(path: str) -> list[str]:
+def _split_path(path: str) -> list[str]:
     return [part for part in path.split("/") if part not in ("", ".")]
 
 
@@ -170,24 +172,24 @@ def _close_and_switch(old: Folder, new: Folder) -> Folder:
     return new
 
 
-def _is_ours(folder: Folder) -> bool:
+def _is_trusted(folder: Folder) -> bool:
     """Return whether root or the current user owns the folder, and it is not world-writable."""
     return folder.status.st_uid in (0, os.geteuid()) and not folder.status.st_mode & stat.S_IWOTH
 
 
-def _trusted_link(folder: Folder, name: str) -> str | None:
+def _read_trusted_link(folder: Folder, name: str) -> str | None:
     """Return the target of a link that no other user controls, or None for any other entry."""
-    found = os.stat(name, dir_fd=folder.handle, follow_symlinks=False)
+    status = os.stat(name, dir_fd=folder.handle, follow_symlinks=False)
     # In a sticky folder, such as /tmp, no other user can replace the link.
-    kept = _is_ours(folder) or (folder.status.st_uid == 0 and folder.status.st_mode & stat.S_ISVTX)
-    if not stat.S_ISLNK(found.st_mode) or found.st_uid not in (0, os.geteuid()) or not kept:
+    is_protected = _is_trusted(folder) or (folder.status.st_uid == 0 and folder.status.st_mode & stat.S_ISVTX)
+    if not stat.S_ISLNK(status.st_mode) or status.st_uid not in (0, os.geteuid()) or not is_protected:
         return None
     return os.readlink(name, dir_fd=folder.handle)
 
 
-def _foreign(folder: Folder) -> OSError:
-    return _refused(folder.path, f"belongs to another user (ID {folder.status.st_uid})")
+def _make_owner_error(folder: Folder) -> OSError:
+    return _make_permission_error(folder.path, f"belongs to another user (ID {folder.status.st_uid})")
 
 
-def _refused(path: str, why: str) -> OSError:
-    return PermissionError(errno.EPERM, f"{path} {why}")
+def _make_permission_error(path: str, reason: str) -> OSError:
+    return PermissionError(errno.EPERM, f"{path} {reason}")

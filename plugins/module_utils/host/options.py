@@ -13,51 +13,53 @@ from ..errors import ConfigError
 Kind = Union[type, tuple[type, ...]]
 
 
-def read(config: Any, where: str, spec: Mapping[str, tuple[Kind, Any]]) -> dict[str, Any]:
+def read(config: Any, section: str, spec: Mapping[str, tuple[Kind, Any]]) -> dict[str, Any]:
     """Return the options of a section, with defaults for missing ones. Numbers must be positive.
 
     Args:
         config: the section; None means an empty one.
-        where: name of the section for messages, such as "listeners".
+        section: name of the section for messages, such as "listeners".
         spec: type (bool, int, float for any number, str, list, dict) and default of each option. An option with the
             default ``...`` is required. None counts as not set.
 
     Raises ConfigError. Its message includes the option and the expected type.
     """
     if not isinstance(config, (Mapping, type(None))):
-        raise ConfigError(f"The configuration's {where} must be an object, not {_kind(config)}.")
-    given = {name: value for name, value in (config or {}).items() if value is not None}
-    unknown = sorted(set(given) - set(spec))
+        raise ConfigError(f"The configuration's {section} must be an object, not {_describe_type(config)}.")
+    values = {name: value for name, value in (config or {}).items() if value is not None}
+    unknown = sorted(set(values) - set(spec))
     if unknown:
-        raise ConfigError(f"The configuration's {where} has no option {unknown[0]}. Valid options: {', '.join(spec)}.")
+        raise ConfigError(
+            f"The configuration's {section} has no option {unknown[0]}. Valid options: {', '.join(spec)}."
+        )
     result: dict[str, Any] = {}
     for name, (kind, default) in spec.items():
-        if name in given:
-            result[name] = _checked(given[name], f"{where}.{name}", kind)
+        if name in values:
+            result[name] = _check_value(values[name], f"{section}.{name}", kind)
         elif default is ...:
-            raise ConfigError(f"The configuration's {where} is missing {name}.")
+            raise ConfigError(f"The configuration's {section} is missing {name}.")
         else:
             result[name] = default
     return result
 
 
-def _checked(value: Any, name: str, kind: Kind) -> Any:
+def _check_value(value: Any, name: str, kind: Kind) -> Any:
     kinds = kind if isinstance(kind, tuple) else (kind,)
     accepted = (*kinds, int) if float in kinds else kinds
     if not isinstance(value, accepted) or (isinstance(value, bool) and bool not in kinds):
-        wanted = " or ".join(_NAMES[one] for one in kinds)
-        raise ConfigError(f"The configuration's {name} must be {wanted}, not {_kind(value)}.")
+        expected = " or ".join(_TYPE_NAMES[value_type] for value_type in kinds)
+        raise ConfigError(f"The configuration's {name} must be {expected}, not {_describe_type(value)}.")
     if isinstance(value, (int, float)) and not isinstance(value, bool) and not value > 0:
         raise ConfigError(f"The configuration's {name} must be greater than 0, not {value!r}.")
     return value
 
 
-def _kind(value: Any) -> str:
+def _describe_type(value: Any) -> str:
     """Return the name of a value's type. The value itself may be a misplaced secret, such as a webhook's URL."""
-    return next((name for kind, name in _NAMES.items() if isinstance(value, kind)), "something else")
+    return next((name for kind, name in _TYPE_NAMES.items() if isinstance(value, kind)), "something else")
 
 
-_NAMES = {
+_TYPE_NAMES = {
     bool: "true or false",
     int: "an integer",
     float: "a number",

@@ -30,19 +30,19 @@ class Change(NamedTuple):
     after: Optional[Content]
 
 
-def read(path: str, longest: int) -> Optional[Content]:
+def read(path: str, max_bytes: int) -> Optional[Content]:
     """Return the file's content, or None if it does not exist.
 
-    Raises FileError if the file is unreadable or exceeds `longest` bytes.
+    Raises FileError if the file is unreadable or exceeds `max_bytes` bytes.
     """
     try:
-        found = os.stat(path)
-        data = read_regular(path, longest)
+        status = os.stat(path)
+        data = read_regular(path, max_bytes)
     except FileNotFoundError:
         return None
     except OSError as error:
         raise FileError(f"Cannot read {path}: {explain(error)}.") from error
-    return Content(data, stat.S_IMODE(found.st_mode), found.st_uid, found.st_gid)
+    return Content(data, stat.S_IMODE(status.st_mode), status.st_uid, status.st_gid)
 
 
 def put(path: str, content: Optional[Content]) -> None:

@@ -26,7 +26,7 @@ from typing import IO
 from .files import FileError, explain
 from .user import user_name
 
-_KEEPER = """
+_KEEPER_SCRIPT = """
 import os, select, sys, time
 lock, pid, watched = map(int, sys.argv[1:])
 poll = select.poll()
@@ -48,7 +48,7 @@ while os.fstat(lock).st_size and runs():
 """
 """Keeper script. It exits and releases the lock when ansible-playbook exits or the lock file is emptied."""
 
-_SETTLE = 2.0
+_SETTLE_SECONDS = 2.0
 """Seconds to wait for a lock without a recorded holder: its keeper is about to end, or another run is starting."""
 
 
@@ -86,33 +86,34 @@ def _process(pid: int) -> str:
     return ""
 
 
-def lock_file(directory: Path, what: str) -> Path:
+def lock_file(directory: Path, run_kind: str) -> Path:
     """Return the path of the lock file."""
-    return directory / f"{what}.lock"
+    return directory / f"{run_kind}.lock"
 
 
-def acquire(directory: Path, holder: Holder, what: str) -> None:
+def acquire(directory: Path, holder: Holder, run_kind: str) -> None:
     """Acquire the lock. Acquiring it again for the same holder succeeds.
 
     Args:
-        what: kind of run that must be unique, such as ``recovery``. It is part of the file name.
+        run_kind: kind of run that must be unique, such as ``recovery``. It is part of the file name.
 
     Raises:
         HeldError: another run holds the lock.
         FileError: the lock cannot be acquired.
     """
-    path, deadline = lock_file(directory, what), time.monotonic() + _SETTLE
-    with _open(path, what) as file:
+    path, deadline = lock_file(directory, run_kind), time.monotonic() + _SETTLE_SECONDS
+    with _open(path, run_kind) as file:
         while not _try_lock(file, path):
-            held = _read(file)
-            other = {name: held.get(name, "unknown") for name in ("pid", "process", "host", "user", "since")}
-            if _is_held_by(held, asdict(holder)):
+            lock_data = _read(file)
+            other = {name: lock_data.get(name, "unknown") for name in ("pid", "process", "host", "user", "since")}
+            if _is_held_by(lock_data, asdict(holder)):
                 return
-            if held or time.monotonic() >= deadline:
+            if lock_data or time.monotonic() >= deadline:
                 raise HeldError(
-                    f"Another {what} is running: ansible-playbook with process id {other['pid']} of {other['user']} on "
-                    f"{other['host']}, since {other['since']} ({path}). Two simultaneous runs would damage each "
-                    f"other's work. Nothing was changed. Wait until that process has ended, then run this again."
+                    f"Another {run_kind} is running: ansible-playbook with process id {other['pid']} of "
+                    f"{other['user']} on {other['host']}, since {other['since']} ({path}). Two simultaneous runs would "
+                    "damage each other's work. Nothing was changed. Wait until that process has ended, then run this "
+                    "again."
                 )
             time.sleep(0.05)
         since = datetime.now(timezone.utc).isoformat(timespec="seconds")
@@ -123,11 +124,11 @@ def acquire(directory: Path, holder: Holder, what: str) -> None:
         _start_keeper(file, holder.pid, path)
 
 
-def is_held(directory: Path, holder: Holder, what: str) -> bool:
+def is_held(directory: Path, holder: Holder, run_kind: str) -> bool:
     """Return whether this holder has the lock. Raises FileError."""
-    if not lock_file(directory, what).exists():
+    if not lock_file(directory, run_kind).exists():
         return False
-    with _open(lock_file(directory, what), what) as file:
+    with _open(lock_file(directory, run_kind), run_kind) as file:
         return _is_held_by(_read(file), asdict(holder))
 
 
@@ -143,30 +144,30 @@ def is_alive(path: Path, holder: Mapping[str, object]) -> bool:
         return _is_held_by(_read(file), holder) and not _try_lock(file, path)
 
 
-def release(directory: Path, holder: Holder, what: str) -> None:
+def release(directory: Path, holder: Holder, run_kind: str) -> None:
     """Release the lock if this holder owns it. Raises FileError."""
-    path = lock_file(directory, what)
+    path = lock_file(directory, run_kind)
     if not path.exists():
         return
-    with _open(path, what) as file:
+    with _open(path, run_kind) as file:
         if _is_held_by(_read(file), asdict(holder)):
             # Do not delete the file: another run may be waiting with it open.
             file.truncate(0)
 
 
-def _is_held_by(held: Mapping[str, object], holder: Mapping[str, object]) -> bool:
+def _is_held_by(lock_data: Mapping[str, object], holder: Mapping[str, object]) -> bool:
     # Values from a template may have become strings.
-    return all(str(held.get(name)) == str(value) for name, value in holder.items())
+    return all(str(lock_data.get(name)) == str(value) for name, value in holder.items())
 
 
 def _start_keeper(file: IO[str], pid: int, path: Path) -> None:
-    watched = -1
+    pidfd = -1
     try:
         with suppress(AttributeError):  # not on macOS; the keeper polls instead
-            watched = os.pidfd_open(pid)
-        fds = [file.fileno(), *([watched] if watched >= 0 else [])]
+            pidfd = os.pidfd_open(pid)
+        fds = [file.fileno(), *([pidfd] if pidfd >= 0 else [])]
         subprocess.Popen(  # outlives its parent
-            [sys.executable, "-I", "-S", "-c", _KEEPER, str(file.fileno()), str(pid), str(watched)],
+            [sys.executable, "-I", "-S", "-c", _KEEPER_SCRIPT, str(file.fileno()), str(pid), str(pidfd)],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL,
@@ -179,8 +180,8 @@ def _start_keeper(file: IO[str], pid: int, path: Path) -> None:
             f"Cannot keep the lock {path} for process {pid}: {explain(error)}. Nothing was changed."
         ) from error
     finally:
-        if watched >= 0:
-            os.close(watched)
+        if pidfd >= 0:
+            os.close(pidfd)
 
 
 def _try_lock(file: IO[str], path: Path) -> bool:
@@ -195,16 +196,17 @@ def _try_lock(file: IO[str], path: Path) -> bool:
     return True
 
 
-def _open(path: Path, what: str) -> IO[str]:
+def _open(path: Path, run_kind: str) -> IO[str]:
     try:
         return os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600), "r+", encoding="utf-8")
     except OSError as error:
-        hint, others = "Choose a folder that this user can write to.", False
+        hint, foreign_owner = "Choose a folder that this user can write to.", False
         with suppress(OSError):
-            others = path.parent.stat().st_uid not in (os.geteuid(), 0)
-        if isinstance(error, PermissionError) and (others or os.path.lexists(path)):
+            foreign_owner = path.parent.stat().st_uid not in (os.geteuid(), 0)
+        if isinstance(error, PermissionError) and (foreign_owner or os.path.lexists(path)):
             hint = (
-                f"It belongs to another user, whose {what} may be running. Ask them before you choose another folder."
+                f"It belongs to another user, whose {run_kind} may be running. Ask them before you choose another "
+                "folder."
             )
         raise FileError(f"Cannot lock {path}: {explain(error)}. {hint} Nothing was changed.") from error
 
@@ -212,7 +214,7 @@ def _open(path: Path, what: str) -> IO[str]:
 def _read(file: IO[str]) -> dict[str, object]:
     try:
         file.seek(0)
-        held = json.loads(file.read())
+        lock_data = json.loads(file.read())
     except ValueError:
         return {}
-    return held if isinstance(held, dict) else {}
+    return lock_data if isinstance(lock_data, dict) else {}

@@ -12,7 +12,7 @@ from typing import Any
 
 
 def accepting(
-    places: Sequence[tuple[str, int]], timeout: float, connect: Callable[..., Any] = socket.create_connection
+    addresses: Sequence[tuple[str, int]], timeout: float, connect: Callable[..., Any] = socket.create_connection
 ) -> list[bool]:
     """Return whether each (host, port) pair accepts a connection. The connections are opened simultaneously.
 
@@ -20,12 +20,12 @@ def accepting(
         timeout: connection timeout in seconds.
     """
 
-    def reached(place: tuple[str, int]) -> bool:
+    def is_reachable(address: tuple[str, int]) -> bool:
         try:
-            connect(place, timeout=timeout).close()
+            connect(address, timeout=timeout).close()
         except OSError:
             return False
         return True
 
-    with ThreadPoolExecutor(max_workers=max(1, min(16, len(places)))) as pool:
-        return list(pool.map(reached, places))
+    with ThreadPoolExecutor(max_workers=max(1, min(16, len(addresses)))) as pool:
+        return list(pool.map(is_reachable, addresses))

@@ -20,12 +20,12 @@ class BusyError(FileError):
 
 
 @contextmanager
-def locked(directory: Name, who: str) -> Iterator[None]:
+def locked(directory: Name, run_kind: str) -> Iterator[None]:
     """Hold the lock during the block. The kernel releases it when the process ends, for whatever reason.
 
     Args:
         directory: state folder of this kind of run; created if missing.
-        who: kind of run for the message, such as "snapshot run".
+        run_kind: kind of run for the message, such as "snapshot run".
 
     Raises:
         BusyError: another run is in progress. The message contains its process ID.
@@ -45,7 +45,7 @@ def locked(directory: Name, who: str) -> Iterator[None]:
         except BlockingIOError:
             pid = file.read(32).decode("ascii", "replace").strip() or "unknown"
             raise BusyError(
-                f"Another {who} is in progress, process id {pid} ({path}). Wait until it ends, or stop it if it "
+                f"Another {run_kind} is in progress, process id {pid} ({path}). Wait until it ends, or stop it if it "
                 "hangs: the next run cleans up after it."
             ) from None
         # The process ID is only for the message; the kernel's lock is what counts.

@@ -23,7 +23,9 @@ def gauges(prefix: str, families: Iterable[Family]) -> str:
     lines: list[str] = []
     for name, text, samples in families:
         metrics = [
-            f"{prefix}{name}{_labels(labels)} {float(value):.17g}" for labels, value in samples if value is not None
+            f"{prefix}{name}{_format_labels(labels)} {float(value):.17g}"
+            for labels, value in samples
+            if value is not None
         ]
         if metrics:
             lines += [f"# HELP {prefix}{name} {text}", f"# TYPE {prefix}{name} gauge", *metrics]
@@ -40,7 +42,7 @@ def write(path: Name, text: str) -> None:
         file.write(text.encode())
 
 
-def _labels(labels: Mapping[str, str]) -> str:
+def _format_labels(labels: Mapping[str, str]) -> str:
     return "{" + ",".join(f'{name}="{_escape(value)}"' for name, value in labels.items()) + "}" if labels else ""
 
 

@@ -32,9 +32,9 @@ MARKER = re.compile(r"[A-Za-z0-9_.-]{8,128}")
 """Valid markers. None of these characters is special in a query language."""
 LONGEST_ANSWER = 16 * 1024 * 1024
 """Maximum number of bytes to search, in a response or at the end of a file."""
-SHORTEST_PAUSE, LONGEST_PAUSE = 0.25, 2.0
+MIN_POLL_SECONDS, MAX_POLL_SECONDS = 0.25, 2.0
 """Seconds between requests to one backend. The pause grows over time, so that many hosts do not overload it."""
-SKEW = 60.0
+MAX_CLOCK_SKEW = 60.0
 """Maximum clock difference between the logging host and this machine, in seconds."""
 
 _HEADER = re.compile(r"[!-~]+(?: [!-~]+)*")
@@ -90,9 +90,9 @@ def _check(backend: Backend) -> None:
         raise LogsError(f"{name}: timeout is {backend.timeout:g}. Set a number of seconds above 0.")
     if backend.type == "file":
         return
-    _host(backend)
-    for option, valid in (("token", _HEADER), ("tenant", _HEADER), ("password", _LINE)):
-        if not valid.fullmatch(getattr(backend, option) or "x"):
+    _validate_url(backend)
+    for option, regex in (("token", _HEADER), ("tenant", _HEADER), ("password", _LINE)):
+        if not regex.fullmatch(getattr(backend, option) or "x"):
             raise LogsError(
                 f"{name}: {option} has a line break or another character that is not valid in an HTTP header. If it "
                 "was read from a file, remove the trailing line break."
@@ -101,10 +101,10 @@ def _check(backend: Backend) -> None:
         _body(backend, "marker", 0)
     if backend.type == "http" and not re.search(r"\{(marker|pattern)\}", backend.url + backend.query):
         raise LogsError(f"{name}: neither url nor query contains {{marker}}, so the query cannot find the line.")
-    _context(backend)
+    _create_tls_context(backend)
 
 
-def _host(backend: Backend) -> None:
+def _validate_url(backend: Backend) -> None:
     with suppress(ValueError):
         parts = urllib.parse.urlsplit(backend.url)
         # Reading an invalid port raises ValueError.
@@ -116,13 +116,13 @@ def _host(backend: Backend) -> None:
     )
 
 
-def _where(backend: Backend) -> str:
+def _describe_backend(backend: Backend) -> str:
     # Omit the path and query, which may contain a key.
     parts = urllib.parse.urlsplit(backend.url)
     return f"{backend.name} ({parts.scheme}://{parts.netloc})"
 
 
-def _context(backend: Backend) -> ssl.SSLContext:
+def _create_tls_context(backend: Backend) -> ssl.SSLContext:
     try:
         return ssl.create_default_context(cafile=backend.ca_cert)
     except (OSError, ValueError) as error:
@@ -156,20 +156,20 @@ def wait(
     A slow backend does not delay the others. An unreachable backend is retried. A timeout of 0 searches each backend
     once.
     """
-    began = monotonic()
+    start_time = monotonic()
 
     def until_found(backend: Backend) -> Result:
         while True:
-            waited = monotonic() - began
-            patience = min(backend.timeout, max(timeout - waited, 1.0)) if timeout > 0 else backend.timeout
+            elapsed = monotonic() - start_time
+            request_timeout = min(backend.timeout, max(timeout - elapsed, 1.0)) if timeout > 0 else backend.timeout
             try:
-                found, problem = search(backend._replace(timeout=patience), marker, since), ""
+                found, problem = search(backend._replace(timeout=request_timeout), marker, since), ""
             except LogsError as error:
                 found, problem = False, str(error)
-            waited = monotonic() - began
-            if found or waited >= timeout:
-                return Result(found, round(waited, 3), problem)
-            sleep(min(timeout - waited, max(SHORTEST_PAUSE, min(LONGEST_PAUSE, waited / 10))))
+            elapsed = monotonic() - start_time
+            if found or elapsed >= timeout:
+                return Result(found, round(elapsed, 3), problem)
+            sleep(min(timeout - elapsed, max(MIN_POLL_SECONDS, min(MAX_POLL_SECONDS, elapsed / 10))))
 
     with ThreadPoolExecutor(max_workers=max(1, len(backends))) as pool:
         return dict(zip((backend.name for backend in backends), pool.map(until_found, backends)))
@@ -180,34 +180,36 @@ def pattern(marker: str) -> str:
     return f"{marker[:-1]}[{marker[-1]}]"
 
 
-def _loki(backend: Backend, marker: str, since: float) -> bool:
+def _search_loki(backend: Backend, marker: str, since: float) -> bool:
     selector = backend.query or '{job="fluent-bit"}'
     parameters = {
         "query": f"{selector} |~ `{pattern(marker)}`",
-        "start": str(int((since - SKEW) * 1e9)),
-        "end": str(int((max(time.time(), since) + SKEW) * 1e9)),
+        "start": str(int((since - MAX_CLOCK_SKEW) * 1e9)),
+        "end": str(int((max(time.time(), since) + MAX_CLOCK_SKEW) * 1e9)),
         "limit": "1",
     }
-    response = _json(backend, f"{backend.url.rstrip('/')}/loki/api/v1/query_range?{urllib.parse.urlencode(parameters)}")
+    response = _fetch_json(
+        backend, f"{backend.url.rstrip('/')}/loki/api/v1/query_range?{urllib.parse.urlencode(parameters)}"
+    )
     with suppress(KeyError, TypeError):
         return bool(response["data"]["result"])
-    raise LogsError(f"{_where(backend)} does not respond like Loki. Check url.")
+    raise LogsError(f"{_describe_backend(backend)} does not respond like Loki. Check url.")
 
 
 def _search(backend: Backend, marker: str, _since: float) -> bool:
     index = backend.query or "_all"
     body = {"size": 0, "terminate_after": 1, "query": {"query_string": {"query": f'"{marker}"'}}}
-    response = _json(backend, f"{backend.url.rstrip('/')}/{urllib.parse.quote(index, safe='*,-_')}/_search", body)
+    response = _fetch_json(backend, f"{backend.url.rstrip('/')}/{urllib.parse.quote(index, safe='*,-_')}/_search", body)
     with suppress(KeyError, TypeError, ValueError):
         total = response["hits"]["total"]
         return int(total["value"] if isinstance(total, dict) else total) > 0
-    raise LogsError(f"{_where(backend)} does not respond like Elasticsearch or OpenSearch. Check url.")
+    raise LogsError(f"{_describe_backend(backend)} does not respond like Elasticsearch or OpenSearch. Check url.")
 
 
-def _http(backend: Backend, marker: str, since: float) -> bool:
-    if not _repeats(backend, marker, since):
+def _search_http(backend: Backend, marker: str, since: float) -> bool:
+    if not _response_contains(backend, marker, since):
         return False
-    if _repeats(backend, secrets.token_hex(len(marker) // 2 + 1), since):
+    if _response_contains(backend, secrets.token_hex(len(marker) // 2 + 1), since):
         raise LogsError(
             f"{backend.name} repeats the query in its response, so a match does not prove that the line exists. Use "
             "{pattern} instead of {marker}, or request a response without the query."
@@ -215,9 +217,9 @@ def _http(backend: Backend, marker: str, since: float) -> bool:
     return True
 
 
-def _repeats(backend: Backend, marker: str, since: float) -> bool:
+def _response_contains(backend: Backend, marker: str, since: float) -> bool:
     body = _body(backend, marker, since) if backend.query else None
-    address = _filled(backend.url, {**_placeholders(marker, since), "pattern": urllib.parse.quote(pattern(marker))})
+    address = _substitute(backend.url, {**_placeholders(marker, since), "pattern": urllib.parse.quote(pattern(marker))})
     return marker.encode() in _answer(backend, address, body)
 
 
@@ -225,7 +227,7 @@ def _placeholders(marker: str, since: float) -> dict[str, str]:
     return {"marker": marker, "pattern": pattern(marker), "since": str(int(since))}
 
 
-def _filled(text: str, values: Mapping[str, str]) -> str:
+def _substitute(text: str, values: Mapping[str, str]) -> str:
     for name, value in values.items():
         text = text.replace(f"{{{name}}}", value)
     return text
@@ -233,12 +235,12 @@ def _filled(text: str, values: Mapping[str, str]) -> str:
 
 def _body(backend: Backend, marker: str, since: float) -> Any:
     try:
-        return json.loads(_filled(backend.query, _placeholders(marker, since)))
+        return json.loads(_substitute(backend.query, _placeholders(marker, since)))
     except ValueError as error:
         raise LogsError(f"{backend.name}: query is not JSON: {error}.") from error
 
 
-def _file(backend: Backend, marker: str, _since: float) -> bool:
+def _search_file(backend: Backend, marker: str, _since: float) -> bool:
     path = backend.url
     try:
         with open(path, "rb") as file:
@@ -251,11 +253,11 @@ def _file(backend: Backend, marker: str, _since: float) -> bool:
 
 
 TYPES: Mapping[str, Callable[[Backend, str, float], bool]] = {
-    "loki": _loki,
+    "loki": _search_loki,
     "elasticsearch": _search,
     "opensearch": _search,
-    "http": _http,
-    "file": _file,
+    "http": _search_http,
+    "file": _search_file,
 }
 """Search functions by backend type. The meaning of url and query depends on the type:
 
@@ -266,11 +268,11 @@ TYPES: Mapping[str, Callable[[Backend, str, float], bool]] = {
 """
 
 
-def _json(backend: Backend, address: str, body: Any = None) -> Any:
+def _fetch_json(backend: Backend, address: str, body: Any = None) -> Any:
     try:
         return json.loads(_answer(backend, address, body))
     except ValueError as error:
-        raise LogsError(f"{_where(backend)} did not return JSON. Check url.") from error
+        raise LogsError(f"{_describe_backend(backend)} did not return JSON. Check url.") from error
 
 
 def _answer(backend: Backend, address: str, body: Any = None) -> bytes:
@@ -278,15 +280,15 @@ def _answer(backend: Backend, address: str, body: Any = None) -> bytes:
     if backend.token:
         headers["Authorization"] = f"Bearer {backend.token}"
     elif backend.user:
-        pair = base64.b64encode(f"{backend.user}:{backend.password or ''}".encode()).decode()
-        headers["Authorization"] = f"Basic {pair}"
+        credentials = base64.b64encode(f"{backend.user}:{backend.password or ''}".encode()).decode()
+        headers["Authorization"] = f"Basic {credentials}"
     if backend.tenant:
         headers["X-Scope-OrgID"] = backend.tenant
     data = None if body is None else json.dumps(body).encode()
     if data is not None:
         headers["Content-Type"] = "application/json"
     request = urllib.request.Request(address, data, headers)  # noqa: S310 - its scheme was checked
-    opener = urllib.request.build_opener(_NoRedirect, urllib.request.HTTPSHandler(context=_context(backend)))
+    opener = urllib.request.build_opener(_NoRedirect, urllib.request.HTTPSHandler(context=_create_tls_context(backend)))
     try:
         with opener.open(request, timeout=backend.timeout) as response:
             content: bytes = response.read(LONGEST_ANSWER)
@@ -295,10 +297,10 @@ def _answer(backend: Backend, address: str, body: Any = None) -> bytes:
         hint = "Check its credentials." if error.code in (401, 403) else "Check url."
         if error.code == 429 or error.code >= 500:
             hint = "It is reachable, but temporarily unavailable."
-        raise LogsError(f"{_where(backend)} returned HTTP {error.code}. {hint}") from error
+        raise LogsError(f"{_describe_backend(backend)} returned HTTP {error.code}. {hint}") from error
     except (OSError, http.client.HTTPException, UnicodeError) as error:
         reason = getattr(error, "reason", None) or str(error) or error.__class__.__name__
-        raise LogsError(f"{_where(backend)} is not responding: {reason}.") from error
+        raise LogsError(f"{_describe_backend(backend)} is not responding: {reason}.") from error
 
 
 class _NoRedirect(urllib.request.HTTPRedirectHandler):

@@ -65,7 +65,7 @@ _CONTAINER = {
     # Parse the kubelet link names in /var/log/containers instead of querying the API server, which may be down.
     "regex": r"^.*/(?<pod>[^_/]+)_(?<namespace>[^_/]+)_(?<container>.+)-(?<container_id>[0-9a-f]{64})\.log$",
 }
-_IN_LABELS = re.compile(r"[^,\"]+")
+_LABEL_VALUE = re.compile(r"[^,\"]+")
 
 Section = dict[str, Any]
 
@@ -84,8 +84,8 @@ def model(options: Mapping[str, Any]) -> dict[str, Any]:
 
     Raises LogsError.
     """
-    kinds = [one.get("type") for one in options["inputs"]]
-    outputs = [_backend(alias, options) for alias in (PRIMARY, SECONDARY)]
+    kinds = [source.get("type") for source in options["inputs"]]
+    outputs = [_build_backend(alias, options) for alias in (PRIMARY, SECONDARY)]
     return {
         "service": {
             "flush": flush_seconds(options),
@@ -96,7 +96,7 @@ def model(options: Mapping[str, Any]) -> dict[str, Any]:
             "http_server": "on",
             "http_listen": options.get("metrics_listen") or "127.0.0.1",
             "http_port": int(options.get("metrics_port") or METRICS_PORT),
-            "storage.path": _storage(options),
+            "storage.path": _get_storage_path(options),
             "storage.sync": "normal",
             # With checksums, Fluent Bit rejects a chunk that it was writing when it was killed, with all its lines,
             # because it writes the checksum last (tested with 5.1.1).
@@ -108,9 +108,9 @@ def model(options: Mapping[str, Any]) -> dict[str, Any]:
             "scheduler.cap": 10,
         },
         "parsers": [dict(_CONTAINER)] if "containers" in kinds else [],
-        "inputs": _inputs(options),
-        "filters": _filters(kinds),
-        "outputs": [*outputs, _local_file(options["local_file"], int(options["queue_max_bytes"]))],
+        "inputs": _build_inputs(options),
+        "filters": _build_filters(kinds),
+        "outputs": [*outputs, _build_local_file(options["local_file"], int(options["queue_max_bytes"]))],
     }
 
 
@@ -129,68 +129,68 @@ def waiting_chunks(options: Mapping[str, Any], flush: int) -> int:
     return math.ceil(outage * (len(options["inputs"]) / flush + volume))
 
 
-def _storage(options: Mapping[str, Any]) -> str:
+def _get_storage_path(options: Mapping[str, Any]) -> str:
     return str(options.get("storage_path") or STORAGE)
 
 
-def _backend(alias: str, options: Mapping[str, Any]) -> Section:
-    given = options["outputs"][alias]
+def _build_backend(alias: str, options: Mapping[str, Any]) -> Section:
+    spec = options["outputs"][alias]
     labels: dict[str, str] = {}
-    if any(one.get("type") == "containers" for one in options["inputs"]):
+    if any(source.get("type") == "containers" for source in options["inputs"]):
         labels = {name: f"${name}" for name in ("namespace", "pod", "container")}
-    limit = int(given.get("queue_max_bytes") or options["queue_max_bytes"])
-    return {**output(alias, given, labels), **_queue(alias, limit)}
+    limit = int(spec.get("queue_max_bytes") or options["queue_max_bytes"])
+    return {**output(alias, spec, labels), **_build_queue(alias, limit)}
 
 
-def _queue(alias: str, limit: int) -> Section:
+def _build_queue(alias: str, limit: int) -> Section:
     return {"alias": alias, "retry_limit": "no_limits", "storage.total_limit_size": str(limit)}
 
 
-def _inputs(options: Mapping[str, Any]) -> list[Section]:
-    every = [_input(number, given, options) for number, given in enumerate(options["inputs"])]
-    if not every:
+def _build_inputs(options: Mapping[str, Any]) -> list[Section]:
+    sections = [_build_input(number, spec, options) for number, spec in enumerate(options["inputs"])]
+    if not sections:
         raise LogsError("inputs is empty. Add at least one input of type containers, journal or files.")
-    databases = [one["db"] for one in every]
+    databases = [section["db"] for section in sections]
     for number, database in enumerate(databases):
         if database in databases[:number]:
             raise LogsError(f"Input {number} reads the same source as another input, which would duplicate every line.")
-    return every
+    return sections
 
 
-def _input(number: int, given: Mapping[str, Any], options: Mapping[str, Any]) -> Section:
-    kind = given.get("type")
+def _build_input(number: int, spec: Mapping[str, Any], options: Mapping[str, Any]) -> Section:
+    kind = spec.get("type")
     # Any limit makes waiting chunks go to disk. With this storage type, it does not pause the input.
     common = {"alias": f"{kind}.{number}", "storage.type": "filesystem", "mem_buf_limit": 1}
     if kind == "journal":
         return {
             # Applies to the first start only. After that, the database stores the position.
-            "name": "systemd", "tag": "journal", "db": f"{_storage(options)}/journal.db",
-            "read_from_tail": "on" if given.get("read_from_tail") else "off",
+            "name": "systemd", "tag": "journal", "db": f"{_get_storage_path(options)}/journal.db",
+            "read_from_tail": "on" if spec.get("read_from_tail") else "off",
             "strip_underscores": "on", **common,
         }  # fmt: skip
     if kind not in INPUTS:
         raise LogsError(f"Input {number} has the unknown type {kind!r:.40}. Valid types: containers, journal, files.")
-    path = given.get("path") or (CONTAINERS if kind == "containers" else "")
+    path = spec.get("path") or (CONTAINERS if kind == "containers" else "")
     if not path:
         raise LogsError(f"Input {number} has type files, which requires path.")
     # Named after the path, because the number changes when an input is added before this one.
     name = hashlib.sha256(str(path).encode()).hexdigest()[:12]
     # Do not ship Fluent Bit's own messages: in an outage, they would fill the queue.
     exclude = [f"{options['local_file']['path']}/*", *(["*_fluent-bit-*.log"] if kind == "containers" else [])]
-    exclude += [str(given["exclude"])] if given.get("exclude") else []
+    exclude += [str(spec["exclude"])] if spec.get("exclude") else []
     cri = {"multiline.parser": "cri"} if kind == "containers" else {}
     return {
         "name": "tail", "tag": kind, "path": path, "exclude_path": ",".join(exclude), "path_key": "file", **cri,
-        "db": f"{_storage(options)}/tail-{name}.db", "buffer_max_size": MAX_LINE, "truncate_long_lines": "on",
+        "db": f"{_get_storage_path(options)}/tail-{name}.db", "buffer_max_size": MAX_LINE, "truncate_long_lines": "on",
         "refresh_interval": 5, "read_from_head": "true", **common,
     }  # fmt: skip
 
 
-def _filters(kinds: Iterable[Any]) -> list[Section]:
+def _build_filters(kinds: Iterable[Any]) -> list[Section]:
     filters: list[Section] = []
     if "containers" in kinds:
-        parsed = {"key_name": "file", "parser": _CONTAINER["name"], "reserve_data": "on", "preserve_key": "on"}
-        filters.append({"name": "parser", "match": "containers", **parsed})
+        parser_options = {"key_name": "file", "parser": _CONTAINER["name"], "reserve_data": "on", "preserve_key": "on"}
+        filters.append({"name": "parser", "match": "containers", **parser_options})
     if "journal" in kinds:
         # Do not ship Fluent Bit's own messages, as above.
         unit = re.escape(UNIT)
@@ -198,17 +198,17 @@ def _filters(kinds: Iterable[Any]) -> list[Section]:
     return filters
 
 
-def _local_file(given: Mapping[str, Any], limit: int) -> Section:
+def _build_local_file(spec: Mapping[str, Any], limit: int) -> Section:
     return {
-        "name": "file", "match": "*", "path": given["path"], "file": "all.log", "mkdir": "true",
-        "rotate": "on", "rotate_max_size": str(int(given.get("max_bytes") or 100_000_000)),
-        "rotate_max_files": int(given.get("keep") or 10), "rotate_gzip": "off", **_queue(LOCAL, limit),
+        "name": "file", "match": "*", "path": spec["path"], "file": "all.log", "mkdir": "true",
+        "rotate": "on", "rotate_max_size": str(int(spec.get("max_bytes") or 100_000_000)),
+        "rotate_max_files": int(spec.get("keep") or 10), "rotate_gzip": "off", **_build_queue(LOCAL, limit),
     }  # fmt: skip
 
 
-def resolved(alias: str, given: Mapping[str, Any]) -> dict[str, Any]:
+def resolved(alias: str, spec: Mapping[str, Any]) -> dict[str, Any]:
     """Return an output's options, with defaults from its preset. Raises LogsError."""
-    options = {name: value for name, value in given.items() if value is not None}
+    options = {name: value for name, value in spec.items() if value is not None}
     preset = options.get("preset")
     if preset is None:
         return options
@@ -216,108 +216,116 @@ def resolved(alias: str, given: Mapping[str, Any]) -> dict[str, Any]:
         raise LogsError(
             f"The {alias} output has the unknown preset {preset!r:.40}. Valid presets: {', '.join(PRESETS)}."
         )
-    needed = {"grafana_cloud": ("host", "user"), "axiom": ("dataset",), "better_stack": ("host",)}[preset]
-    for name in (*needed, "token_env"):
+    required_options = {"grafana_cloud": ("host", "user"), "axiom": ("dataset",), "better_stack": ("host",)}[preset]
+    for name in (*required_options, "token_env"):
         if not options.get(name):
             raise LogsError(f"The {alias} output does not set {name}, which the preset {preset} requires.")
-    complete = {**PRESETS[preset], **options}
-    if "uri" in complete:
-        complete["uri"] = complete["uri"].replace("{dataset}", str(options.get("dataset", "")))
-    return complete
+    merged = {**PRESETS[preset], **options}
+    if "uri" in merged:
+        merged["uri"] = merged["uri"].replace("{dataset}", str(options.get("dataset", "")))
+    return merged
 
 
-def output(alias: str, given: Mapping[str, Any], labels: Mapping[str, str] | None = None) -> Section:
+def output(alias: str, spec: Mapping[str, Any], labels: Mapping[str, str] | None = None) -> Section:
     """Return the section for one backend, without its queue options.
 
     Args:
         alias: the output's alias, for error messages.
-        given: `preset`, one of PRESETS, or `type`; `host`; `port`; `tls` (default true); `ca_file`; `user`;
+        spec: `preset`, one of PRESETS, or `type`; `host`; `port`; `tls` (default true); `ca_file`; `user`;
             `token_env`, the name of the environment variable with the token or password; `uri`; `compress`; `tenant`
             and `labels` for loki; `index` for es and opensearch; `time_key` for http.
         labels: for loki, the labels whose values come from the record.
 
     Raises LogsError.
     """
-    given = resolved(alias, given)
-    kind = given.get("type")
+    spec = resolved(alias, spec)
+    kind = spec.get("type")
     if kind not in _KINDS:
         raise LogsError(f"The {alias} output has the unknown type {kind!r:.40}. Valid types: {', '.join(_KINDS)}.")
     for name in ("host", "port"):
-        if not given.get(name):
+        if not spec.get(name):
             raise LogsError(f"The {alias} output does not set {name}, which is required.")
     if kind == "loki":
-        given["labels"] = {"job": "fluent-bit", "host": "${HOSTNAME}", **(labels or {}), **(given.get("labels") or {})}
+        spec["labels"] = {"job": "fluent-bit", "host": "${HOSTNAME}", **(labels or {}), **(spec.get("labels") or {})}
     try:
-        section = {"name": kind, "match": "*", "host": given["host"], "port": int(given["port"])}
-        gzip = {"compress": "gzip"} if given.get("compress") else {}
-        return {**section, **_tls(given), **_KINDS[kind](given), **gzip}
+        section = {"name": kind, "match": "*", "host": spec["host"], "port": int(spec["port"])}
+        gzip = {"compress": "gzip"} if spec.get("compress") else {}
+        return {**section, **_build_tls(spec), **_KINDS[kind](spec), **gzip}
     except LogsError as error:
         error.args = (f"The {alias} output {error}",)
         raise
 
 
-def _tls(given: Mapping[str, Any]) -> Section:
-    if not given.get("tls", True):
+def _build_tls(spec: Mapping[str, Any]) -> Section:
+    if not spec.get("tls", True):
         return {"tls": "off"}
-    ca = {"tls.ca_file": given["ca_file"]} if given.get("ca_file") else {}
+    ca = {"tls.ca_file": spec["ca_file"]} if spec.get("ca_file") else {}
     # Verification is off by default: Fluent Bit would accept any certificate for any name.
     return {"tls": "on", "tls.verify": "on", "tls.verify_hostname": "on", **ca}
 
 
-def _variable(given: Mapping[str, Any]) -> str:
-    return f"${{{given['token_env']}}}"
+def _format_token(spec: Mapping[str, Any]) -> str:
+    return f"${{{spec['token_env']}}}"
 
 
-def _login(given: Mapping[str, Any], without_user: str) -> Section:
+def _build_auth(spec: Mapping[str, Any], auth_option: str) -> Section:
     """Return basic authentication options if a user is set. Otherwise, return the output type's token option."""
-    if not given.get("token_env"):
+    if not spec.get("token_env"):
         return {}
-    if given.get("user"):
-        return {"http_user": given["user"], "http_passwd": _variable(given)}
-    if not without_user:
-        raise LogsError(f"sets token_env without user, which the type {given['type']} requires.")
-    return {without_user: f"Authorization Bearer {_variable(given)}" if without_user == "header" else _variable(given)}
+    if spec.get("user"):
+        return {"http_user": spec["user"], "http_passwd": _format_token(spec)}
+    if not auth_option:
+        raise LogsError(f"sets token_env without user, which the type {spec['type']} requires.")
+    return {
+        auth_option: f"Authorization Bearer {_format_token(spec)}" if auth_option == "header" else _format_token(spec)
+    }
 
 
-def _loki(given: Mapping[str, Any]) -> Section:
-    for name, value in given["labels"].items():
-        if not _IN_LABELS.fullmatch(str(value)):
+def _build_loki(spec: Mapping[str, Any]) -> Section:
+    for name, value in spec["labels"].items():
+        if not _LABEL_VALUE.fullmatch(str(value)):
             raise LogsError(
                 f'has the label {name} with the value {value!r:.60}. It must not be empty or contain , or ".'
             )
-    labels = ", ".join(f"{name}={value}" for name, value in given["labels"].items())
-    tenant = {"tenant_id": given["tenant"]} if given.get("tenant") else {}
-    uri = given.get("uri") or "/loki/api/v1/push"
-    return {"uri": uri, "labels": labels, "line_format": "json", **tenant, **_login(given, "bearer_token")}
+    labels = ", ".join(f"{name}={value}" for name, value in spec["labels"].items())
+    tenant = {"tenant_id": spec["tenant"]} if spec.get("tenant") else {}
+    uri = spec.get("uri") or "/loki/api/v1/push"
+    return {"uri": uri, "labels": labels, "line_format": "json", **tenant, **_build_auth(spec, "bearer_token")}
 
 
-def _http(given: Mapping[str, Any]) -> Section:
-    time = {"json_date_key": given["time_key"]} if given.get("time_key") else {}
+def _build_http(spec: Mapping[str, Any]) -> Section:
+    time = {"json_date_key": spec["time_key"]} if spec.get("time_key") else {}
     encoding = {"format": "json", "json_date_format": "iso8601", **time}
-    return {"uri": given.get("uri") or "/", **encoding, **_login(given, "header")}
+    return {"uri": spec.get("uri") or "/", **encoding, **_build_auth(spec, "header")}
 
 
-def _es(given: Mapping[str, Any]) -> Section:
-    return {**_index(given), **_login(given, "http_api_key")}
+def _build_es(spec: Mapping[str, Any]) -> Section:
+    return {**_build_index(spec), **_build_auth(spec, "http_api_key")}
 
 
-def _opensearch(given: Mapping[str, Any]) -> Section:
+def _build_opensearch(spec: Mapping[str, Any]) -> Section:
     # Avoid duplicates when Fluent Bit retries a chunk: the document ID is a hash of the line and its time. The time
     # needs nanoseconds; otherwise equal lines in the same millisecond become one document. `es` does not support this:
     # it treats "all lines exist already" as an error, and would retry the chunk forever.
     ids = {"generate_id": "on", "time_key_nanos": "on"}
-    return {**_index(given), **ids, **_login(given, "")}
+    return {**_build_index(spec), **ids, **_build_auth(spec, "")}
 
 
-def _index(given: Mapping[str, Any]) -> Section:
-    return {"index": given.get("index") or "logs", "suppress_type_name": "on", "replace_dots": "on"}
+def _build_index(spec: Mapping[str, Any]) -> Section:
+    return {"index": spec.get("index") or "logs", "suppress_type_name": "on", "replace_dots": "on"}
 
 
-def _opentelemetry(given: Mapping[str, Any]) -> Section:
-    return {"logs_uri": given.get("uri") or "/v1/logs", **_login(given, "header")}
+def _build_opentelemetry(spec: Mapping[str, Any]) -> Section:
+    return {"logs_uri": spec.get("uri") or "/v1/logs", **_build_auth(spec, "header")}
 
 
-_KINDS = {"loki": _loki, "http": _http, "es": _es, "opensearch": _opensearch, "opentelemetry": _opentelemetry}
+_KINDS = {
+    "loki": _build_loki,
+    "http": _build_http,
+    "es": _build_es,
+    "opensearch": _build_opensearch,
+    "opentelemetry": _build_opentelemetry,
+}
 TYPES = tuple(_KINDS)
 
 
@@ -332,18 +340,18 @@ def render(options: Mapping[str, Any], config_format: str) -> str:
     """
     sections = model(options)
     if config_format == "yaml":
-        return _yaml(sections)
+        return _render_yaml(sections)
     if config_format == "classic":
-        return _classic(sections)
+        return _render_classic(sections)
     raise LogsError(f"Unknown configuration format {config_format!r:.40}. Valid formats: yaml, classic.")
 
 
 def parsers(options: Mapping[str, Any]) -> str:
     """Return the content of PARSERS_FILE for the classic format (empty if no parser is needed)."""
-    return "\n".join(_block("PARSER", one) for one in model(options)["parsers"])
+    return "\n".join(_render_block("PARSER", parser) for parser in model(options)["parsers"])
 
 
-def _scalar(value: Any) -> str:
+def _format_scalar(value: Any) -> str:
     if isinstance(value, int):
         return str(value)
     text = str(value)
@@ -352,15 +360,15 @@ def _scalar(value: Any) -> str:
     return "'" + text.replace("'", "''") + "'"
 
 
-def _yaml(sections: Mapping[str, Any]) -> str:
-    def entries(listed: Iterable[Section], indent: str) -> list[str]:
+def _render_yaml(sections: Mapping[str, Any]) -> str:
+    def entries(section_list: Iterable[Section], indent: str) -> list[str]:
         lines = []
-        for section in listed:
-            first, *rest = (f"{name}: {_scalar(value)}" for name, value in section.items())
+        for section in section_list:
+            first, *rest = (f"{name}: {_format_scalar(value)}" for name, value in section.items())
             lines += [f"{indent}- {first}", *(f"{indent}  {line}" for line in rest)]
         return lines
 
-    lines = ["service:", *(f"  {name}: {_scalar(value)}" for name, value in sections["service"].items())]
+    lines = ["service:", *(f"  {name}: {_format_scalar(value)}" for name, value in sections["service"].items())]
     if sections["parsers"]:
         lines += ["parsers:", *entries(sections["parsers"], "  ")]
     lines.append("pipeline:")
@@ -370,16 +378,16 @@ def _yaml(sections: Mapping[str, Any]) -> str:
     return "\n".join(lines) + "\n"
 
 
-def _block(name: str, section: Section) -> str:
+def _render_block(name: str, section: Section) -> str:
     for value in section.values():
-        _scalar(value)
+        _format_scalar(value)
     width = max(map(len, section))
     return "\n".join([f"[{name}]", *(f"    {key.ljust(width)} {value}" for key, value in section.items())]) + "\n"
 
 
-def _classic(sections: Mapping[str, Any]) -> str:
+def _render_classic(sections: Mapping[str, Any]) -> str:
     parsers_file = {"parsers_file": PARSERS_FILE} if sections["parsers"] else {}
-    blocks = [_block("SERVICE", {**sections["service"], **parsers_file})]
+    blocks = [_render_block("SERVICE", {**sections["service"], **parsers_file})]
     for kind, name in (("inputs", "INPUT"), ("filters", "FILTER"), ("outputs", "OUTPUT")):
-        blocks += [_block(name, section) for section in sections[kind]]
+        blocks += [_render_block(name, section) for section in sections[kind]]
     return "\n".join(blocks)

@@ -121,8 +121,10 @@ class Installation:
 
     def changes(self) -> list[Change]:
         """Return the files whose content or mode differs. Raises LogsError."""
-        every = [Change(file, self._read(file)) for file in self._files]
-        return [one for one in every if one.before != one.wanted.content or not self._mode_is_right(one)]
+        candidates = [Change(file, self._read(file)) for file in self._files]
+        return [
+            change for change in candidates if change.before != change.wanted.content or not self._mode_is_right(change)
+        ]
 
     def validate(self, check: bool = False) -> bool:
         """Validate configuration and unit in a temporary directory; return False if Fluent Bit is not installed.
@@ -145,27 +147,27 @@ class Installation:
             return False
         folder = tempfile.mkdtemp(prefix="custodes-fluent-bit-")
         try:
-            trial = {file.path: os.path.join(folder, os.path.basename(file.path)) for file in self._checked}
+            temp_paths = {file.path: os.path.join(folder, os.path.basename(file.path)) for file in self._checked}
             for file in self._checked:
-                with open(trial[file.path], "w", encoding="utf-8", opener=_private) as written:
-                    written.write(file.content or "")
-            self._validate_units(trial)
-            return self._dry_run(trial[self._checked[0].path], folder)
+                with open(temp_paths[file.path], "w", encoding="utf-8", opener=_open_private) as stream:
+                    stream.write(file.content or "")
+            self._validate_units(temp_paths)
+            return self._dry_run(temp_paths[self._checked[0].path], folder)
         finally:
             shutil.rmtree(folder, ignore_errors=True)
 
     def _dry_run(self, config: str, folder: str) -> bool:
         code, output = self._run([self._binary, "--dry-run", "-c", config], self._secrets)
-        messages = [found.replace(f"{folder}/", "") for found in _MESSAGE.findall(output)]
+        messages = [match.replace(f"{folder}/", "") for match in _MESSAGE.findall(output)]
         if code == 0 and not messages:
             return True
-        if any("unknown configuration property 'rotate" in one for one in messages):
+        if any("unknown configuration property 'rotate" in message for message in messages):
             messages.append("Rotation of the local file needs Fluent Bit 5.1 or newer. Upgrade Fluent Bit.")
         reason = " ".join(messages)[-1500:] or output.strip()[-500:]
         raise LogsError(f"{self._binary} --dry-run rejects {self._checked[0].path}: {reason} Nothing was changed.")
 
-    def _validate_units(self, trial: Mapping[str, str]) -> None:
-        units = [trial[file.path] for file in self._checked if file.path.endswith(".service") and file.content]
+    def _validate_units(self, temp_paths: Mapping[str, str]) -> None:
+        units = [temp_paths[file.path] for file in self._checked if file.path.endswith(".service") and file.content]
         if not units:
             return
         code, output = self._run(["systemd-analyze", "verify", "--man=no", *units], {"SYSTEMD_LOG_COLOR": "0"})
@@ -185,8 +187,8 @@ class Installation:
         """
         before = self._state("ActiveState", "UnitFileState")
         try:
-            for one in changes:
-                self._put(one.wanted, one.wanted.content)
+            for change in changes:
+                self._put(change.wanted, change.wanted.content)
             self._restart(changes)
         except LogsError as error:
             error.args = (f"{error} The previous files were restored, and {self._roll_back(changes, before)}.",)
@@ -194,15 +196,15 @@ class Installation:
 
     def _roll_back(self, changes: Sequence[Change], before: Mapping[str, str]) -> str:
         """Restore the files and the state of the service; return what happened to the service. Raises LogsError."""
-        ran = before.get("ActiveState") in ("active", "activating", "reloading")
+        was_running = before.get("ActiveState") in ("active", "activating", "reloading")
         enabled = before.get("UnitFileState") == "enabled"
-        if self._service and not ran:
+        if self._service and not was_running:
             self._try("stop")
         if self._service and not enabled:
             # Disable the service first, because systemd needs the unit file to do so.
             self._try("disable")
-        for one in changes:
-            self._put(one.wanted, one.before)
+        for change in changes:
+            self._put(change.wanted, change.before)
         if not self._service:
             return "nothing was restarted"
         # Otherwise systemd keeps using the removed unit, even if a package's unit has the same name.
@@ -210,11 +212,11 @@ class Installation:
             self._systemctl("daemon-reload")
         if enabled and self._unit_is_among(changes):
             self._try("reenable")
-        if not ran:
+        if not was_running:
             return "the service, which was not running before, was stopped" + ("" if enabled else " and disabled")
-        failed = self._try("restart")
-        if failed:
-            return f"the service, which was running before, does not start with them either. Repair it: {failed}"
+        restart_error = self._try("restart")
+        if restart_error:
+            return f"the service, which was running before, does not start with them either. Repair it: {restart_error}"
         return "the service was restarted with them"
 
     def _try(self, verb: str) -> str:
@@ -233,16 +235,16 @@ class Installation:
         if state.get("ActiveState") != "active" or state.get("UnitFileState") != "enabled":
             return True
         age = time.clock_gettime(time.CLOCK_MONOTONIC) - int(state.get("ActiveEnterTimestampMonotonic") or 0) / 1e6
-        written = max(os.stat(self._path(file)).st_mtime for file in self._files if file.content is not None)
-        return written > time.time() - age
+        last_modified = max(os.stat(self._path(file)).st_mtime for file in self._files if file.content is not None)
+        return last_modified > time.time() - age
 
     def absent(self, changes: Sequence[Change]) -> None:
         """Stop the service and remove the files. Keep the queues and the local log file. Raises LogsError."""
         if self._service:
             with suppress(LogsError):
                 self._systemctl("disable", "--now", self._service)
-        for one in changes:
-            self._put(one.wanted, None)
+        for change in changes:
+            self._put(change.wanted, None)
         if self._service:
             self._reload(changes)
 
@@ -252,8 +254,8 @@ class Installation:
         self._reload(changes)
         self._systemctl("enable", self._service)
         self._systemctl("restart", self._service)
-        end = self._monotonic() + PATIENCE
-        while self._monotonic() < end:
+        deadline = self._monotonic() + PATIENCE
+        while self._monotonic() < deadline:
             if self._ready() and self._systemctl("show", "--property=ActiveState", self._service).endswith("=active"):
                 return
             self._sleep(PAUSE)
@@ -269,7 +271,7 @@ class Installation:
 
     @staticmethod
     def _unit_is_among(changes: Sequence[Change]) -> bool:
-        return any(one.wanted.path.endswith(".service") for one in changes)
+        return any(change.wanted.path.endswith(".service") for change in changes)
 
     def _state(self, *properties: str) -> dict[str, str]:
         """Return the service's systemd properties by name, or {} if no service is managed."""
@@ -294,8 +296,8 @@ class Installation:
 
     def _read(self, file: File) -> Optional[str]:
         try:
-            with open(self._path(file), encoding="utf-8") as read:
-                return read.read()
+            with open(self._path(file), encoding="utf-8") as stream:
+                return stream.read()
         except FileNotFoundError:
             return None
         except (OSError, UnicodeDecodeError) as error:
@@ -310,14 +312,14 @@ class Installation:
                     os.unlink(path)
                 return
             os.makedirs(os.path.dirname(path), mode=0o755, exist_ok=True)
-            with new_file(path) as written:
-                written.write(content.encode())
-                os.fchmod(written.fileno(), file.mode)
+            with new_file(path) as stream:
+                stream.write(content.encode())
+                os.fchmod(stream.fileno(), file.mode)
         except FileError as error:
             raise LogsError(str(error)) from error
         except OSError as error:
             raise LogsError(f"Cannot write {file.path}: {explain(error)}.") from error
 
 
-def _private(path: str, flags: int) -> int:
+def _open_private(path: str, flags: int) -> int:
     return os.open(path, flags, 0o600)

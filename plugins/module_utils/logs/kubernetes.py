@@ -17,12 +17,12 @@ EVERY_ADDRESS = "0.0.0.0"  # noqa: S104  # Prometheus and the probes reach the p
 def pod_options(options: Mapping[str, Any]) -> dict[str, Any]:
     """Return the options for a pod: it serves metrics on all addresses, and its host label is the node's name."""
     outputs = options["outputs"]
-    named = {alias: {**given, "labels": _labels(given)} for alias, given in outputs.items()}
-    return {**options, "metrics_listen": options.get("metrics_listen") or EVERY_ADDRESS, "outputs": named}
+    labeled_outputs = {alias: {**output, "labels": _build_labels(output)} for alias, output in outputs.items()}
+    return {**options, "metrics_listen": options.get("metrics_listen") or EVERY_ADDRESS, "outputs": labeled_outputs}
 
 
-def _labels(given: Mapping[str, Any]) -> dict[str, str]:
-    return {"host": "${NODE_NAME}", **(given.get("labels") or {})}
+def _build_labels(output: Mapping[str, Any]) -> dict[str, str]:
+    return {"host": "${NODE_NAME}", **(output.get("labels") or {})}
 
 
 def config_map(options: Mapping[str, Any], config_format: str, name: str = NAME, namespace: str = NAMESPACE) -> str:

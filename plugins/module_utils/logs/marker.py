@@ -30,7 +30,7 @@ def new_marker() -> str:
 def into_journal(marker: str, path: str = JOURNAL) -> float:
     """Log the line as the program ``custodes``; return the time in seconds since the epoch. Raises LogsError."""
     now = time.time()
-    fields = f"MESSAGE={_text(marker)}\nPRIORITY=6\nSYSLOG_IDENTIFIER=custodes\n"
+    fields = f"MESSAGE={_format_message(marker)}\nPRIORITY=6\nSYSLOG_IDENTIFIER=custodes\n"
     try:
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as journal:
             journal.settimeout(10)
@@ -52,7 +52,11 @@ def into_file(marker: str, path: str, line_format: str = "plain") -> float:
     """
     now = time.time()
     stamp = datetime.fromtimestamp(now, timezone.utc).isoformat(timespec="microseconds").replace("+00:00", "Z")
-    line = f"{stamp} stdout F {_text(marker)}\n" if line_format == "cri" else f"{stamp} {_text(marker)}\n"
+    line = (
+        f"{stamp} stdout F {_format_message(marker)}\n"
+        if line_format == "cri"
+        else f"{stamp} {_format_message(marker)}\n"
+    )
     flags = os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
     try:
         handle = os.open(path, flags, 0o644)
@@ -71,5 +75,5 @@ def into_file(marker: str, path: str, line_format: str = "plain") -> float:
     return now
 
 
-def _text(marker: str) -> str:
+def _format_message(marker: str) -> str:
     return f"custodes: log delivery check {marker}"

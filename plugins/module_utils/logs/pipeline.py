@@ -23,119 +23,133 @@ _OPTIONS = {
     "local_file": {"path", "max_bytes", "keep"},
 }  # fmt: skip
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
-_COPIED = ("queue_max_bytes", "outage_seconds", "bytes_per_second", "storage_path", "metrics_listen", "metrics_port")
+_PASSTHROUGH_OPTIONS = (
+    "queue_max_bytes",
+    "outage_seconds",
+    "bytes_per_second",
+    "storage_path",
+    "metrics_listen",
+    "metrics_port",
+)
 
 
-def configure(given: Mapping[str, Any], run: Run, *, check: bool, root: str = "/") -> dict[str, Any]:
+def configure(params: Mapping[str, Any], run: Run, *, check: bool, root: str = "/") -> dict[str, Any]:
     """Run the fluent_bit_config module's logic and return its result.
 
     Args:
-        given: the module's options.
+        params: the module's options.
         run: runs a program.
         check: whether this is check mode.
         root: the directory that is used as "/".
 
     Raises LogsError.
     """
-    absent, manifest = given["state"] == "absent", given["manifest"]
-    secrets = _secrets(given["secrets"])
-    service = fluent_bit.UNIT if given["unit"] is not None else None
-    options = {} if absent else _options(given)
+    absent, manifest = params["state"] == "absent", params["manifest"]
+    secrets = _validate_secrets(params["secrets"])
+    service = fluent_bit.UNIT if params["unit"] is not None else None
+    options = {} if absent else _build_options(params)
     if not absent:
         preflight.refuse(options, None if manifest else secrets, None if manifest else root)
-    config = [] if absent else _config(given, options)
-    files = _files(given, options, config, secrets)
-    url = f"http://{_own_address(options)}:{given['metrics_port']}/api/v2/metrics/prometheus"
+    config = [] if absent else _render_config(params, options)
+    files = _plan_files(params, options, config, secrets)
+    url = f"http://{_get_local_address(options)}:{params['metrics_port']}/api/v2/metrics/prometheus"
     # The pods have the real values. Here only the names are known.
-    known = dict.fromkeys([*_tokens(options), "NODE_NAME"], "x") if manifest else secrets
+    environment = dict.fromkeys([*_list_token_variables(options), "NODE_NAME"], "x") if manifest else secrets
     units = [file for file in files if file.path.endswith(".service")]
-    one = Installation(files, [*config, *units], given["binary"], known, service, run, lambda: metrics_ready(url), root)
-    changes = one.changes()
-    validated = not absent and one.validate(check)
-    restart = not absent and service is not None and (bool(changes) or one.stale())
+    installation = Installation(
+        files, [*config, *units], params["binary"], environment, service, run, lambda: metrics_ready(url), root
+    )
+    changes = installation.changes()
+    validated = not absent and installation.validate(check)
+    restart = not absent and service is not None and (bool(changes) or installation.stale())
     if not check and (changes or restart):
-        one.absent(changes) if absent else one.present(changes)
+        installation.absent(changes) if absent else installation.present(changes)
     warnings = preflight.warnings(options.get("outputs", {}))
-    done = {"changed": bool(changes) or restart, "validated": validated, "restarted": restart}
-    return {**_changed(changes), **done, "warnings": warnings}
+    result = {"changed": bool(changes) or restart, "validated": validated, "restarted": restart}
+    return {**_describe_changes(changes), **result, "warnings": warnings}
 
 
-def _changed(changes: Iterable[Change]) -> dict[str, Any]:
-    return {"changed_files": [one.wanted.path for one in changes], "diff": [one.diff for one in changes]}
+def _describe_changes(changes: Iterable[Change]) -> dict[str, Any]:
+    return {"changed_files": [change.wanted.path for change in changes], "diff": [change.diff for change in changes]}
 
 
-def _options(given: Mapping[str, Any]) -> dict[str, Any]:
-    for number, one in enumerate(given["inputs"]):
-        _refuse_unknown(f"Input {number}", one, "input")
+def _build_options(params: Mapping[str, Any]) -> dict[str, Any]:
+    for number, spec in enumerate(params["inputs"]):
+        _reject_unknown(f"Input {number}", spec, "input")
     for alias in (fluent_bit.PRIMARY, fluent_bit.SECONDARY):
-        _refuse_unknown(f"The {alias} output", given[alias], "output")
-    _refuse_unknown("local_file", given["local_file"], "local_file")
-    inputs = [_typed_input(number, one) for number, one in enumerate(given["inputs"])]
-    outputs = {alias: _typed(alias, given[alias]) for alias in (fluent_bit.PRIMARY, fluent_bit.SECONDARY)}
-    local_file = {"path": LOCAL_FOLDER, **given["local_file"]}
-    options = {"inputs": inputs, "outputs": outputs, "local_file": local_file, **{n: given[n] for n in _COPIED}}
-    return kubernetes.pod_options(options) if given["manifest"] else options
+        _reject_unknown(f"The {alias} output", params[alias], "output")
+    _reject_unknown("local_file", params["local_file"], "local_file")
+    inputs = [_convert_input(number, spec) for number, spec in enumerate(params["inputs"])]
+    outputs = {alias: _convert_output(alias, params[alias]) for alias in (fluent_bit.PRIMARY, fluent_bit.SECONDARY)}
+    local_file = {"path": LOCAL_FOLDER, **params["local_file"]}
+    options = {
+        "inputs": inputs,
+        "outputs": outputs,
+        "local_file": local_file,
+        **{n: params[n] for n in _PASSTHROUGH_OPTIONS},
+    }
+    return kubernetes.pod_options(options) if params["manifest"] else options
 
 
-def _refuse_unknown(owner: str, given: Mapping[str, Any], kind: str) -> None:
-    unknown = sorted(set(given) - _OPTIONS[kind])
+def _reject_unknown(owner: str, spec: Mapping[str, Any], kind: str) -> None:
+    unknown = sorted(set(spec) - _OPTIONS[kind])
     if unknown:
         valid = ", ".join(sorted(_OPTIONS[kind]))
         raise LogsError(f"{owner} has no option {', '.join(unknown)}. Valid options: {valid}.")
 
 
-def _boolean(what: str, value: Any) -> bool:
+def _parse_boolean(label: str, value: Any) -> bool:
     text = str(value).lower()
     if text not in ("true", "false", "yes", "no", "on", "off"):
-        raise LogsError(f"{what} is not a boolean: {value!r:.40}.")
+        raise LogsError(f"{label} is not a boolean: {value!r:.40}.")
     return text in ("true", "yes", "on")
 
 
-def _typed_input(number: int, given: Mapping[str, Any]) -> dict[str, Any]:
-    typed = dict(given)
-    if typed.get("read_from_tail") is not None:
-        if typed.get("type") != "journal":
+def _convert_input(number: int, spec: Mapping[str, Any]) -> dict[str, Any]:
+    converted = dict(spec)
+    if converted.get("read_from_tail") is not None:
+        if converted.get("type") != "journal":
             raise LogsError(f"Input {number} sets read_from_tail, which only the journal type supports.")
-        typed["read_from_tail"] = _boolean(f"Input {number}'s read_from_tail", typed["read_from_tail"])
-    return typed
+        converted["read_from_tail"] = _parse_boolean(f"Input {number}'s read_from_tail", converted["read_from_tail"])
+    return converted
 
 
-def _typed(alias: str, given: Mapping[str, Any]) -> dict[str, Any]:
+def _convert_output(alias: str, spec: Mapping[str, Any]) -> dict[str, Any]:
     """Return the options cast to their proper types. Ansible's templates turn numbers and booleans into strings."""
-    typed = dict(given)
+    converted = dict(spec)
     for name in ("port", "queue_max_bytes"):
-        if typed.get(name) is not None:
+        if converted.get(name) is not None:
             try:
-                typed[name] = int(typed[name])
+                converted[name] = int(converted[name])
             except ValueError:
-                raise LogsError(f"The {alias} output's {name} is not a number: {typed[name]!r:.40}.") from None
+                raise LogsError(f"The {alias} output's {name} is not a number: {converted[name]!r:.40}.") from None
     for name in ("tls", "compress"):
-        if typed.get(name) is not None:
-            typed[name] = _boolean(f"The {alias} output's {name}", typed[name])
-    if typed.get("token_env") and not _NAME.fullmatch(str(typed["token_env"])):
+        if converted.get(name) is not None:
+            converted[name] = _parse_boolean(f"The {alias} output's {name}", converted[name])
+    if converted.get("token_env") and not _NAME.fullmatch(str(converted["token_env"])):
         raise LogsError(
             f"The {alias} output's token_env has to be the name of an environment variable, such as LOKI_TOKEN, not a "
             "token."
         )
-    if typed.get("labels") is not None and not isinstance(typed["labels"], dict):
+    if converted.get("labels") is not None and not isinstance(converted["labels"], dict):
         raise LogsError(f"The {alias} output's labels are not a dictionary.")
-    return typed
+    return converted
 
 
-def _secrets(given: Mapping[str, Any]) -> dict[str, str]:
-    for name in given:
+def _validate_secrets(secrets: Mapping[str, Any]) -> dict[str, str]:
+    for name in secrets:
         if not _NAME.fullmatch(name):
             raise LogsError(f"The secret name {name!r:.40} is not a valid variable name: use letters, digits and _.")
-    return {name: str(value) for name, value in given.items() if value is not None}
+    return {name: str(value) for name, value in secrets.items() if value is not None}
 
 
-def _tokens(options: Mapping[str, Any]) -> list[str]:
-    return [str(one["token_env"]) for one in options.get("outputs", {}).values() if one.get("token_env")]
+def _list_token_variables(options: Mapping[str, Any]) -> list[str]:
+    return [str(output["token_env"]) for output in options.get("outputs", {}).values() if output.get("token_env")]
 
 
-def _config(given: Mapping[str, Any], options: Mapping[str, Any]) -> list[File]:
+def _render_config(params: Mapping[str, Any], options: Mapping[str, Any]) -> list[File]:
     """Return the files that Fluent Bit reads. The first one is the configuration."""
-    folder, config_format = given["config_directory"], given["format"]
+    folder, config_format = params["config_directory"], params["format"]
     text = fluent_bit.render(options, config_format)
     if config_format == "yaml":
         return [File(f"{folder}/custodes.yaml", text)]
@@ -145,29 +159,34 @@ def _config(given: Mapping[str, Any], options: Mapping[str, Any]) -> list[File]:
     ]
 
 
-def _files(
-    given: Mapping[str, Any], options: Mapping[str, Any], config: list[File], secrets: Mapping[str, str]
+def _plan_files(
+    params: Mapping[str, Any], options: Mapping[str, Any], config: list[File], secrets: Mapping[str, str]
 ) -> list[File]:
     """Return the files to write and to remove. Remove the unused format's files, or all files for state=absent."""
-    if given["manifest"]:
-        absent = given["state"] == "absent"
-        return [File(given["manifest"], None if absent else kubernetes.config_map(options, given["format"]))]
-    folder = given["config_directory"]
+    if params["manifest"]:
+        absent = params["state"] == "absent"
+        return [File(params["manifest"], None if absent else kubernetes.config_map(options, params["format"]))]
+    folder = params["config_directory"]
     # The variables come first: without them, Fluent Bit could not authenticate.
-    wanted = [File(f"{folder}/custodes.env", environment_file(secrets), 0o600, secret=True), *config] if config else []
-    if config and given["unit"] is not None:
-        wanted.append(File(f"{UNITS_FOLDER}/{fluent_bit.UNIT}", given["unit"]))
-    kept_paths = {file.path for file in wanted}
-    known = [f"{folder}/{name}" for name in ("custodes.yaml", "custodes.conf", fluent_bit.PARSERS_FILE)]
+    desired_files = (
+        [File(f"{folder}/custodes.env", environment_file(secrets), 0o600, secret=True), *config] if config else []
+    )
+    if config and params["unit"] is not None:
+        desired_files.append(File(f"{UNITS_FOLDER}/{fluent_bit.UNIT}", params["unit"]))
+    kept_paths = {file.path for file in desired_files}
+    managed_paths = [f"{folder}/{name}" for name in ("custodes.yaml", "custodes.conf", fluent_bit.PARSERS_FILE)]
     if not config:
-        known += [
+        managed_paths += [
             f"{folder}/custodes.env",
-            *([f"{UNITS_FOLDER}/{fluent_bit.UNIT}"] if given["unit"] is not None else []),
+            *([f"{UNITS_FOLDER}/{fluent_bit.UNIT}"] if params["unit"] is not None else []),
         ]
-    return [*wanted, *(File(path, None, secret=path.endswith(".env")) for path in known if path not in kept_paths)]
+    return [
+        *desired_files,
+        *(File(path, None, secret=path.endswith(".env")) for path in managed_paths if path not in kept_paths),
+    ]
 
 
-def _own_address(options: Mapping[str, Any]) -> str:
+def _get_local_address(options: Mapping[str, Any]) -> str:
     listen = str(options.get("metrics_listen") or "127.0.0.1")
     listen = {kubernetes.EVERY_ADDRESS: "127.0.0.1", "::": "::1"}.get(listen, listen)
     return f"[{listen}]" if ":" in listen else listen

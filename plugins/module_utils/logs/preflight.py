@@ -22,7 +22,7 @@ Resolve = Callable[[str], Sequence[str]]
 
 MIN_QUEUE_BYTES = 4 * fluent_bit.CHUNK_BYTES
 """A smaller queue has no room beyond the chunk that is being written and the one that is being sent."""
-ALWAYS_SET = ("HOSTNAME",)
+BUILTIN_VARIABLES = ("HOSTNAME",)
 """Variables that Fluent Bit sets itself."""
 
 _VARIABLE = re.compile(r"\$\{([^}]*)\}")
@@ -35,7 +35,7 @@ _PRIVATE_NAME = re.compile(r"[^.]+|.*\.(svc|local|localhost|internal|lan|home\.a
 def addresses(host: str) -> list[str]:
     """Return the addresses of a host, or [] if its name does not resolve on this machine."""
     try:
-        return sorted({str(one[4][0]) for one in socket.getaddrinfo(host, None)})
+        return sorted({str(info[4][0]) for info in socket.getaddrinfo(host, None)})
     except (OSError, UnicodeError):
         return []
 
@@ -58,13 +58,13 @@ def problems(
     """
     sections = fluent_bit.model(options)
     outputs = {alias: fluent_bit.resolved(alias, options["outputs"][alias]) for alias in (PRIMARY, SECONDARY)}
-    found = [sentence for alias, given in outputs.items() for sentence in _output(alias, given, resolve)]
-    found += _independent(outputs, resolve) + list(_queues(options)) + list(_waiting(options))
-    found += list(_variables(sections, environment))
+    errors = [message for alias, output in outputs.items() for message in _check_output(alias, output, resolve)]
+    errors += _check_independence(outputs, resolve) + list(_check_queues(options)) + list(_check_backlog(options))
+    errors += list(_check_variables(sections, environment))
     if root is not None:
-        found += [sentence for alias, given in outputs.items() for sentence in _ca_file(alias, given, root)]
-        found += _disk(options, root)
-    return found
+        errors += [message for alias, output in outputs.items() for message in _check_ca_file(alias, output, root)]
+        errors += _check_disk(options, root)
+    return errors
 
 
 def warnings(outputs: Mapping[str, Mapping[str, Any]]) -> list[str]:
@@ -73,8 +73,8 @@ def warnings(outputs: Mapping[str, Mapping[str, Any]]) -> list[str]:
         f"The {alias} output has the type es, which drops individual lines without an error: those that the server "
         "rejects because of a field's type, or because it is overloaded. The opensearch type retries these lines. It "
         "also supports Elasticsearch, with a user and password."
-        for alias, given in outputs.items()
-        if given.get("type") == "es"
+        for alias, output in outputs.items()
+        if output.get("type") == "es"
     ]
 
 
@@ -85,38 +85,38 @@ def refuse(
     resolve: Resolve = addresses,
 ) -> None:
     """Raise LogsError with all problems that problems() finds."""
-    found = problems(options, environment, resolve, root)
-    if found:
-        raise LogsError(" ".join([*found, "Nothing was changed."]))
+    errors = problems(options, environment, resolve, root)
+    if errors:
+        raise LogsError(" ".join([*errors, "Nothing was changed."]))
 
 
-def _output(alias: str, given: Mapping[str, Any], resolve: Resolve) -> Iterator[str]:
-    host = str(given["host"])
+def _check_output(alias: str, output: Mapping[str, Any], resolve: Resolve) -> Iterator[str]:
+    host = str(output["host"])
     if not _HOST.fullmatch(host):
         yield f"The {alias} output's host is {host!r:.60}. Set a name or an address without scheme, port and path."
         return
-    if not 0 < int(given["port"]) < 65536:
-        yield f"The {alias} output's port is {given['port']}. Set a port from 1 to 65535."
-    if given["type"] == "http" and re.search(r"/loki/api/v\d+/push\b", str(given.get("uri", ""))):
+    if not 0 < int(output["port"]) < 65536:
+        yield f"The {alias} output's port is {output['port']}. Set a port from 1 to 65535."
+    if output["type"] == "http" and re.search(r"/loki/api/v\d+/push\b", str(output.get("uri", ""))):
         yield (
             f"The {alias} output has the type http, but its uri is Loki's push path. Loki would return 400, and "
             "Fluent Bit would drop every line. Use the loki type."
         )
-    if not given.get("tls", True):
-        known = [_address(one) for one in (host, *resolve(host))]
-        if any(one is not None and one.is_global for one in known):
+    if not output.get("tls", True):
+        host_addresses = [_parse_address(address) for address in (host, *resolve(host))]
+        if any(address is not None and address.is_global for address in host_addresses):
             yield f"The {alias} output sends to {host}, a public address, without TLS. Set tls to true."
-        elif not any(known) and not _PRIVATE_NAME.fullmatch(host.rstrip(".")):
+        elif not any(host_addresses) and not _PRIVATE_NAME.fullmatch(host.rstrip(".")):
             yield (
                 f"The {alias} output sends to {host} without TLS. This name does not resolve here, so it may be a "
                 "public address. Set tls to true, or correct the name."
             )
-    for name in given.get("labels") or {}:
+    for name in output.get("labels") or {}:
         if not _LABEL.fullmatch(name):
             yield f"The {alias} output has the label {name!r:.60}, which Loki rejects. Use letters, digits and _."
 
 
-def _address(text: str) -> Any:
+def _parse_address(text: str) -> Any:
     """Return the address in a comparable form, or None for a name."""
     try:
         address = ipaddress.ip_address(text.partition("%")[0])
@@ -125,12 +125,12 @@ def _address(text: str) -> Any:
     return getattr(address, "ipv4_mapped", None) or address
 
 
-def _independent(outputs: Mapping[str, Mapping[str, Any]], resolve: Resolve) -> list[str]:
+def _check_independence(outputs: Mapping[str, Mapping[str, Any]], resolve: Resolve) -> list[str]:
     first, second = (str(outputs[alias]["host"]).lower().rstrip(".") for alias in (PRIMARY, SECONDARY))
     if first == second:
         return [f"Both outputs send to {first}. One failure would affect both: use separate infrastructure."]
     shared = set.intersection(
-        *({address for one in (host, *resolve(host)) if (address := _address(one))} for host in (first, second))
+        *({address for name in (host, *resolve(host)) if (address := _parse_address(name))} for host in (first, second))
     )
     if shared:
         address = min(map(str, shared))
@@ -138,16 +138,16 @@ def _independent(outputs: Mapping[str, Mapping[str, Any]], resolve: Resolve) -> 
     return []
 
 
-def _queues(options: Mapping[str, Any]) -> Iterator[str]:
+def _check_queues(options: Mapping[str, Any]) -> Iterator[str]:
     seconds, rate = (float(options.get(name) or 0) for name in ("outage_seconds", "bytes_per_second"))
-    needed = max(int(seconds * rate), MIN_QUEUE_BYTES)
+    required_bytes = max(int(seconds * rate), MIN_QUEUE_BYTES)
     for limit in sorted({_queue_limit(options, alias) for alias in (PRIMARY, SECONDARY)}):
         if limit <= 0:
             yield "The queues on disk have no size limit, so an outage would fill the disk. Set queue_max_bytes."
-        elif limit < needed:
+        elif limit < required_bytes:
             yield (
                 f"A queue holds {limit} bytes, but an outage of {seconds:g} s at {rate:g} bytes per second needs "
-                f"{needed}. Fluent Bit would drop the oldest lines. Raise queue_max_bytes."
+                f"{required_bytes}. Fluent Bit would drop the oldest lines. Raise queue_max_bytes."
             )
 
 
@@ -155,22 +155,27 @@ def _queue_limit(options: Mapping[str, Any], alias: str) -> int:
     return int(options["outputs"][alias].get("queue_max_bytes") or options.get("queue_max_bytes") or 0)
 
 
-def _waiting(options: Mapping[str, Any]) -> Iterator[str]:
-    waiting = fluent_bit.waiting_chunks(options, fluent_bit.MAX_FLUSH)
-    if waiting >= fluent_bit.MAX_WAITING_CHUNKS:
+def _check_backlog(options: Mapping[str, Any]) -> Iterator[str]:
+    backlog = fluent_bit.waiting_chunks(options, fluent_bit.MAX_FLUSH)
+    if backlog >= fluent_bit.MAX_WAITING_CHUNKS:
         yield (
-            f"After an outage of {options['outage_seconds']} s, {waiting} chunks would be queued. Fluent Bit has room "
+            f"After an outage of {options['outage_seconds']} s, {backlog} chunks would be queued. Fluent Bit has room "
             f"for {fluent_bit.MAX_WAITING_CHUNKS} for all outputs together, and would then send nothing to any "
             "output. Use fewer inputs (the files type accepts several paths, separated by commas), or a shorter "
             "outage_seconds."
         )
 
 
-def _variables(sections: Mapping[str, Any], environment: Optional[Mapping[str, str]]) -> Iterator[str]:
-    listed = [*sections["inputs"], *sections["filters"], *sections["outputs"]]
-    used = {name: one["alias"] for one in listed for value in one.values() for name in _VARIABLE.findall(str(value))}
-    for name, alias in sorted(used.items()):
-        if name in ALWAYS_SET or environment is None:
+def _check_variables(sections: Mapping[str, Any], environment: Optional[Mapping[str, str]]) -> Iterator[str]:
+    all_sections = [*sections["inputs"], *sections["filters"], *sections["outputs"]]
+    alias_by_variable = {
+        name: section["alias"]
+        for section in all_sections
+        for value in section.values()
+        for name in _VARIABLE.findall(str(value))
+    }
+    for name, alias in sorted(alias_by_variable.items()):
+        if name in BUILTIN_VARIABLES or environment is None:
             continue
         value = environment.get(name)
         if not value:
@@ -182,9 +187,9 @@ def _variables(sections: Mapping[str, Any], environment: Optional[Mapping[str, s
             yield f"The secret {name} has a line break, or leading or trailing whitespace. Remove that character."
 
 
-def _ca_file(alias: str, given: Mapping[str, Any], root: str) -> Iterator[str]:
-    file = given.get("ca_file")
-    if not file or not given.get("tls", True):
+def _check_ca_file(alias: str, output: Mapping[str, Any], root: str) -> Iterator[str]:
+    file = output.get("ca_file")
+    if not file or not output.get("tls", True):
         return
     try:
         store = ssl.create_default_context(cafile=os.path.join(root, str(file).lstrip("/")))
@@ -199,7 +204,7 @@ def _ca_file(alias: str, given: Mapping[str, Any], root: str) -> Iterator[str]:
         )
 
 
-def _disk(options: Mapping[str, Any], root: str) -> list[str]:
+def _check_disk(options: Mapping[str, Any], root: str) -> list[str]:
     """Compare the queues with the size of the whole file system: free space depends on what the queues hold now."""
     folder = os.path.join(root, str(options.get("storage_path") or fluent_bit.STORAGE).lstrip("/"))
     while not os.path.isdir(folder):

@@ -21,14 +21,14 @@ from .events import SEVERITIES, Event
 from .receivers import Destination
 from .spool import Entry, Spool
 
-BACKOFF, LONGEST_BACKOFF, LONGEST_RETRY_AFTER = 60.0, 1800.0, 3600.0
+BACKOFF, MAX_BACKOFF, MAX_RETRY_AFTER = 60.0, 1800.0, 3600.0
 """Initial backoff ceiling, maximum backoff ceiling, and the longest Retry-After to honor, all in seconds."""
-PATIENCE, PAUSES = 5.0, 3
+MAX_PAUSE_SECONDS, MAX_PAUSES = 5.0, 3
 """Maximum Retry-After in seconds to wait for within a delivery, and maximum number of such pauses per request."""
 MOST_REFUSALS = 60
 """Maximum refused requests per destination and delivery. This is sufficient to send a refused batch one by one."""
 
-_SINGLY = (400, 413, 422)
+_SPLIT_BATCH_STATUSES = (400, 413, 422)
 """With these status codes a single event may be the cause. With any other 4xx, the cause is the URL or the token."""
 
 
@@ -63,8 +63,8 @@ class Options(NamedTuple):
             if options[name] not in values:
                 raise ConfigError(f"The configuration's delivery.{name} must be one of {', '.join(values)}.")
         options["destinations"] = tuple(
-            receivers.read_destination(given, f"delivery.destinations[{number}]")
-            for number, given in enumerate(options["destinations"])
+            receivers.read_destination(entry, f"delivery.destinations[{number}]")
+            for number, entry in enumerate(options["destinations"])
         )
         names = [destination.name for destination in options["destinations"]]
         for name in names:
@@ -167,50 +167,50 @@ class _Sender:
 
     def send(self, *, everything: bool) -> None:
         """Send to each destination that is not in back-off: first new and ongoing alerts, then resolved ones."""
-        usable = [one for one in self._options.destinations if not self._pause(one)]
+        usable = [candidate for candidate in self._options.destinations if not self._pause(candidate)]
         for number, destination in enumerate(usable):
-            share = len(usable) - number
-            if not everything or self._send_all(destination, self._spool.wanted(destination.name), share):
-                self._send_all(destination, self._spool.closing(destination.name), share)
+            destinations_left = len(usable) - number
+            if not everything or self._send_all(destination, self._spool.wanted(destination.name), destinations_left):
+                self._send_all(destination, self._spool.closing(destination.name), destinations_left)
 
     def _pause(self, destination: Destination) -> float:
         """Return the seconds until the next attempt. Ignore an impossible delay, which means the clock was set back."""
-        left: float = self._spool.state(destination.name)["not_before"] - self._clock()
-        return left if 0 < left <= LONGEST_RETRY_AFTER else 0.0
+        remaining: float = self._spool.state(destination.name)["not_before"] - self._clock()
+        return remaining if 0 < remaining <= MAX_RETRY_AFTER else 0.0
 
-    def _send_all(self, destination: Destination, entries: list[Entry], share: int) -> bool:
+    def _send_all(self, destination: Destination, entries: list[Entry], destinations_left: int) -> bool:
         """Send all batches. Return whether further requests to this destination make sense in this delivery."""
         by_id = {entry["event"]["id"]: entry for entry in entries}
-        waiting = receivers.batches(destination.type, [entry["event"] for entry in entries])
+        batches = receivers.batches(destination.type, [entry["event"] for entry in entries])
         refusals = 0
-        while waiting:
-            batch = waiting.pop(0)
-            status = self._send(destination, batch, share)
+        while batches:
+            batch = batches.pop(0)
+            status = self._send(destination, batch, destinations_left)
             if status is None:
                 return False
-            sent = [by_id[event["id"]] for event in batch]
+            sent_entries = [by_id[event["id"]] for event in batch]
             if status < 300:
-                self._spool.acknowledge(destination.name, sent)
+                self._spool.acknowledge(destination.name, sent_entries)
             else:
                 refusals += 1
-                if status in _SINGLY and len(batch) > 1:
-                    waiting[:0] = [[event] for event in batch]
+                if status in _SPLIT_BATCH_STATUSES and len(batch) > 1:
+                    batches[:0] = [[event] for event in batch]
                 else:
-                    self._spool.refuse(destination.name, sent, status)
+                    self._spool.refuse(destination.name, sent_entries, status)
             self.save()
             if refusals >= MOST_REFUSALS:
                 return False
         return True
 
-    def _send(self, destination: Destination, batch: Sequence[Event], share: int) -> Optional[int]:
+    def _send(self, destination: Destination, batch: Sequence[Event], destinations_left: int) -> Optional[int]:
         """Return the status if the receiver accepted or refused the events (2xx or most 4xx); None to retry later."""
         request = receivers.request(destination, batch, self._options.version)
         state = self._spool.state(destination.name)
-        for pauses in range(PAUSES + 1):
-            left = self._end - self._monotonic()
-            if left < 1:
+        for pauses in range(MAX_PAUSES + 1):
+            remaining = self._end - self._monotonic()
+            if remaining < 1:
                 return None
-            timeout = min(destination.timeout, left / share)
+            timeout = min(destination.timeout, remaining / destinations_left)
             try:
                 response = self._post(
                     request.url, request.body, request.headers, destination.ca_cert, timeout, destination.proxy
@@ -225,8 +225,8 @@ class _Sender:
             state["problem"] = f"It returned HTTP {status}."
             if 400 <= status < 500 and status not in (408, 429):
                 return status
-            left = self._end - self._monotonic()
-            if response.retry_after is None or wait > min(PATIENCE, left - 1) or pauses == PAUSES:
+            remaining = self._end - self._monotonic()
+            if response.retry_after is None or wait > min(MAX_PAUSE_SECONDS, remaining - 1) or pauses == MAX_PAUSES:
                 break
             self._sleep(wait)
         self._back_off(state, f"It returned HTTP {status}.", wait)
@@ -234,8 +234,8 @@ class _Sender:
 
     def _back_off(self, state: dict[str, Any], problem: str, retry_after: float) -> None:
         state["failures"] += 1
-        ceiling = min(LONGEST_BACKOFF, BACKOFF * 2.0 ** min(state["failures"] - 1, 20))
-        wait = max(self._jitter(ceiling), min(retry_after, LONGEST_RETRY_AFTER))
+        ceiling = min(MAX_BACKOFF, BACKOFF * 2.0 ** min(state["failures"] - 1, 20))
+        wait = max(self._jitter(ceiling), min(retry_after, MAX_RETRY_AFTER))
         state.update(not_before=self._clock() + wait, problem=problem)
         self.save()
 
@@ -247,7 +247,10 @@ class _Sender:
             "rejected": len(self._spool.refused),
             "dropped": self._spool.dropped,
             "destinations": {
-                one.name: {"problem": self._spool.state(one.name)["problem"], "retry_in": round(self._pause(one))}
-                for one in self._options.destinations
+                destination.name: {
+                    "problem": self._spool.state(destination.name)["problem"],
+                    "retry_in": round(self._pause(destination)),
+                }
+                for destination in self._options.destinations
             },
         }

@@ -20,12 +20,12 @@ from ..host.options import read
 from .events import Event
 from .transport import parse_url
 
-MOST_EVENTS = 50
+MAX_BATCH_EVENTS = 50
 LONGEST_BODY = 256 * 1024
 """Maximum request size in bytes."""
 LONGEST_TEXT = 4000
 """Maximum Slack message length in characters. Slack splits or truncates longer messages."""
-_LONGEST_LINE = 700
+_MAX_LINE_LENGTH = 700
 
 _URLS = {
     "webhook": None,
@@ -116,27 +116,27 @@ def batches(kind: str, events: Sequence[Event]) -> list[list[Event]]:
         return [[event] for event in events]
     limit = LONGEST_TEXT - 300 if kind == "slack" else LONGEST_BODY - 1024
     result: list[list[Event]] = []
-    room = 0
+    capacity = 0
     for event in events:
-        needed = len(_line(event)) + 1 if kind == "slack" else len(_encode(event)) + 2
-        if not result or needed > room or len(result[-1]) == MOST_EVENTS:
+        size = len(_format_line(event)) + 1 if kind == "slack" else len(_encode(event)) + 2
+        if not result or size > capacity or len(result[-1]) == MAX_BATCH_EVENTS:
             result.append([])
-            room = limit
+            capacity = limit
         result[-1].append(event)
-        room -= needed
+        capacity -= size
     return result
 
 
 def request(destination: Destination, events: Sequence[Event], version: str) -> Request:
     """Create the request that sends a batch to a destination."""
-    url, headers, payload = _SHAPES[destination.type](destination, events, version)
+    url, headers, payload = _BUILDERS[destination.type](destination, events, version)
     return Request(url, _encode(payload), {"Content-Type": "application/json", **headers})
 
 
-_Shape = tuple[str, dict[str, str], dict[str, Any]]
+_RequestParts = tuple[str, dict[str, str], dict[str, Any]]
 
 
-def _webhook(destination: Destination, events: Sequence[Event], version: str) -> _Shape:
+def _build_webhook(destination: Destination, events: Sequence[Event], version: str) -> _RequestParts:
     """The same events get the same key, so that a receiver can detect duplicates."""
     ids = "\n".join(str(event["id"]) for event in events)
     headers = {"Idempotency-Key": hashlib.sha256(ids.encode("utf-8", "replace")).hexdigest()[:32]}
@@ -145,69 +145,69 @@ def _webhook(destination: Destination, events: Sequence[Event], version: str) ->
     return destination.url, headers, {"host": events[0]["host"], "version": version, "events": list(events)}
 
 
-def _slack(destination: Destination, events: Sequence[Event], _version: str) -> _Shape:
+def _build_slack(destination: Destination, events: Sequence[Event], _version: str) -> _RequestParts:
     """Mattermost, Rocket.Chat and Discord (with /slack appended to the URL) accept this format too."""
-    title = f"{_escaped(_cut(events[0]['host'], 200))}: {len(events)} alert{'s' if len(events) > 1 else ''}"
-    return destination.url, {}, {"text": "\n".join([title, *map(_line, events)])}
+    title = f"{_escape(_truncate(events[0]['host'], 200))}: {len(events)} alert{'s' if len(events) > 1 else ''}"
+    return destination.url, {}, {"text": "\n".join([title, *map(_format_line, events)])}
 
 
-def _line(event: Event) -> str:
-    """Format one event in at most _LONGEST_LINE characters, without markup that Slack would interpret."""
+def _format_line(event: Event) -> str:
+    """Format one event in at most _MAX_LINE_LENGTH characters, without markup that Slack would interpret."""
     text = f"[{event['state']}] {event['severity']}: {event['summary']} ({event['rule']}, {event['subject']})"
-    longest = _LONGEST_LINE
-    while len(escaped := _escaped(_cut(text, longest))) > _LONGEST_LINE:
-        longest -= 50
+    max_length = _MAX_LINE_LENGTH
+    while len(escaped := _escape(_truncate(text, max_length))) > _MAX_LINE_LENGTH:
+        max_length -= 50
     return f"• {escaped}"
 
 
-def _escaped(text: str) -> str:
+def _escape(text: str) -> str:
     text = " ".join(text.splitlines())
     return text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
 
 
-def _pagerduty(destination: Destination, events: Sequence[Event], version: str) -> _Shape:
+def _build_pagerduty(destination: Destination, events: Sequence[Event], version: str) -> _RequestParts:
     """Limits: summary 1,024 characters, dedup_key 255, the whole request 512 KB."""
     event = events[0]
     payload: dict[str, Any] = {
         "routing_key": destination.token,
         "event_action": "resolve" if event["state"] == "resolved" else "trigger",
-        "dedup_key": _alias(event)[-255:],
+        "dedup_key": _make_alias(event)[-255:],
     }
     if event["state"] != "resolved":
         payload["client"] = f"custodes {version}".strip()
         payload["payload"] = {
-            "summary": _cut(f"{event['host']}: {event['summary']}", 1024),
-            "source": _cut(event["host"], 255),
+            "summary": _truncate(f"{event['host']}: {event['summary']}", 1024),
+            "source": _truncate(event["host"], 255),
             "severity": _PAGERDUTY[event["severity"]],
             "timestamp": event["time"],
-            "component": _cut(event["subject"], 255),
+            "component": _truncate(event["subject"], 255),
             "class": event["rule"],
             "custom_details": dict(event),
         }
     return destination.url, {}, payload
 
 
-def _opsgenie(destination: Destination, events: Sequence[Event], _version: str) -> _Shape:
+def _build_opsgenie(destination: Destination, events: Sequence[Event], _version: str) -> _RequestParts:
     """Limits: message 130 characters, alias 512, description 15,000, source 100, entity 512."""
     # http.client has already imported it when something is sent.
     from urllib.parse import quote  # noqa: PLC0415
 
     event = events[0]
     headers = {"Authorization": f"GenieKey {destination.token}"}
-    alias = _alias(event)[-512:]
-    source = _cut(event["host"], 100)
+    alias = _make_alias(event)[-512:]
+    source = _truncate(event["host"], 100)
     if event["state"] == "resolved":
         url = f"{destination.url.rstrip('/')}/{quote(alias, safe='', errors='replace')}/close?identifierType=alias"
-        return url, headers, {"source": source, "note": _cut(f"Resolved: {event['summary']}", 1000)}
+        return url, headers, {"source": source, "note": _truncate(f"Resolved: {event['summary']}", 1000)}
     evidence = json.dumps(event["evidence"], ensure_ascii=False)
     description = "\n".join([event["summary"], event["subject"], event["advice"], evidence])
     details = ("rule", "severity", "technique", "fingerprint", "id", "first_seen", "last_seen")
     payload = {
-        "message": _cut(f"{event['host']}: {event['summary']}", 130),
+        "message": _truncate(f"{event['host']}: {event['summary']}", 130),
         "alias": alias,
-        "description": _cut(description, 15000),
+        "description": _truncate(description, 15000),
         "details": {name: str(event[name]) for name in details},
-        "entity": _cut(event["subject"], 512),
+        "entity": _truncate(event["subject"], 512),
         "source": source,
         "tags": [event["rule"]],
         "priority": _PRIORITY[event["severity"]],
@@ -215,22 +215,22 @@ def _opsgenie(destination: Destination, events: Sequence[Event], _version: str) 
     return destination.url, headers, payload
 
 
-_SHAPES: dict[str, Callable[[Destination, Sequence[Event], str], _Shape]] = {
-    "webhook": _webhook,
-    "slack": _slack,
-    "pagerduty": _pagerduty,
-    "opsgenie": _opsgenie,
-    "jsm": _opsgenie,
+_BUILDERS: dict[str, Callable[[Destination, Sequence[Event], str], _RequestParts]] = {
+    "webhook": _build_webhook,
+    "slack": _build_slack,
+    "pagerduty": _build_pagerduty,
+    "opsgenie": _build_opsgenie,
+    "jsm": _build_opsgenie,
 }
 
 
-def _alias(event: Event) -> str:
+def _make_alias(event: Event) -> str:
     """Return an ID of the finding on its host. It ends with the fingerprint, so that a truncated ID stays unique."""
     return f"{event['host']}:{event['fingerprint']}"
 
 
-def _cut(text: str, longest: int) -> str:
-    return text if len(text) <= longest else text[: longest - 1] + "…"
+def _truncate(text: str, max_length: int) -> str:
+    return text if len(text) <= max_length else text[: max_length - 1] + "…"
 
 
 def _encode(payload: Any) -> bytes:

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 from .events import SEVERITIES, Event
 
-LONGEST_EVENT = 16 * 1024
+MAX_EVENT_BYTES = 16 * 1024
 """Maximum bytes of an event as JSON. The evidence of a longer event is only in alerts.log."""
 MOST_OPEN = 5000
 """Maximum number of findings for which a destination can still get a "resolved" event."""
@@ -44,10 +44,10 @@ class Spool:
         self.refused: set[str] = set()
         self.dropped = 0
         """IDs of the events that were acknowledged or refused through this object, and the number of dropped events."""
-        for name, empty in _EMPTY.items():
-            value.setdefault(name, json.loads(json.dumps(empty)))
+        for name, default in _INITIAL_SPOOL.items():
+            value.setdefault(name, json.loads(json.dumps(default)))
         states = value["destinations"]
-        value["destinations"] = {name: states.get(name) or {**_UNTRIED, "open": {}} for name in names}
+        value["destinations"] = {name: states.get(name) or {**_INITIAL_STATE, "open": {}} for name in names}
         self._tried: dict[str, set[bool]] = {name: set() for name in names}
 
     def state(self, name: str) -> dict[str, Any]:
@@ -55,40 +55,46 @@ class Spool:
         state: dict[str, Any] = self.value["destinations"][name]
         return state
 
-    def enqueue(self, events: Iterable[Event], now: float, least: str) -> None:
-        """Add new events of severity `least` or higher, and "resolved" events for alerts that were sent or queued."""
-        queue, taken = self.value["queue"], []
-        seen = {*self.value["seen"], *(entry["event"]["id"] for entry in queue)}
+    def enqueue(self, events: Iterable[Event], now: float, min_severity: str) -> None:
+        """Add new events of `min_severity` or higher, and "resolved" events for alerts that were sent or queued."""
+        queue, event_ids = self.value["queue"], []
+        seen_ids = {*self.value["seen"], *(entry["event"]["id"] for entry in queue)}
         for event in events:
-            taken.append(event["id"])
-            if event["id"] in seen or not self._matters(event, least):
+            event_ids.append(event["id"])
+            if event["id"] in seen_ids or not self._matters(event, min_severity):
                 continue
-            seen.add(event["id"])
+            seen_ids.add(event["id"])
             self.value["seq"] += 1
             since = min(_seconds(event["time"]), now)
             queue.append(
-                {"event": _bounded(event), "since": since, "seq": self.value["seq"], "acked": [], "rejected": []}
+                {
+                    "event": _limit_event_size(event),
+                    "since": since,
+                    "seq": self.value["seq"],
+                    "acked": [],
+                    "rejected": [],
+                }
             )
-        if taken:
-            self.value["seen"] = taken
+        if event_ids:
+            self.value["seen"] = event_ids
 
-    def _matters(self, event: Event, least: str) -> bool:
+    def _matters(self, event: Event, min_severity: str) -> bool:
         fingerprint = event["fingerprint"]
         if event["state"] == "resolved":
             waiting = any(entry["event"]["fingerprint"] == fingerprint for entry in self.value["queue"])
             return waiting or any(fingerprint in state["open"] for state in self.value["destinations"].values())
         # The loss of alerts is always reported, regardless of the minimum severity.
-        return _rank(event) >= SEVERITIES.index(least) or event["rule"].startswith("delivery.")
+        return _rank(event) >= SEVERITIES.index(min_severity) or event["rule"].startswith("delivery.")
 
-    def bound(self, most: int) -> None:
+    def bound(self, limit: int) -> None:
         """Drop the least severe events above the limit, oldest first. Never drop the report about dropped events."""
         queue = self.value["queue"]
         droppable = [entry for entry in queue if entry["event"]["rule"] != "delivery.dropped"]
         evicted = sorted(droppable, key=lambda entry: (_rank(entry["event"]), entry["seq"]))[
-            : max(0, len(droppable) - most)
+            : max(0, len(droppable) - limit)
         ]
-        numbers = {entry["seq"] for entry in evicted}
-        self.value["queue"] = [entry for entry in queue if entry["seq"] not in numbers]
+        evicted_seqs = {entry["seq"] for entry in evicted}
+        self.value["queue"] = [entry for entry in queue if entry["seq"] not in evicted_seqs]
         # An event that at least one destination has accepted is not lost.
         self.dropped = sum(not entry["acked"] for entry in evicted)
         self.value["dropped"] += self.dropped
@@ -103,32 +109,36 @@ class Spool:
         self.value["ready_since"] = min(now, now if since is None else since) if ready else None
         if not ready:
             return
-        kept = []
+        remaining_entries = []
         for entry in self.value["queue"]:
             entry["since"] = min(entry["since"], now)
             if now - max(entry["since"], self.value["ready_since"]) < seconds or self._to_close(entry):
-                kept.append(entry)
+                remaining_entries.append(entry)
             else:
                 self._removed(entry)
-        self.value["queue"] = kept
+        self.value["queue"] = remaining_entries
 
     def wanted(self, name: str) -> list[Entry]:
         """Return the new and ongoing alerts for a destination: most severe first, then oldest."""
-        wanted = [
+        entries = [
             entry
             for entry in self.value["queue"]
             if name in self._candidates(entry) and not (self._first and entry["acked"])
         ]
-        return sorted(wanted, key=lambda entry: (-_rank(entry["event"]), entry["seq"]))
+        return sorted(entries, key=lambda entry: (-_rank(entry["event"]), entry["seq"]))
 
     def closing(self, name: str) -> list[Entry]:
         """Return the "resolved" events for a destination that has accepted all earlier events of the same finding."""
-        ahead: dict[str, int] = {}
+        first_pending_seq: dict[str, int] = {}
         for entry in self.wanted(name):
             fingerprint = entry["event"]["fingerprint"]
-            ahead[fingerprint] = min(entry["seq"], ahead.get(fingerprint, entry["seq"]))
-        ended = [entry for entry in self.value["queue"] if self._closes(name, entry)]
-        return [entry for entry in ended if ahead.get(entry["event"]["fingerprint"], entry["seq"]) >= entry["seq"]]
+            first_pending_seq[fingerprint] = min(entry["seq"], first_pending_seq.get(fingerprint, entry["seq"]))
+        resolved = [entry for entry in self.value["queue"] if self._closes(name, entry)]
+        return [
+            entry
+            for entry in resolved
+            if first_pending_seq.get(entry["event"]["fingerprint"], entry["seq"]) >= entry["seq"]
+        ]
 
     def _candidates(self, entry: Entry) -> list[str]:
         """Return the destinations that must still get this event. There are none for "resolved" events.
@@ -138,14 +148,14 @@ class Spool:
         event = entry["event"]
         if event["state"] == "resolved":
             return []
-        about = event["subject"] if event["rule"] == "delivery.rejected" and len(self._names) > 1 else None
-        return [name for name in self._names if name not in (*entry["acked"], *entry["rejected"], about)]
+        excluded_name = event["subject"] if event["rule"] == "delivery.rejected" and len(self._names) > 1 else None
+        return [name for name in self._names if name not in (*entry["acked"], *entry["rejected"], excluded_name)]
 
     def _closes(self, name: str, entry: Entry) -> bool:
         """Return whether this event resolves an alert that is open at the destination and has not recurred."""
-        number = self.state(name)["open"].get(entry["event"]["fingerprint"])
-        ended = entry["event"]["state"] == "resolved" and name not in entry["rejected"]
-        return ended and number is not None and bool(number < entry["seq"])
+        open_seq = self.state(name)["open"].get(entry["event"]["fingerprint"])
+        is_resolved = entry["event"]["state"] == "resolved" and name not in entry["rejected"]
+        return is_resolved and open_seq is not None and bool(open_seq < entry["seq"])
 
     def _to_close(self, entry: Entry) -> bool:
         return any(self._closes(name, entry) for name in self._names)
@@ -177,7 +187,7 @@ class Spool:
 
     def clear(self) -> None:
         """Remove completed events. Reset the refusals of a destination that accepted everything in this delivery."""
-        kept, waiting = [], {}
+        remaining_entries, waiting = [], {}
         for entry in self.value["queue"]:
             event = entry["event"]
             if event["state"] == "resolved":
@@ -185,11 +195,11 @@ class Spool:
             else:
                 done = not self._candidates(entry) or bool(self._first and entry["acked"])
             if not done:
-                kept.append(entry)
+                remaining_entries.append(entry)
                 waiting[event["fingerprint"]] = entry["seq"]
             else:
                 self._removed(entry)
-        self.value["queue"] = kept
+        self.value["queue"] = remaining_entries
         for name, results in self._tried.items():
             if results == {True}:
                 self.state(name)["refused"] = 0
@@ -202,8 +212,15 @@ class Spool:
             self.value["dropped"] = max(0, self.value["dropped"] - (count if isinstance(count, int) else 0))
 
 
-_EMPTY: dict[str, Any] = {"queue": [], "seq": 0, "ready_since": None, "dropped": 0, "seen": [], "destinations": {}}
-_UNTRIED = {"failures": 0, "not_before": 0.0, "problem": None, "refused": 0, "refused_status": 0}
+_INITIAL_SPOOL: dict[str, Any] = {
+    "queue": [],
+    "seq": 0,
+    "ready_since": None,
+    "dropped": 0,
+    "seen": [],
+    "destinations": {},
+}
+_INITIAL_STATE = {"failures": 0, "not_before": 0.0, "problem": None, "refused": 0, "refused_status": 0}
 
 
 class Problem(NamedTuple):
@@ -235,8 +252,8 @@ def _rank(event: Event) -> int:
     return SEVERITIES.index(event["severity"])
 
 
-def _bounded(event: Event) -> dict[str, Any]:
-    if len(json.dumps(event)) <= LONGEST_EVENT:
+def _limit_event_size(event: Event) -> dict[str, Any]:
+    if len(json.dumps(event)) <= MAX_EVENT_BYTES:
         return dict(event)
     return {**event, "evidence": {"cut": "too long to send, see alerts.log"}}
 

@@ -26,11 +26,11 @@ if TYPE_CHECKING:
 
 LONGEST_BODY = 4096
 """Maximum bytes to read from a POST response. Callers need only its beginning."""
-LONGEST_FETCHED = 1024 * 1024
+MAX_FETCH_BYTES = 1024 * 1024
 """Maximum bytes to read from a fetch() response."""
 LONGEST_PEM = 4 * 1024 * 1024
 """Maximum PEM file size in bytes. A system CA bundle is about a tenth of this size."""
-LONGEST_LINE = 65536
+MAX_LINE_BYTES = 65536
 """Maximum length of a response's status line in bytes."""
 
 _URL = re.compile(r"(https?)://(\[[0-9A-Fa-f:.]{2,45}\]|[A-Za-z0-9._-]{1,253})(?::([0-9]{1,5}))?((?:[/?][!\"$-~]*)?)")
@@ -105,7 +105,7 @@ def get(url: str, ca_cert: Optional[str], timeout: float) -> Answer:
         ca_cert: a PEM file; None uses the system's CA certificates.
         timeout: time limit for the whole exchange in seconds.
     """
-    return _exchange(url, _asked, ca_cert, timeout, None)
+    return _exchange(url, _get_status, ca_cert, timeout, None)
 
 
 def post(
@@ -117,21 +117,21 @@ def post(
     proxy: Optional[str] = None,
 ) -> Answer:
     """Send a POST request like get(). `proxy` is the http:// URL of a proxy with CONNECT, for https only."""
-    return _exchange(url, lambda sock, where: _answered(sock, where, "POST", body, headers), ca_cert, timeout, proxy)
+    return _exchange(url, lambda sock, peer: _request(sock, peer, "POST", body, headers), ca_cert, timeout, proxy)
 
 
 def fetch(url: str, ca_cert: Optional[str], timeout: float) -> Answer:
-    """Send a GET request like get(), and read up to LONGEST_FETCHED bytes of the body. Raises HttpError."""
-    return _exchange(url, lambda sock, where: _answered(sock, where, "GET", None, {}), ca_cert, timeout, None)
+    """Send a GET request like get(), and read up to MAX_FETCH_BYTES bytes of the body. Raises HttpError."""
+    return _exchange(url, lambda sock, peer: _request(sock, peer, "GET", None, {}), ca_cert, timeout, None)
 
 
 def peer_certificate(
     host: str, port: int, ca_cert: Optional[str], timeout: float, server_name: Optional[str] = None
 ) -> bytes:
     """Return the verified certificate of a server in DER format. Raises HttpError."""
-    where, deadline = Url("https", host, port, ""), time.monotonic() + timeout
+    peer, deadline = Url("https", host, port, ""), time.monotonic() + timeout
     context = _context(ca_cert)
-    sock = _secured(_connect(where, deadline), context, where, server_name or host, deadline)
+    sock = _start_tls(_connect(peer, deadline), context, peer, server_name or host, deadline)
     try:
         return sock.getpeercert(binary_form=True) or b""
     finally:
@@ -140,7 +140,7 @@ def peer_certificate(
 
 def _exchange(
     url: str,
-    talk: Callable[[_Timed, Url], Answer],
+    send_request: Callable[[_TimedSocket, Url], Answer],
     ca_cert: Optional[str],
     timeout: float,
     proxy: Optional[str],
@@ -148,37 +148,37 @@ def _exchange(
     import socket  # noqa: PLC0415
 
     deadline = time.monotonic() + timeout
-    where = parse_url(url, "url")
-    context = _context(ca_cert) if where.scheme == "https" else None
-    sock = _through(proxy, where, deadline) if proxy else _connect(where, deadline)
+    peer = parse_url(url, "url")
+    context = _context(ca_cert) if peer.scheme == "https" else None
+    sock = _connect_via_proxy(proxy, peer, deadline) if proxy else _connect(peer, deadline)
     try:
         if context is not None:
-            sock = _secured(sock, context, where, where.host, deadline)
-        return talk(_Timed(sock, deadline), where)
+            sock = _start_tls(sock, context, peer, peer.host, deadline)
+        return send_request(_TimedSocket(sock, deadline), peer)
     except socket.timeout as error:
-        raise HttpError("timeout", f"{where.address} sent no full response within {timeout:g} seconds.") from error
+        raise HttpError("timeout", f"{peer.address} sent no full response within {timeout:g} seconds.") from error
     except (OSError, ValueError) as error:
         # The text of the error may contain data from the server.
         reason = error.strerror if isinstance(error, OSError) and error.strerror else type(error).__name__
-        text = f"{where.address} closed the connection or sent an invalid HTTP response ({reason})."
+        text = f"{peer.address} closed the connection or sent an invalid HTTP response ({reason})."
         raise HttpError("protocol", text) from None
     finally:
         sock.close()
 
 
-def _headers(where: Url) -> dict[str, str]:
-    default = 443 if where.scheme == "https" else 80
-    host = where.address if where.port != default else where.address.rpartition(":")[0]
+def _build_headers(peer: Url) -> dict[str, str]:
+    default = 443 if peer.scheme == "https" else 80
+    host = peer.address if peer.port != default else peer.address.rpartition(":")[0]
     return {"Host": host, "User-Agent": "custodes", "Connection": "close"}
 
 
-def _asked(sock: _Timed, where: Url) -> Answer:
+def _get_status(sock: _TimedSocket, peer: Url) -> Answer:
     """Return the status of a GET. Avoid http.client: its import takes longer than the request."""
-    lines = [f"GET {where.target} HTTP/1.1", *(f"{name}: {value}" for name, value in _headers(where).items())]
+    lines = [f"GET {peer.target} HTTP/1.1", *(f"{name}: {value}" for name, value in _build_headers(peer).items())]
     with suppress(BrokenPipeError, ConnectionResetError):
         sock.sendall("\r\n".join([*lines, "", ""]).encode("ascii"))
     head, buffer = b"", bytearray(4096)
-    while b"\n" not in head and len(head) < LONGEST_LINE and (size := sock.receive(buffer)):
+    while b"\n" not in head and len(head) < MAX_LINE_BYTES and (size := sock.receive(buffer)):
         head += buffer[:size]
     status = _STATUS.match(head)
     if status is None:
@@ -186,21 +186,21 @@ def _asked(sock: _Timed, where: Url) -> Answer:
     return Answer(int(status[1]))
 
 
-def _answered(sock: _Timed, where: Url, method: str, body: Optional[bytes], headers: Mapping[str, str]) -> Answer:
+def _request(sock: _TimedSocket, peer: Url, method: str, body: Optional[bytes], headers: Mapping[str, str]) -> Answer:
     import http.client  # noqa: PLC0415
 
-    connection = http.client.HTTPConnection(where.host, where.port)
+    connection = http.client.HTTPConnection(peer.host, peer.port)
     connection.sock = sock
     try:
         # A server that refuses a request early may close the connection mid-request, but still send a response.
         with suppress(BrokenPipeError, ConnectionResetError):
-            connection.request(method, where.target, body, {**_headers(where), **headers})
+            connection.request(method, peer.target, body, {**_build_headers(peer), **headers})
         response = connection.getresponse()
     except http.client.HTTPException as error:
         raise OSError(errno.EPROTO, type(error).__name__) from None
     try:
         # The status is valid even if the body cannot be read.
-        content = response.read(LONGEST_BODY if method == "POST" else LONGEST_FETCHED)
+        content = response.read(LONGEST_BODY if method == "POST" else MAX_FETCH_BYTES)
     except (OSError, http.client.HTTPException, ValueError):
         content = b""
     return Answer(response.status, content, _seconds(response.getheader("Retry-After")))
@@ -220,7 +220,7 @@ def _seconds(value: Optional[str]) -> Optional[float]:
         return None
 
 
-class _Timed:
+class _TimedSocket:
     """A socket for http.client with one deadline for all calls together."""
 
     def __init__(self, sock: socket.socket, deadline: float) -> None:
@@ -228,10 +228,10 @@ class _Timed:
         self._deadline = deadline
 
     def sendall(self, data: bytes) -> None:
-        left = memoryview(data)
-        while left:
+        unsent = memoryview(data)
+        while unsent:
             self._set_timeout()
-            left = left[self._sock.send(left) :]
+            unsent = unsent[self._sock.send(unsent) :]
 
     def receive(self, buffer: Any) -> int:
         self._set_timeout()
@@ -244,11 +244,11 @@ class _Timed:
         """Do nothing. http.client closes the socket before reading the body; the caller closes it later."""
 
     def _set_timeout(self) -> None:
-        self._sock.settimeout(_left(self._deadline))
+        self._sock.settimeout(_get_time_left(self._deadline))
 
 
 class _Reader(io.RawIOBase):
-    def __init__(self, sock: _Timed) -> None:
+    def __init__(self, sock: _TimedSocket) -> None:
         super().__init__()
         self._timed = sock
 
@@ -259,31 +259,31 @@ class _Reader(io.RawIOBase):
         return self._timed.receive(buffer)
 
 
-def _ascii(name: str) -> bytes:
+def _to_ascii(name: str) -> bytes:
     """Encode a host name. Passing a str would import the IDNA tables, which takes 3 ms."""
     return name.encode("ascii" if name.isascii() else "idna")
 
 
-def _left(deadline: float) -> float:
+def _get_time_left(deadline: float) -> float:
     import socket  # noqa: PLC0415
 
-    left = deadline - time.monotonic()
-    if left <= 0:
+    remaining = deadline - time.monotonic()
+    if remaining <= 0:
         raise socket.timeout("timed out")
-    return left
+    return remaining
 
 
-def _connect(where: Url, deadline: float) -> socket.socket:
+def _connect(peer: Url, deadline: float) -> socket.socket:
     import socket  # noqa: PLC0415
 
-    addresses = _resolve(where, deadline)
+    addresses = _resolve(peer, deadline)
     problem: Optional[OSError] = None
     for number, address in enumerate(addresses):
         sock = None
         try:
             sock = socket.socket(address[0], address[1], address[2])
             # If one address does not respond, there must be time left for the others.
-            sock.settimeout(_left(deadline) / (len(addresses) - number))
+            sock.settimeout(_get_time_left(deadline) / (len(addresses) - number))
             sock.connect(address[4])
             return sock
         except OSError as error:
@@ -291,24 +291,24 @@ def _connect(where: Url, deadline: float) -> socket.socket:
             if sock is not None:
                 sock.close()
     if problem is None or isinstance(problem, socket.timeout):
-        raise HttpError("timeout", f"{where.address} did not accept the connection in time.") from problem
-    raise HttpError("refused", f"Cannot connect to {where.address}: {problem.strerror or problem}.") from problem
+        raise HttpError("timeout", f"{peer.address} did not accept the connection in time.") from problem
+    raise HttpError("refused", f"Cannot connect to {peer.address}: {problem.strerror or problem}.") from problem
 
 
-def _resolve(where: Url, deadline: float) -> list[Any]:
+def _resolve(peer: Url, deadline: float) -> list[Any]:
     """Return the addresses of a host. A lookup cannot be interrupted, so it runs in a separate thread."""
     import socket  # noqa: PLC0415
     import threading  # noqa: PLC0415
 
     try:
-        return socket.getaddrinfo(_ascii(where.host), where.port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
+        return socket.getaddrinfo(_to_ascii(peer.host), peer.port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
     except (OSError, UnicodeError):
         pass
     result: list[Any] = []
 
     def look_up() -> None:
         try:
-            result.append(socket.getaddrinfo(_ascii(where.host), where.port, type=socket.SOCK_STREAM))
+            result.append(socket.getaddrinfo(_to_ascii(peer.host), peer.port, type=socket.SOCK_STREAM))
         except (OSError, UnicodeError) as error:
             result.append(error)
 
@@ -321,34 +321,34 @@ def _resolve(where: Url, deadline: float) -> list[Any]:
     else:
         thread.join(max(0.0, deadline - time.monotonic()))
     if not result:
-        raise HttpError("dns", f"Cannot resolve the name of {where.address}: no name server answered in time.")
+        raise HttpError("dns", f"Cannot resolve the name of {peer.address}: no name server answered in time.")
     if isinstance(result[0], Exception):
         reason = getattr(result[0], "strerror", None) or "it is not a valid host name"
-        raise HttpError("dns", f"Cannot resolve the name of {where.address}: {reason}.") from result[0]
+        raise HttpError("dns", f"Cannot resolve the name of {peer.address}: {reason}.") from result[0]
     addresses: list[Any] = result[0]
     return addresses
 
 
-def _through(proxy: str, where: Url, deadline: float) -> socket.socket:
+def _connect_via_proxy(proxy: str, peer: Url, deadline: float) -> socket.socket:
     """Connect to a host through a proxy (CONNECT, RFC 9110, 9.3.6)."""
     import http.client  # noqa: PLC0415
     import socket  # noqa: PLC0415
 
-    via = parse_url(proxy, "proxy")
-    sock = _connect(via, deadline)
+    proxy_url = parse_url(proxy, "proxy")
+    sock = _connect(proxy_url, deadline)
     try:
-        timed = _Timed(sock, deadline)
-        timed.sendall(f"CONNECT {where.address} HTTP/1.1\r\nHost: {where.address}\r\n\r\n".encode())
-        response = http.client.HTTPResponse(timed, method="CONNECT")  # type: ignore[arg-type]
+        timed_sock = _TimedSocket(sock, deadline)
+        timed_sock.sendall(f"CONNECT {peer.address} HTTP/1.1\r\nHost: {peer.address}\r\n\r\n".encode())
+        response = http.client.HTTPResponse(timed_sock, method="CONNECT")  # type: ignore[arg-type]
         response.begin()
     except (http.client.HTTPException, OSError, ValueError) as error:
         sock.close()
         kind = "timeout" if isinstance(error, socket.timeout) else "protocol"
-        raise HttpError(kind, f"The proxy {via.address} did not answer CONNECT {where.address}.") from None
+        raise HttpError(kind, f"The proxy {proxy_url.address} did not answer CONNECT {peer.address}.") from None
     if response.status != 200:
         sock.close()
         raise HttpError(
-            "refused", f"The proxy {via.address} returned HTTP {response.status} for CONNECT {where.address}."
+            "refused", f"The proxy {proxy_url.address} returned HTTP {response.status} for CONNECT {peer.address}."
         )
     return sock
 
@@ -375,25 +375,25 @@ def _context(ca_cert: Optional[str]) -> ssl.SSLContext:
     return context
 
 
-def _secured(
-    sock: socket.socket, context: ssl.SSLContext, where: Url, server_name: str, deadline: float
+def _start_tls(
+    sock: socket.socket, context: ssl.SSLContext, peer: Url, server_name: str, deadline: float
 ) -> ssl.SSLSocket:
     import socket  # noqa: PLC0415
     import ssl  # noqa: PLC0415
 
-    secured: Optional[ssl.SSLSocket] = None
+    tls_sock: Optional[ssl.SSLSocket] = None
     try:
-        secured = context.wrap_socket(sock, server_hostname=_ascii(server_name), do_handshake_on_connect=False)
-        secured.settimeout(_left(deadline))
-        secured.do_handshake()
-        return secured
+        tls_sock = context.wrap_socket(sock, server_hostname=_to_ascii(server_name), do_handshake_on_connect=False)
+        tls_sock.settimeout(_get_time_left(deadline))
+        tls_sock.do_handshake()
+        return tls_sock
     except (OSError, ValueError) as error:
-        (secured or sock).close()
+        (tls_sock or sock).close()
         if isinstance(error, ssl.SSLCertVerificationError):
             expired = error.verify_code == _EXPIRED
-            text = f"The certificate of {where.address} is invalid: {error.verify_message}."
+            text = f"The certificate of {peer.address} is invalid: {error.verify_message}."
             raise HttpError("tls", text, certificate=True, expired=expired) from error
         if isinstance(error, socket.timeout):
-            raise HttpError("timeout", f"{where.address} did not finish the TLS handshake in time.") from error
+            raise HttpError("timeout", f"{peer.address} did not finish the TLS handshake in time.") from error
         reason = getattr(error, "reason", None) or getattr(error, "strerror", None) or type(error).__name__
-        raise HttpError("tls", f"The TLS handshake with {where.address} failed: {reason}.") from error
+        raise HttpError("tls", f"The TLS handshake with {peer.address} failed: {reason}.") from error

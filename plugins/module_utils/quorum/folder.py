@@ -50,33 +50,33 @@ def read_peers(database: Path) -> tuple[int, list[dict[str, Any]]]:
     Raises:
         FileError: The file cannot be read.
     """
-    best: tuple[int, list[dict[str, Any]]] = (0, [])
+    latest: tuple[int, list[dict[str, Any]]] = (0, [])
     try:
         with open_folder(database.parent) as folder, folder.read(database.name) as file:
             if os.fstat(file.fileno()).st_size == 0:
-                return best
+                return latest
             with mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as content:
                 for match in _CONFIG_KEY.finditer(content):
                     # 64 KiB is enough for hundreds of peers.
-                    found = _configuration(content[match.end() : match.end() + 65536])
-                    if found is not None and found[0] > best[0]:
-                        best = found
+                    configuration = _configuration(content[match.end() : match.end() + 65536])
+                    if configuration is not None and configuration[0] > latest[0]:
+                        latest = configuration
     except OSError as error:
         raise FileError(f"Cannot read {database}: {explain(error)}. Check the path, and run this as root.") from error
-    return best
+    return latest
 
 
 def _configuration(data: bytes) -> tuple[int, list[dict[str, Any]]] | None:
     """Return the index and the servers at the start of `data`, or None if the configuration is incomplete."""
-    index, peers, at = 0, [], 0
+    index, peers, offset = 0, [], 0
     try:
-        while at < len(data):
-            if data[at] == 0x08:  # field 1, the index
-                index, at = _number(data, at + 1)
-            elif data[at] == 0x12:  # field 2, a server
-                length, at = _number(data, at + 1)
-                peers.append(_server(_piece(data, at, length)))
-                at += length
+        while offset < len(data):
+            if data[offset] == 0x08:  # field 1, the index
+                index, offset = _read_varint(data, offset + 1)
+            elif data[offset] == 0x12:  # field 2, a server
+                length, offset = _read_varint(data, offset + 1)
+                peers.append(_parse_server(_read_bytes(data, offset, length)))
+                offset += length
             else:  # The next key in the file begins here.
                 break
     except (IndexError, ValueError):
@@ -84,15 +84,15 @@ def _configuration(data: bytes) -> tuple[int, list[dict[str, Any]]] | None:
     return (index, peers) if peers else None
 
 
-def _server(data: bytes) -> dict[str, Any]:
-    suffrage, texts, at = 0, {}, 0
-    while at < len(data):
-        field, at = data[at], at + 1
-        number, at = _number(data, at)
+def _parse_server(data: bytes) -> dict[str, Any]:
+    suffrage, texts, offset = 0, {}, 0
+    while offset < len(data):
+        field, offset = data[offset], offset + 1
+        number, offset = _read_varint(data, offset)
         if field == 0x08:
             suffrage = number
         elif field in (0x12, 0x1A):
-            texts[field], at = _piece(data, at, number).decode(), at + number
+            texts[field], offset = _read_bytes(data, offset, number).decode(), offset + number
         else:
             raise ValueError(field)
     if not all(texts.get(field, "").isprintable() and texts.get(field) for field in (0x12, 0x1A)):
@@ -100,20 +100,20 @@ def _server(data: bytes) -> dict[str, Any]:
     return {"id": texts[0x12], "address": texts[0x1A], "non_voter": suffrage != 0}
 
 
-def _piece(data: bytes, at: int, length: int) -> bytes:
-    if at + length > len(data):
+def _read_bytes(data: bytes, offset: int, length: int) -> bytes:
+    if offset + length > len(data):
         raise ValueError(length)
-    return data[at : at + length]
+    return data[offset : offset + length]
 
 
-def _number(data: bytes, at: int) -> tuple[int, int]:
+def _read_varint(data: bytes, offset: int) -> tuple[int, int]:
     """Return the protobuf varint at this offset, and the offset after it."""
     value = shift = 0
     while True:
-        byte = data[at]
-        value, shift, at = value | (byte & 0x7F) << shift, shift + 7, at + 1
+        byte = data[offset]
+        value, shift, offset = value | (byte & 0x7F) << shift, shift + 7, offset + 1
         if not byte & 0x80:
-            return value, at
+            return value, offset
 
 
 def is_in_use(database: Path) -> bool:
@@ -142,9 +142,9 @@ def survey(path: Path) -> dict[str, Any]:
         aside = sorted(name for name in names if name.startswith(ASIDE) and not name.endswith(PARTIAL))
         free = shutil.disk_usage(path).free
         if DATABASE not in names:
-            nothing = {"present": False, "in_use": False, "index": 0, "peers": [], "data_bytes": 0}
-            return {**nothing, "free_bytes": free, "aside": aside}
-        size = sum(file.stat().st_size for name in _entries(names) for file in _files(path / name))
+            empty_state = {"present": False, "in_use": False, "index": 0, "peers": [], "data_bytes": 0}
+            return {**empty_state, "free_bytes": free, "aside": aside}
+        size = sum(file.stat().st_size for name in _filter_vault_entries(names) for file in _walk_files(path / name))
     except OSError as error:
         raise FileError(f"Cannot read Vault's data folder {path}: {explain(error)}.") from error
     index, peers = read_peers(path / DATABASE)
@@ -174,12 +174,12 @@ def answering(peers: Sequence[Mapping[str, Any]], urls: Sequence[str]) -> list[s
     ]
 
 
-def _entries(names: Sequence[str]) -> list[str]:
+def _filter_vault_entries(names: Sequence[str]) -> list[str]:
     """Return the names of Vault's own entries: without the ``aside-`` folders and the ``lost+found`` of a mount."""
     return [name for name in names if not name.startswith(ASIDE) and name != "lost+found"]
 
 
-def _files(entry: Path) -> Iterator[Path]:
+def _walk_files(entry: Path) -> Iterator[Path]:
     for file in [entry, *entry.rglob("*")] if entry.is_dir() else [entry]:
         if file.is_file():
             yield file
@@ -216,20 +216,20 @@ def keep_aside(path: Path, stamp: str, move: bool, writes: bool = True) -> tuple
     """
     aside = f"{ASIDE}{stamp}"
     try:
-        with open_folder(path) as here:
-            there = here.names()
-            entries = _entries(there)
-            if not entries or (aside in there and not move):
+        with open_folder(path) as data_folder:
+            existing_names = data_folder.names()
+            entries = _filter_vault_entries(existing_names)
+            if not entries or (aside in existing_names and not move):
                 return False, path / aside
-            if not {DATABASE, PEERS.parts[0], aside}.intersection(there):
+            if not {DATABASE, PEERS.parts[0], aside}.intersection(existing_names):
                 raise QuorumError(
                     f"Cannot find Vault's Raft data in {path}: the folder contains {', '.join(entries[:3])}. Nothing "
                     "was moved or copied. Set the path to 'path' of the storage stanza in Vault's configuration."
                 )
             if writes and move:
-                _move(here, aside, entries)
+                _move(data_folder, aside, entries)
             elif writes:
-                _copy_aside(here, aside, entries)
+                _copy_aside(data_folder, aside, entries)
     except OSError as error:
         raise FileError(
             f"Cannot save the data of {path} in {path / aside}: {explain(error)}. Check the free space, the owner and "
@@ -241,40 +241,40 @@ def keep_aside(path: Path, stamp: str, move: bool, writes: bool = True) -> tuple
 def delete(path: Path, writes: bool = True) -> list[str]:
     """Delete Vault's Raft data, but not the folder. Return the deleted names. Raise FileError if that fails."""
     try:
-        with open_folder(path) as here:
-            names = [name for name in here.names() if name in (DATABASE, PEERS.parts[0])]
+        with open_folder(path) as data_folder:
+            names = [name for name in data_folder.names() if name in (DATABASE, PEERS.parts[0])]
             for name in names if writes else []:
-                here.remove(name)
+                data_folder.remove(name)
     except OSError as error:
         raise FileError(f"Cannot delete Vault's data in {path}: {explain(error)}.") from error
     return names
 
 
-def _move(here: Folder, aside: str, entries: Sequence[str]) -> None:
+def _move(data_folder: Folder, aside: str, entries: Sequence[str]) -> None:
     with suppress(FileExistsError):
-        os.mkdir(aside, 0o700, dir_fd=here.handle)
-    with here.below(aside) as there:
+        os.mkdir(aside, 0o700, dir_fd=data_folder.handle)
+    with data_folder.below(aside) as aside_folder:
         for name in entries:
-            here.rename(name, there, _unused(there, name))
-        like(here.status, there.handle)
+            data_folder.rename(name, aside_folder, _find_unused_name(aside_folder, name))
+        like(data_folder.status, aside_folder.handle)
 
 
-def _unused(folder: Folder, name: str) -> str:
+def _find_unused_name(folder: Folder, name: str) -> str:
     """Return the name, with a number appended if an earlier run has already moved an entry of that name."""
-    there = folder.names()
+    existing_names = folder.names()
     names = [name, *(f"{name}.{number}" for number in range(1, 1000))]
-    return next(one for one in names if one not in there)
+    return next(candidate for candidate in names if candidate not in existing_names)
 
 
-def _copy_aside(here: Folder, aside: str, entries: Sequence[str]) -> None:
+def _copy_aside(data_folder: Folder, aside: str, entries: Sequence[str]) -> None:
     partial = f"{aside}{PARTIAL}"
-    here.remove(partial)
+    data_folder.remove(partial)
     try:
-        _copy_into(here, entries, here, partial)
+        _copy_into(data_folder, entries, data_folder, partial)
         os.sync()
-        here.rename(partial, here, aside)
+        data_folder.rename(partial, data_folder, aside)
     except OSError:
-        here.remove(partial)
+        data_folder.remove(partial)
         raise
 
 
@@ -283,8 +283,8 @@ def _copy_into(source: Folder, names: Sequence[str], parent: Folder, folder: str
     with parent.create(folder) as dest:
         for name in names:
             if stat.S_ISDIR(source.mode(name)):
-                with source.below(name) as below:
-                    _copy_into(below, below.names(), dest, name)
+                with source.below(name) as subfolder:
+                    _copy_into(subfolder, subfolder.names(), dest, name)
             else:
                 _copy(source, name, dest)
         # Set the owner and mode last, so that only root can write to the folder during the copy.

@@ -18,28 +18,28 @@ def several_clusters(nodes: Sequence[Node]) -> Optional[str]:
     ids = {str(node.health["cluster_id"]) for node in nodes if node.health.get("cluster_id")}
     if len(active) < 2 and len(ids) < 2:
         return None
-    known = [
+    node_states = [
         f"{node.name} is {node.health.get('state')} in cluster {node.health.get('cluster_id') or 'not reported'}"
         for node in nodes
         if node.answers
     ]
     return (
-        f"These are not the nodes of one cluster with one active node: {', '.join(known)}. Nothing was changed. If the "
-        "inventory group 'vault' has nodes of several clusters, correct it. Otherwise the cluster may have split in "
-        "two: keep clients away, and compare the latest writes of each part before you stop a node."
+        f"These are not the nodes of one cluster with one active node: {', '.join(node_states)}. Nothing was changed. "
+        "If the inventory group 'vault' has nodes of several clusters, correct it. Otherwise the cluster may have "
+        "split in two: keep clients away, and compare the latest writes of each part before you stop a node."
     )
 
 
-def may_have_peers_json(nodes: Sequence[Node], earlier: Mapping[str, Any]) -> bool:
+def may_have_peers_json(nodes: Sequence[Node], earlier_plan: Mapping[str, Any]) -> bool:
     """Return True if the earlier run may have written a peers.json, which it does after copying survivor data."""
-    copy = f"{ASIDE}{earlier['stamp']}"
-    return any(copy in node.data.get("aside", [copy]) for node in nodes if node.name in earlier["survivors"])
+    copy = f"{ASIDE}{earlier_plan['stamp']}"
+    return any(copy in node.data.get("aside", [copy]) for node in nodes if node.name in earlier_plan["survivors"])
 
 
-def may_recover_unchanged(nodes: Sequence[Node], earlier: Mapping[str, Any]) -> str:
+def may_recover_unchanged(nodes: Sequence[Node], earlier_plan: Mapping[str, Any]) -> str:
     """Return a message that an earlier run only stopped nodes, so the unchanged cluster may still recover."""
     responding = ", ".join(node.name for node in nodes if node.answers)
-    stopped = ", ".join(node.name for node in nodes if node.name in earlier["survivors"] and not node.answers)
+    stopped = ", ".join(node.name for node in nodes if node.name in earlier_plan["survivors"] and not node.answers)
     return (
         f"An earlier run was killed before it changed the data of {stopped}. These nodes answer: {responding}. "
         f"The cluster may recover without any loss. Nothing was changed. Start Vault on {stopped}, "
@@ -63,14 +63,20 @@ def signs_of_life(lost: Sequence[str], nodes: Sequence[Node], *, joined: bool) -
         if (node and node.answers) or (joined and not (node and node.connected)):
             continue
         peer = peers.get((own_id(node, list(peers.values())) if node else name) or "")
-        own = [node.url if node else None, peer["address"] if peer else None]
-        seen = [f"{one.name} reaches {at}" for one in nodes for at in one.data.get("answering", []) if at in own]
+        addresses = [node.url if node else None, peer["address"] if peer else None]
+        evidence = [
+            f"{observer.name} reaches {address}"
+            for observer in nodes
+            for address in observer.data.get("answering", [])
+            if address in addresses
+        ]
         if node and node.data.get("in_use"):
-            seen.insert(0, "Vault runs there (it has its database open)")
-        if seen:
+            evidence.insert(0, "Vault runs there (it has its database open)")
+        if evidence:
             problems.append(
-                f"{name} does not answer this controller, but may be alive: {'; '.join(seen)}. Nothing was changed. "
-                f"Run 'vault status' on the host of {name}. If Vault answers there, the node is not lost: repair the "
-                "network between the controller and the node, or correct vault_api_addr. If Vault hangs, read its log."
+                f"{name} does not answer this controller, but may be alive: {'; '.join(evidence)}. Nothing was "
+                f"changed. Run 'vault status' on the host of {name}. If Vault answers there, the node is not lost: "
+                "repair the network between the controller and the node, or correct vault_api_addr. If Vault hangs, "
+                "read its log."
             )
     return problems

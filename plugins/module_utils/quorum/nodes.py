@@ -56,12 +56,12 @@ def own_id(node: Node, peers: Sequence[Mapping[str, Any]]) -> Optional[str]:
                 return name
             if name == node.node_id:
                 return None
-    host = _host(node.url)
-    matches = [str(peer["id"]) for peer in peers if _host(f"//{peer['address']}") == host]
+    host = _parse_host(node.url)
+    matches = [str(peer["id"]) for peer in peers if _parse_host(f"//{peer['address']}") == host]
     return matches[0] if len(matches) == 1 else None
 
 
-def _host(url: str) -> str:
+def _parse_host(url: str) -> str:
     """Return the host of an address. An IPv6 address is returned in its shortest form."""
     host = urlsplit(url).hostname or ""
     with suppress(ValueError):

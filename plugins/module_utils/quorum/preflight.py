@@ -17,7 +17,7 @@ RECOVER, REJOIN, NOTHING = "recover", "rejoin", "nothing"
 other nodes join, because an earlier run has created the cluster. ``nothing``: every node is already serving
 requests."""
 
-ROOM = 1.1
+FREE_SPACE_FACTOR = 1.1
 """Free space that the copy of the data needs, as a multiple of its size."""
 
 
@@ -79,25 +79,25 @@ def plan(
             return Plan(problems=[may_recover_unchanged(nodes, earlier)])
     if earlier is None and active and all(node.health.get("serving") for node in nodes):
         return Plan(NOTHING)
-    decided = _new_plan(nodes, lost) if earlier is None else _continued_plan(nodes, lost, earlier, served)
+    result = _create_plan(nodes, lost) if earlier is None else _continue_plan(nodes, lost, earlier, served)
     by_name = {node.name: node for node in nodes}
-    lost_nodes = [by_name[name] for name in decided.lost if name in by_name]
-    if not decided.problems:
-        decided.problems = signs_of_life(decided.lost, nodes, joined=decided.action == REJOIN)
-        decided.problems += _missing_folders(lost_nodes)
-    if decided.problems:
-        return decided
-    decided.seal_type = next(
-        (seal["type"] for name in decided.survivors if (seal := by_name[name].health.get("seal"))),
+    lost_nodes = [by_name[name] for name in result.lost if name in by_name]
+    if not result.problems:
+        result.problems = signs_of_life(result.lost, nodes, joined=result.action == REJOIN)
+        result.problems += _check_lost_folders(lost_nodes)
+    if result.problems:
+        return result
+    result.seal_type = next(
+        (seal["type"] for name in result.survivors if (seal := by_name[name].health.get("seal"))),
         (earlier or {}).get("seal_type"),
     )
-    decided.rejoin = [node.name for node in lost_nodes if node.connected]
-    decided.aside = [node.name for node in lost_nodes if node.connected and not node.answers]
-    decided.remarks = _remarks(lost_nodes, [name for name in decided.lost if name not in by_name])
-    return decided
+    result.rejoin = [node.name for node in lost_nodes if node.connected]
+    result.aside = [node.name for node in lost_nodes if node.connected and not node.answers]
+    result.remarks = _build_remarks(lost_nodes, [name for name in result.lost if name not in by_name])
+    return result
 
 
-def _missing_folders(lost_nodes: Sequence[Node]) -> list[str]:
+def _check_lost_folders(lost_nodes: Sequence[Node]) -> list[str]:
     """Return a problem for each reachable lost host whose data folder was not found and so cannot be moved aside."""
     return [
         f"{node.name} is reachable, but its data was not found: {node.data['problem'].rstrip('.')}. Its old data "
@@ -108,8 +108,8 @@ def _missing_folders(lost_nodes: Sequence[Node]) -> list[str]:
     ]
 
 
-def _remarks(lost_nodes: Sequence[Node], without_host: Sequence[str]) -> list[str]:
-    unreached = [
+def _build_remarks(lost_nodes: Sequence[Node], without_host: Sequence[str]) -> list[str]:
+    unreachable = [
         f"{node.name} is unreachable: make sure that Vault never starts there again with its old data. Two such nodes "
         "would form a second cluster."
         for node in lost_nodes
@@ -120,118 +120,122 @@ def _remarks(lost_nodes: Sequence[Node], without_host: Sequence[str]) -> list[st
         "such nodes would form a second cluster."
         for name in without_host
     ]
-    return unreached + unknown
+    return unreachable + unknown
 
 
-def _continued_plan(nodes: Sequence[Node], lost: Sequence[str], earlier: Mapping[str, Any], served: bool) -> Plan:
+def _continue_plan(nodes: Sequence[Node], lost: Sequence[str], earlier: Mapping[str, Any], served: bool) -> Plan:
     """Continue the plan of an earlier run, which may have stopped the survivors."""
-    decided = Plan(survivors=list(earlier["survivors"]), lost=list(earlier["lost"]), peers=list(earlier["peers"]))
-    if sorted(lost) != sorted(decided.lost):
-        decided.problems.append(
-            f"An earlier run started with vault_quorum_lost {', '.join(decided.lost)}, but now it is "
+    result = Plan(survivors=list(earlier["survivors"]), lost=list(earlier["lost"]), peers=list(earlier["peers"]))
+    if sorted(lost) != sorted(result.lost):
+        result.problems.append(
+            f"An earlier run started with vault_quorum_lost {', '.join(result.lost)}, but now it is "
             f"{', '.join(lost) or 'empty'}. Nothing was changed. To continue that run, use the same value. If that "
             "incident is over, move the journal.json of that run aside."
         )
-        return decided
+        return result
     active = [node for node in nodes if node.is_active]
-    if active and not served and any(node.name in decided.lost for node in active):
-        decided.problems.append(
+    if active and not served and any(node.name in result.lost for node in active):
+        result.problems.append(
             f"{active[0].name}, which an earlier run declared lost, is the leader. That run may have created a second "
-            f"cluster of {', '.join(decided.survivors)}. Nothing was changed. Keep clients away from both, and compare "
+            f"cluster of {', '.join(result.survivors)}. Nothing was changed. Keep clients away from both, and compare "
             "the latest writes of both before you stop a node or move data."
         )
-        return decided
-    decided.action = REJOIN if active else RECOVER
-    responding_again = [node.name for node in nodes if node.name in decided.lost and node.answers]
-    if decided.action == RECOVER and served:
-        decided.problems.append(
+        return result
+    result.action = REJOIN if active else RECOVER
+    responding_again = [node.name for node in nodes if node.name in result.lost and node.answers]
+    if result.action == RECOVER and served:
+        result.problems.append(
             "There is no leader. The survivors served after the earlier run had started, so nodes that joined them may "
             "be voters. Another peers.json could create a second cluster. Nothing was changed. Start and unseal every "
             "node, wait for a leader, and run this again."
         )
-    elif decided.action == RECOVER and responding_again:
-        decided.problems.append(
+    elif result.action == RECOVER and responding_again:
+        result.problems.append(
             f"{', '.join(responding_again)}, which an earlier run declared lost, answers again. "
-            f"That run may have written a peers.json on {', '.join(decided.survivors)}, so there could be two "
+            f"That run may have written a peers.json on {', '.join(result.survivors)}, so there could be two "
             "clusters. Nothing was changed. Keep clients away from both, and compare the latest writes of both "
             "before you stop a node or move data."
         )
-    unreachable = [node.name for node in nodes if node.name in decided.survivors and not node.connected]
-    if decided.action == RECOVER and unreachable:
-        decided.problems.append(
+    unreachable = [node.name for node in nodes if node.name in result.survivors and not node.connected]
+    if result.action == RECOVER and unreachable:
+        result.problems.append(
             f"Cannot reach the hosts of these survivors: {', '.join(unreachable)}. Nothing was changed. Repair the "
             "connection, and run this again."
         )
-    return decided
+    return result
 
 
-def _new_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
+def _create_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
     survivors = [node for node in nodes if node.answers]
-    found = [node.name for node in nodes if not node.answers]
-    known = max(survivors, key=lambda node: int(node.data.get("index") or 0), default=None)
-    peers = list(known.data.get("peers") or []) if known else []
+    unresponsive = [node.name for node in nodes if not node.answers]
+    newest_survivor = max(survivors, key=lambda node: int(node.data.get("index") or 0), default=None)
+    peers = list(newest_survivor.data.get("peers") or []) if newest_survivor else []
     ids = {node.name: own_id(node, peers) for node in nodes}
-    without_host = _ids_without_host(ids, peers)
-    decided = Plan(RECOVER, survivors=[node.name for node in survivors], lost=found + without_host)
-    problems = decided.problems
+    without_host = _find_ids_without_host(ids, peers)
+    result = Plan(RECOVER, survivors=[node.name for node in survivors], lost=unresponsive + without_host)
+    problems = result.problems
     if not survivors:
         problems.append(
             "No node answers this controller. Either no node survived, or the network is down. Nothing was changed. "
             "Run 'vault status' on the hosts. Run recover-vault.yml only if all data is lost."
         )
-        return decided
+        return result
     if any(node.is_active for node in survivors):
         problems.append(
             f"The quorum is not lost: {next(node.name for node in survivors if node.is_active)} is the leader. To "
             "replace a lost node, start one with an empty data folder: it joins the cluster automatically."
         )
-    unmatched = _unmatched_hosts(survivors, ids, peers) if peers else []
-    if not unmatched and sorted(lost) != sorted(decided.lost):
-        problems.append(_lost_mismatch(lost, found, [peer for peer in peers if peer["id"] in without_host]))
-    problems += unmatched + _missing_data(survivors)
+    unmatched = _check_host_matches(survivors, ids, peers) if peers else []
+    if not unmatched and sorted(lost) != sorted(result.lost):
+        problems.append(
+            _describe_lost_mismatch(lost, unresponsive, [peer for peer in peers if peer["id"] in without_host])
+        )
+    problems += unmatched + _check_survivor_data(survivors)
     if problems:
-        return decided
+        return result
     voters = [peer["id"] for peer in peers if not peer["non_voter"]]
     voting = [node for node in survivors if ids[node.name] in voters]
     # The data of a follower can be older than the promotion of a node to voter. If such nodes form a majority with the
     # survivors, they either elect a leader, which is reported above, or they are sealed and have all committed writes.
     if len(voting) * 2 > len(voters):
-        living = ", ".join(f"{node.name} is {node.health.get('state')}" for node in voting)
+        voter_states = ", ".join(f"{node.name} is {node.health.get('state')}" for node in voting)
         problems.append(
-            f"A majority of the {len(voters)} voters is alive ({living}): the quorum is not lost. Unseal the sealed "
-            "nodes and wait for a leader. If there is none, read the logs and check the network between the nodes."
+            f"A majority of the {len(voters)} voters is alive ({voter_states}): the quorum is not lost. Unseal the "
+            "sealed nodes and wait for a leader. If there is none, read the logs and check the network between the "
+            "nodes."
         )
     # Non-voters stay non-voters: autopilot promotes those that should vote. If no voter survives, every survivor
     # becomes a voter, because a cluster without voters has no leader.
-    decided.peers = [
+    result.peers = [
         {**peer, "non_voter": peer["non_voter"] and bool(voting)}
         for peer in peers
         if peer["id"] in [ids[node.name] for node in survivors]
     ]
-    return decided
+    return result
 
 
-def _ids_without_host(ids: Mapping[str, Optional[str]], peers: Sequence[Mapping[str, Any]]) -> list[str]:
+def _find_ids_without_host(ids: Mapping[str, Optional[str]], peers: Sequence[Mapping[str, Any]]) -> list[str]:
     """Return the node_ids that have no host.
 
     If any host's node_id is unknown, return an empty list, because that host could match any of these IDs.
     """
-    left = [str(peer["id"]) for peer in peers if peer["id"] not in ids.values()]
-    return [] if None in ids.values() else left
+    unmatched_ids = [str(peer["id"]) for peer in peers if peer["id"] not in ids.values()]
+    return [] if None in ids.values() else unmatched_ids
 
 
-def _unmatched_hosts(
+def _check_host_matches(
     survivors: Sequence[Node], ids: Mapping[str, Optional[str]], peers: Sequence[Mapping[str, Any]]
 ) -> list[str]:
     """Return a problem for each host that cannot be matched to exactly one of Vault's nodes."""
-    known = ", ".join(f"{peer['id']} at {peer['address']}" for peer in peers)
+    peer_list = ", ".join(f"{peer['id']} at {peer['address']}" for peer in peers)
     unknown = [name for name, node_id in ids.items() if node_id is None]
     # A host that does not respond needs no node_id if there are as many hosts as nodes.
-    needed = unknown if len(ids) != len(peers) else [node.name for node in survivors if node.name in unknown]
+    unmatched_names = unknown if len(ids) != len(peers) else [node.name for node in survivors if node.name in unknown]
     problems = [
-        f"Cannot match the host {name} to one of Vault's nodes: {known}. Set vault_quorum_node_id of that host to the "
-        "node_id in its configuration. If it is not a node of this cluster, remove it from the inventory group 'vault'."
-        for name in needed
+        f"Cannot match the host {name} to one of Vault's nodes: {peer_list}. Set vault_quorum_node_id of that host to "
+        "the node_id in its configuration. If it is not a node of this cluster, remove it from the inventory group "
+        "'vault'."
+        for name in unmatched_names
     ]
     claims: dict[str, list[str]] = {}
     for name, node_id in ids.items():
@@ -243,30 +247,32 @@ def _unmatched_hosts(
     ]
     return problems + [
         f"{name} is the name of a host and the node_id of another node: rename the host in the inventory."
-        for name in _ids_without_host(ids, peers)
+        for name in _find_ids_without_host(ids, peers)
         if name in ids
     ]
 
 
-def _lost_mismatch(lost: Sequence[str], found: Sequence[str], without_host: Sequence[Mapping[str, Any]]) -> str:
+def _describe_lost_mismatch(
+    lost: Sequence[str], unresponsive: Sequence[str], without_host: Sequence[Mapping[str, Any]]
+) -> str:
     """Return a message that vault_quorum_lost differs from the nodes that do not respond."""
     declared = ", ".join(lost) or "nothing"
-    known = ", ".join(f"{peer['id']} at {peer['address']}" for peer in without_host)
+    peer_list = ", ".join(f"{peer['id']} at {peer['address']}" for peer in without_host)
     missing_host_hint = (
-        f" Vault's data also has {known}, and the inventory group 'vault' has no such host. If that node may be alive, "
-        "add it to the group with its vault_api_addr. If it is lost, use its node_id in vault_quorum_lost."
-        if known
+        f" Vault's data also has {peer_list}, and the inventory group 'vault' has no such host. If that node may be "
+        "alive, add it to the group with its vault_api_addr. If it is lost, use its node_id in vault_quorum_lost."
+        if peer_list
         else ""
     )
     return (
-        f"vault_quorum_lost must name exactly the lost nodes. Nodes that do not answer: {', '.join(found) or 'none'}. "
-        f"In vault_quorum_lost: {declared}.{missing_host_hint} Nothing was changed. "
-        "The recovery discards all writes that the survivors have not received. "
+        "vault_quorum_lost must name exactly the lost nodes. Nodes that do not answer: "
+        f"{', '.join(unresponsive) or 'none'}. In vault_quorum_lost: {declared}.{missing_host_hint} Nothing was "
+        "changed. The recovery discards all writes that the survivors have not received. "
         "If the nodes are permanently lost, list them in vault_quorum_lost."
     )
 
 
-def _missing_data(survivors: Sequence[Node]) -> list[str]:
+def _check_survivor_data(survivors: Sequence[Node]) -> list[str]:
     problems = [
         f"{node.name} answers, but its Raft data was not found"
         f"{'' if node.connected else ', as the host cannot be reached'}: "
@@ -285,5 +291,5 @@ def _missing_data(survivors: Sequence[Node]) -> list[str]:
         f"{node.name} has {node.data['free_bytes'] // 2**20} MiB of free space, but a copy of its data needs "
         f"{node.data['data_bytes'] // 2**20} MiB. Free some space on that host."
         for node in survivors
-        if node.data.get("peers") and node.data["free_bytes"] < ROOM * node.data["data_bytes"]
+        if node.data.get("peers") and node.data["free_bytes"] < FREE_SPACE_FACTOR * node.data["data_bytes"]
     ]

@@ -26,32 +26,34 @@ PERMISSIONS = (
 
 def describe_plan(situation: Situation, plan: Plan, now: datetime) -> list[str]:
     """Return the plan as lines for the terminal."""
-    lines = list(_snapshot(situation.snapshot, now))
-    lines += [f"Node {node['url']}: {node['state']}, {_server(node)}" for node in situation.nodes]
+    lines = list(_describe_snapshot(situation.snapshot, now))
+    lines += [f"Node {node['url']}: {node['state']}, {_describe_server(node)}" for node in situation.nodes]
     if situation.proof_by_shares:
         lines.append("Login: a root token that the key shares generate. The playbook revokes it at the end.")
     else:
         lines += [f"Login: {situation.login_method}", *PERMISSIONS]
-    lines += [f"Not checked: {one['name']} ({one['detail']})" for one in plan.checks if one["result"] == NOT_CHECKED]
+    lines += [
+        f"Not checked: {check['name']} ({check['detail']})" for check in plan.checks if check["result"] == NOT_CHECKED
+    ]
     return [*lines, "Plan:", *(f"  {number}. {step}" for number, step in enumerate(plan.steps, 1))]
 
 
 def describe_recovered(record: Mapping[str, Any], now: datetime) -> list[str]:
     """Return the message for an operator who reruns the completed recovery described by this record."""
     message = (
-        f"Nothing to do: this cluster was recovered from this snapshot {_age(record['finished_at'], now)} ago, by "
-        f"{record['operator']}. Every node serves requests. This run did not check the data. To restore the snapshot "
-        "again and lose all newer data, set vault_recovery_confirm to the name of the cluster."
+        f"Nothing to do: this cluster was recovered from this snapshot {_format_age(record['finished_at'], now)} ago, "
+        f"by {record['operator']}. Every node serves requests. This run did not check the data. To restore the "
+        "snapshot again and lose all newer data, set vault_recovery_confirm to the name of the cluster."
     )
     return [message]
 
 
-def _snapshot(snapshot: Mapping[str, Any], now: datetime) -> Iterator[str]:
+def _describe_snapshot(snapshot: Mapping[str, Any], now: datetime) -> Iterator[str]:
     cluster = (snapshot.get("manifest") or {}).get("cluster_name") or "unknown"
-    where = f"{snapshot['store']}/{snapshot['name']}" if snapshot.get("store") else snapshot.get("path")
-    yield f"Snapshot: {where} (cluster {cluster})"
+    location = f"{snapshot['store']}/{snapshot['name']}" if snapshot.get("store") else snapshot.get("path")
+    yield f"Snapshot: {location} (cluster {cluster})"
     if taken_at := snapshot.get("taken_at"):
-        yield f"Taken: {taken_at}, {_age(taken_at, now)} ago. Data that was written since then is lost."
+        yield f"Taken: {taken_at}, {_format_age(taken_at, now)} ago. Data that was written since then is lost."
     if snapshot.get("verified") is False:
         yield "Check mode does not download the snapshot. If it is damaged, the recovery uses an older one."
     megabytes = (snapshot.get("size") or (snapshot.get("manifest") or {}).get("size") or 0) / 1e6
@@ -60,13 +62,13 @@ def _snapshot(snapshot: Mapping[str, Any], now: datetime) -> Iterator[str]:
             f"Upload: {megabytes:.0f} MB. With Vault's default http_read_timeout of {READ_TIMEOUT} s, the controller "
             f"needs {megabytes / READ_TIMEOUT:.0f} MB/s to the leader. On a slower link, increase that timeout first."
         )
-    for one in snapshot.get("rejected") or []:
-        yield f"Passed over {one['name']}: {one['problem']}"
+    for rejection in snapshot.get("rejected") or []:
+        yield f"Passed over {rejection['name']}: {rejection['problem']}"
 
 
-def _server(node: Mapping[str, Any]) -> str:
+def _describe_server(node: Mapping[str, Any]) -> str:
     return " ".join(filter(None, [node["product"], node["version"]])) or "unknown version"
 
 
-def _age(time: str, now: datetime) -> str:
+def _format_age(time: str, now: datetime) -> str:
     return duration((now - datetime.fromisoformat(time)).total_seconds())

@@ -51,17 +51,17 @@ def lock_cluster(
     Raises:
         RecoveryError: another recovery holds a lock.
     """
-    held = [result for result in results if result.get("other")]
-    if held:
-        other = held[0]["other"]
-        hosts = [str(result["item"]) for result in held if result["other"]["id"] == other["id"]]
-        raise _refusal(other, f"{held[0]['path']} on {', '.join(hosts)}")
-    on_nodes = any(result.get("locked") for result in results)
-    if on_nodes and store.get("type") == "s3":
+    conflicts = [result for result in results if result.get("other")]
+    if conflicts:
+        other = conflicts[0]["other"]
+        hosts = [str(result["item"]) for result in conflicts if result["other"]["id"] == other["id"]]
+        raise _make_locked_error(other, f"{conflicts[0]['path']} on {', '.join(hosts)}")
+    nodes_locked = any(result.get("locked") for result in results)
+    if nodes_locked and store.get("type") == "s3":
         # The bucket may be lost too, and a recovery from a folder must not wait for it.
         store = {**store, "timeout": 5, "retries": 0}
     problems = [f"{result['item']}: {result.get('problem') or result.get('msg') or 'no answer'}" for result in results]
-    reasons = [] if on_nodes else problems[:1] or ["no node is a host of the inventory group 'vault'"]
+    reasons = [] if nodes_locked else problems[:1] or ["no node is a host of the inventory group 'vault'"]
     try:
         if store.get("path") and not os.path.isdir(store["path"]):
             # Writing the lock would create a mistyped folder.
@@ -73,10 +73,13 @@ def lock_cluster(
         reasons.append(str(error))
     if not reasons:
         return {"store": False}
-    who = "a controller without SSH access to the nodes" if on_nodes else "another controller"
-    why = "; ".join(reason.rstrip(".") for reason in reasons)
+    source = "a controller without SSH access to the nodes" if nodes_locked else "another controller"
+    explanation = "; ".join(reason.rstrip(".") for reason in reasons)
     advice = "The recovery continues. Make sure that no colleague starts a second one."
-    return {"store": False, "warnings": [f"Cannot lock the cluster against a recovery from {who}: {why}. {advice}"]}
+    return {
+        "store": False,
+        "warnings": [f"Cannot lock the cluster against a recovery from {source}: {explanation}. {advice}"],
+    }
 
 
 def lock_store(
@@ -94,7 +97,7 @@ def lock_store(
         return
     if force_unlock and LOCK.format(force_unlock) in store.locks():
         unlock_store(store, {"id": force_unlock})
-    store.write_manifest(_name(holder), {**holder, "nodes": list(nodes)})
+    store.write_manifest(_get_lock_name(holder), {**holder, "nodes": list(nodes)})
     try:
         _refuse_if_locked(store, holder, nodes, force_unlock, now)
     except RecoveryError:
@@ -109,9 +112,9 @@ def _refuse_if_locked(
         # The backup credentials can write here. A file that is not a valid lock must not prevent a recovery.
         with suppress(FileError, LookupError, TypeError, ValueError):
             other = store.read_manifest(name) or {}
-            valid = name == _name(other) and abs(now - datetime.fromisoformat(other["since"])) < EXPIRES_AFTER
+            valid = name == _get_lock_name(other) and abs(now - datetime.fromisoformat(other["since"])) < EXPIRES_AFTER
             if valid and other["id"] not in (holder["id"], force_unlock) and set(nodes) & set(other["nodes"]):
-                raise _refusal(other, f"{store.label}/{name}{MANIFEST_SUFFIX}")
+                raise _make_locked_error(other, f"{store.label}/{name}{MANIFEST_SUFFIX}")
 
 
 def unlock_cluster(holder: Mapping[str, Any], store: Mapping[str, Any], *, writes: bool) -> dict[str, Any]:
@@ -127,22 +130,22 @@ def unlock_cluster(holder: Mapping[str, Any], store: Mapping[str, Any], *, write
 def unlock_store(store: Store, holder: Mapping[str, Any]) -> None:
     """Remove the lock of a recovery. Raises FileError."""
     try:
-        store.delete(_name(holder))
+        store.delete(_get_lock_name(holder))
     except FileError:
         # Backup credentials often have write access but cannot delete.
-        store.write_manifest(_name(holder), {})
+        store.write_manifest(_get_lock_name(holder), {})
 
 
-def _name(holder: Mapping[str, Any]) -> str:
+def _get_lock_name(holder: Mapping[str, Any]) -> str:
     return LOCK.format(holder["id"])
 
 
-def _refusal(other: Mapping[str, Any], where: str) -> RecoveryError:
-    known = {name: other.get(name) or "not known" for name in ("id", "user", "host", "since", "directory")}
+def _make_locked_error(other: Mapping[str, Any], location: str) -> RecoveryError:
+    details = {name: other.get(name) or "not known" for name in ("id", "user", "host", "since", "directory")}
     return RecoveryError(
-        f"Cannot start: another recovery of this cluster is in progress, by {known['user']} on the controller "
-        f"{known['host']}, since {known['since']}. Its lock is {where}. Its progress is in journal.json in "
-        f"{known['directory']} on that controller. This run has changed nothing. Wait until that recovery has ended, "
+        f"Cannot start: another recovery of this cluster is in progress, by {details['user']} on the controller "
+        f"{details['host']}, since {details['since']}. Its lock is {location}. Its progress is in journal.json in "
+        f"{details['directory']} on that controller. This run has changed nothing. Wait until that recovery has ended, "
         "then run the playbook again. Only if you know that its ansible-playbook is dead, set "
-        f"vault_recovery_force_unlock to the ID of its lock, {known['id']}."
+        f"vault_recovery_force_unlock to the ID of its lock, {details['id']}."
     )

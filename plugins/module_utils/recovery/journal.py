@@ -64,9 +64,9 @@ class Journal:
     def set_aside(self) -> None:
         """Rename the journal, to keep it for the incident records. Raises FileError."""
         path = self.directory / JOURNAL
-        began = datetime.fromisoformat(self.data["started_at"])
+        start_time = datetime.fromisoformat(self.data["started_at"])
         try:
-            path.rename(self.directory / f"journal-{began:%Y%m%dT%H%M%SZ}.json")
+            path.rename(self.directory / f"journal-{start_time:%Y%m%dT%H%M%SZ}.json")
         except OSError as error:
             raise FileError(
                 f"Cannot rename {path}: {explain(error)}. Move the file to another folder yourself."
@@ -86,12 +86,12 @@ class Journal:
 
     def add(self, name: str, detail: Mapping[str, Any], now: datetime) -> None:
         """Record a step that ends now. It started when the previous step ended. Raises FileError."""
-        began = datetime.fromisoformat(self.data["last_at"])
+        start_time = datetime.fromisoformat(self.data["last_at"])
         step = {
             "name": name,
             "run": self.data["runs"],
             "started_at": self.data["last_at"],
-            "seconds": round((now - began).total_seconds(), 3),
+            "seconds": round((now - start_time).total_seconds(), 3),
             "detail": dict(detail),
         }
         self.data["steps"] = [*self.data["steps"], step]

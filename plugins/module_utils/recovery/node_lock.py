@@ -25,7 +25,7 @@ from ..host.folders import Folder
 YIELD = 15.0
 """Seconds allowed for a recovery that lost the race on one node to release its locks on the other nodes."""
 
-_LONGEST = 64 * 1024
+_MAX_LOCK_BYTES = 64 * 1024
 
 
 def acquire(path: str, holder: Mapping[str, Any], force_unlock: str = "") -> dict[str, Any] | None:
@@ -46,7 +46,7 @@ def acquire(path: str, holder: Mapping[str, Any], force_unlock: str = "") -> dic
         FileError: this host cannot be locked.
     """
     deadline = time.monotonic() + YIELD
-    with _folder_of(path) as folder:
+    with _open_parent_folder(path) as folder:
         name = os.path.basename(path)
         if force_unlock:
             _remove(folder, name, force_unlock)
@@ -56,7 +56,7 @@ def acquire(path: str, holder: Mapping[str, Any], force_unlock: str = "") -> dic
                 continue
             if other["id"] == holder["id"]:
                 return None
-            if other["id"] < holder["id"] or _age(folder, name) > YIELD or time.monotonic() > deadline:
+            if other["id"] < holder["id"] or _get_lock_age(folder, name) > YIELD or time.monotonic() > deadline:
                 return other
             time.sleep(0.05)
     return None
@@ -64,12 +64,12 @@ def acquire(path: str, holder: Mapping[str, Any], force_unlock: str = "") -> dic
 
 def find(path: str) -> dict[str, Any] | None:
     """Return the recovery that holds the lock, None if it is free. Raises FileError if this host cannot be locked."""
-    with _folder_of(path) as folder:
+    with _open_parent_folder(path) as folder:
         return _read(folder, path)
 
 
 @contextmanager
-def _folder_of(path: str) -> Iterator[Folder]:
+def _open_parent_folder(path: str) -> Iterator[Folder]:
     """Open the folder of the lock. Converts any OSError raised in the block to a FileError."""
     directory = os.path.dirname(path)
     try:
@@ -112,18 +112,18 @@ def _remove(folder: Folder, name: str, identity: str) -> None:
 def _read(folder: Folder, path: str) -> dict[str, Any] | None:
     try:
         with folder.below(os.path.basename(path)) as lock:
-            found = lock.names()
+            lock_ids = lock.names()
     except FileNotFoundError:
         return None
-    if not found:
+    if not lock_ids:
         return None
     # A lock with a damaged file still counts.
     with suppress(FileError, FileNotFoundError):
-        return {**read_json(f"{path}/{found[0]}", _LONGEST), "id": found[0]}
-    return {"id": found[0]}
+        return {**read_json(f"{path}/{lock_ids[0]}", _MAX_LOCK_BYTES), "id": lock_ids[0]}
+    return {"id": lock_ids[0]}
 
 
-def _age(folder: Folder, name: str) -> float:
+def _get_lock_age(folder: Folder, name: str) -> float:
     """Return the seconds since the lock was created."""
     with suppress(FileNotFoundError):
         return time.time() - os.stat(name, dir_fd=folder.handle).st_mtime

@@ -17,7 +17,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 from urllib.parse import SplitResult, urlsplit
 
-LONGEST_ANSWER = 64 * 1024
+MAX_RESPONSE_BYTES = 64 * 1024
 """Maximum number of bytes to read from a sys/health response."""
 
 PASSED, FAILED, NOT_CHECKED = "passed", "failed", "not checked"
@@ -46,13 +46,13 @@ def ask(url: str, ca_pem: str | None, timeout: float) -> dict[str, Any]:
             return {**result, "problem": "the address is not a valid URL"}
         context = ssl.create_default_context(cadata=ca_pem) if parts.scheme == "https" else None
         try:
-            return {**result, **_health(parts, context, timeout)}
+            return {**result, **_query_health(parts, context, timeout)}
         except ssl.SSLCertVerificationError as error:
             # An unverified server may lie. But the request has no secret, and the response can only stop a recovery.
             unverified = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
             unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE
-            found = _health(parts, unverified, timeout)
-            return {**result, **found, "problem": f"its certificate does not verify: {error.verify_message}"}
+            health = _query_health(parts, unverified, timeout)
+            return {**result, **health, "problem": f"its certificate does not verify: {error.verify_message}"}
     except ssl.SSLError as error:
         return {**result, "reachable": True, "problem": f"TLS fails: {error.reason or error}"}
     except (OSError, http.client.HTTPException, ValueError) as error:
@@ -64,13 +64,13 @@ def ask_all(urls: Sequence[str], ca_pem: str | None, timeout: float) -> list[dic
 
     A server that sends single bytes could stay within the timeout of each step for hours.
     """
-    late = {**_UNKNOWN, "reachable": True, "problem": "its response does not end"}
-    answers: list[dict[str, Any]] = [{"url": url, **late} for url in urls]
+    timeout_result = {**_UNKNOWN, "reachable": True, "problem": "its response does not end"}
+    answers: list[dict[str, Any]] = [{"url": url, **timeout_result} for url in urls]
 
-    def work(number: int, url: str) -> None:
+    def query_node(number: int, url: str) -> None:
         answers[number] = ask(url, ca_pem, timeout)
 
-    threads = [threading.Thread(target=work, args=one, daemon=True) for one in enumerate(urls)]
+    threads = [threading.Thread(target=query_node, args=args, daemon=True) for args in enumerate(urls)]
     for thread in threads:
         thread.start()
     deadline = time.monotonic() + 5 * timeout
@@ -79,7 +79,7 @@ def ask_all(urls: Sequence[str], ca_pem: str | None, timeout: float) -> list[dic
     return list(answers)
 
 
-def _health(parts: SplitResult, context: ssl.SSLContext | None, timeout: float) -> dict[str, Any]:
+def _query_health(parts: SplitResult, context: ssl.SSLContext | None, timeout: float) -> dict[str, Any]:
     connection: http.client.HTTPConnection
     if context is None:
         connection = http.client.HTTPConnection(str(parts.hostname), parts.port or 80, timeout=timeout)
@@ -91,15 +91,15 @@ def _health(parts: SplitResult, context: ssl.SSLContext | None, timeout: float) 
         connection.connect()
         try:
             connection.request("GET", "/v1/sys/health")
-            body = json.loads(connection.getresponse().read(LONGEST_ANSWER))
+            body = json.loads(connection.getresponse().read(MAX_RESPONSE_BYTES))
         except (OSError, http.client.HTTPException, ValueError, RecursionError) as error:
             return {"reachable": True, "problem": str(error) or type(error).__name__}
     finally:
         connection.close()
     if not isinstance(body, dict):
         return {"reachable": True, "problem": "its response is not from a Vault server"}
-    known = {name: str(body.get(name) or "") or None for name in ("cluster_id", "cluster_name")}
-    return {"reachable": True, **known, "sealed": body.get("sealed") is True}
+    identity = {name: str(body.get(name) or "") or None for name in ("cluster_id", "cluster_name")}
+    return {"reachable": True, **identity, "sealed": body.get("sealed") is True}
 
 
 def judge(
@@ -113,14 +113,14 @@ def judge(
         cluster_id: ID of the origin cluster, or None if the manifest has none.
         isolated: the operator confirmed that the nodes to recover cannot reach the origin cluster.
     """
-    alive = [one for one in answers if cluster_id and one["cluster_id"] == cluster_id]
+    alive = [answer for answer in answers if cluster_id and answer["cluster_id"] == cluster_id]
     if alive:
-        found = ", ".join(sorted({f"{one['url']} (queried from {one['from']})" for one in alive}))
+        locations = ", ".join(sorted({f"{answer['url']} (queried from {answer['from']})" for answer in alive}))
         if isolated:
-            return PASSED, f"The origin cluster is running at {found}, and vault_recovery_origin_isolated is set"
+            return PASSED, f"The origin cluster is running at {locations}, and vault_recovery_origin_isolated is set"
         return FAILED, (
-            f"The origin cluster, which the snapshot was taken from, is still running: {found} reports its cluster ID "
-            f"{cluster_id}. A restored copy would be a second cluster with that ID and older data. The copy would "
+            f"The origin cluster, which the snapshot was taken from, is still running: {locations} reports its cluster "
+            f"ID {cluster_id}. A restored copy would be a second cluster with that ID and older data. The copy would "
             "revoke leases that are in use, and the origin cluster would remove every node that reaches it. If the "
             "origin cluster works, do not recover it. If it has lost its quorum, use recover_vault_quorum.yml. If you "
             "want a copy, isolate its nodes from the origin cluster and set vault_recovery_origin_isolated to true."
@@ -134,12 +134,13 @@ def judge(
         return PASSED, "The origin cluster has no known address except those of the nodes to recover"
     if not answers:
         return NOT_CHECKED, f"{', '.join(asked)} could not be queried"
-    unknown = [one for one in answers if one["reachable"] and (one["problem"] or not one["cluster_id"])]
+    unknown = [answer for answer in answers if answer["reachable"] and (answer["problem"] or not answer["cluster_id"])]
     if unknown or not cluster_id:
         reasons = [
-            f"{one['url']} {'is sealed' if one['sealed'] else one['problem'] or 'reports no ID'}" for one in unknown
+            f"{answer['url']} {'is sealed' if answer['sealed'] else answer['problem'] or 'reports no ID'}"
+            for answer in unknown
         ]
-        why = "; ".join(sorted(set(reasons))) or "the manifest has no cluster ID"
-        return NOT_CHECKED, f"Cannot check whether the origin cluster is running: {why}"
-    hosts = ", ".join(sorted({str(one["from"]) for one in answers}))
+        explanation = "; ".join(sorted(set(reasons))) or "the manifest has no cluster ID"
+        return NOT_CHECKED, f"Cannot check whether the origin cluster is running: {explanation}"
+    hosts = ", ".join(sorted({str(answer["from"]) for answer in answers}))
     return PASSED, f"No node of the origin cluster answers at {', '.join(asked)} (queried from {hosts})"

@@ -17,12 +17,12 @@ from ..report.charts import Bar, duration
 from ..report.page import Page, drawing
 from .report import RECOVERED, step_detail, verdict
 
-REDUNDANT = "Tolerates the loss of a node"
+REDUNDANCY_STEP = "Tolerates the loss of a node"
 """Name of the step that waits until the cluster tolerates the loss of a node."""
 
-MOST = 200
+MAX_ROWS = 200
 """Maximum number of table rows and of node columns. The JSON record is not truncated."""
-_LABELS, _LABEL = 290, 38
+_LABEL_WIDTH, _MAX_LABEL_LENGTH = 290, 38
 """Width of the timeline's labels, and their maximum length in characters."""
 
 Record = Mapping[str, Any]
@@ -36,33 +36,33 @@ def html(record: Record, directory: str) -> str:
         directory: folder of the recovery. The next run needs it.
     """
     manifest = record["snapshot"]["manifest"] or {}
-    dynamic = [one for one in record["secrets"] if _is_dynamic(record, one)]
+    dynamic = [secret for secret in record["secrets"] if _is_dynamic(record, secret)]
     cluster = manifest.get("cluster_name") or "a Vault cluster"
-    warnings = _warnings(record, manifest)
+    warnings = _collect_warnings(record, manifest)
     failed = record["status"] != RECOVERED
     return PAGE.render(
-        f"Vault recovery of {cluster}, {_time(record['started_at'])}",
+        f"Vault recovery of {cluster}, {_format_time(record['started_at'])}",
         cluster=cluster,
         directory=directory,
-        dynamic=dynamic[:MOST],
+        dynamic=dynamic[:MAX_ROWS],
         failed=failed,
-        not_done=_not_done(record, dynamic),
-        objectives=_objectives(record),
+        not_done=_list_skipped_checks(record, dynamic),
+        objectives=_build_objective_rows(record),
         record=record,
-        snapshot=_snapshot(record, manifest),
-        static=_matrix([one for one in record["secrets"] if one not in dynamic]),
-        steps=_steps(record),
+        snapshot=_build_snapshot_rows(record, manifest),
+        static=_build_canary_matrix([secret for secret in record["secrets"] if secret not in dynamic]),
+        steps=_build_step_rows(record),
         stopped_after=record["steps"][-1]["name"] if record["steps"] else None,
-        timeline=drawing(_timeline(record)) if record["steps"] else None,
-        troubled=any(_problems(record)),
-        took=_offset(record, record["finished_at"]),
-        age=_age(record),
+        timeline=drawing(_draw_timeline(record)) if record["steps"] else None,
+        troubled=any(_find_step_problems(record)),
+        took=_get_offset(record, record["finished_at"]),
+        age=_describe_snapshot_age(record),
         verdict="failed" if failed else "aborted" if warnings else "passed",
         warnings=warnings,
     )
 
 
-def _objectives(record: Record) -> list[dict[str, Any]]:
+def _build_objective_rows(record: Record) -> list[dict[str, Any]]:
     rows = [
         (
             "Recovery time (RTO)",
@@ -78,63 +78,73 @@ def _objectives(record: Record) -> list[dict[str, Any]]:
     table = [
         {
             "name": name,
-            "what": what,
+            "what": description,
             "measured": record[f"{key}_seconds"],
             "at_most": record[f"{key}_objective_seconds"],
             "verdict": {True: "passed", False: "failed", None: "skipped"}[record[f"{key}_met"]],
             "text": verdict(record, key),
         }
-        for name, what, key in rows
+        for name, description, key in rows
     ]
-    when = [_ended(record, step) for step in record["steps"] if step["name"] == REDUNDANT]
-    words = {True: ("passed", "yes"), False: ("aborted", "not yet"), None: ("skipped", "not known")}
-    kind, text = words[record["redundant"]]
-    measured = when[-1] if when and record["redundant"] else None
-    what = "from the start of the first run until autopilot reported fault tolerance"
-    row = {"name": REDUNDANT, "what": what, "measured": measured, "at_most": None, "verdict": kind, "text": text}
+    end_times = [_get_end_offset(record, step) for step in record["steps"] if step["name"] == REDUNDANCY_STEP]
+    verdicts = {True: ("passed", "yes"), False: ("aborted", "not yet"), None: ("skipped", "not known")}
+    kind, text = verdicts[record["redundant"]]
+    measured = end_times[-1] if end_times and record["redundant"] else None
+    description = "from the start of the first run until autopilot reported fault tolerance"
+    row = {
+        "name": REDUNDANCY_STEP,
+        "what": description,
+        "measured": measured,
+        "at_most": None,
+        "verdict": kind,
+        "text": text,
+    }
     return [*table, row]
 
 
-def _age(record: Record) -> str:
+def _describe_snapshot_age(record: Record) -> str:
     if record["rpo_seconds"] is not None:
         return f"The snapshot was {duration(record['rpo_seconds'])} old."
     rpo_verdict = verdict(record, "rpo")
     return f"The age of the snapshot is {rpo_verdict if rpo_verdict.startswith('not known') else 'not known'}."
 
 
-def _warnings(record: Record, manifest: Mapping[str, Any]) -> list[str]:
-    found = []
+def _collect_warnings(record: Record, manifest: Mapping[str, Any]) -> list[str]:
+    messages = []
     if record["rto_met"] is False:
-        found.append("The recovery time objective was missed.")
+        messages.append("The recovery time objective was missed.")
     if record["rpo_met"] is False:
-        found.append("The snapshot was older than its objective allows. Check the job that takes snapshots.")
+        messages.append("The snapshot was older than its objective allows. Check the job that takes snapshots.")
     if record["redundant"] is False:
-        found.append("The cluster does not tolerate the loss of a node yet.")
+        messages.append("The cluster does not tolerate the loss of a node yet.")
     if record["status"] == RECOVERED and not record["secrets"]:
-        found.append("No secret was read. Write a canary secret and list its path in vault_recovery_canaries.")
-    found += [f"Step '{step['name']}': {problem}" for step, problem in _problems(record)]
+        messages.append("No secret was read. Write a canary secret and list its path in vault_recovery_canaries.")
+    messages += [f"Step '{step['name']}': {problem}" for step, problem in _find_step_problems(record)]
     if manifest.get("flagged"):
-        found.append(f"The snapshot was flagged when it was taken: {manifest['flagged']}")
-    found += [f"A newer snapshot could not be used: {_reason(one)}" for one in record["rejected_snapshots"]]
-    found += [
-        f"The lease of the credentials issued by {one['path']} was not revoked. Revoke it."
-        for one in record["secrets"]
-        if one.get("lease_revoked") is False
+        messages.append(f"The snapshot was flagged when it was taken: {manifest['flagged']}")
+    messages += [
+        f"A newer snapshot could not be used: {_format_rejection(rejection)}"
+        for rejection in record["rejected_snapshots"]
     ]
-    return found[:MOST]
+    messages += [
+        f"The lease of the credentials issued by {secret['path']} was not revoked. Revoke it."
+        for secret in record["secrets"]
+        if secret.get("lease_revoked") is False
+    ]
+    return messages[:MAX_ROWS]
 
 
-def _not_done(record: Record, dynamic: Sequence[Record]) -> list[str]:
-    unchecked = [one for one in record["checks"] if one["result"] == "not checked"]
-    found = [f"Not checked: {one['name']} ({one['detail']})" for one in unchecked]
+def _list_skipped_checks(record: Record, dynamic: Sequence[Record]) -> list[str]:
+    unchecked = [check for check in record["checks"] if check["result"] == "not checked"]
+    messages = [f"Not checked: {check['name']} ({check['detail']})" for check in unchecked]
     if not dynamic:
-        found.append(_no_dynamic(record))
+        messages.append(_explain_no_dynamic_canaries(record))
     if record["redundant"] is None:
-        found.append("The playbook did not check whether the cluster tolerates the loss of a node.")
-    return found[:MOST]
+        messages.append("The playbook did not check whether the cluster tolerates the loss of a node.")
+    return messages[:MAX_ROWS]
 
 
-def _no_dynamic(record: Record) -> str:
+def _explain_no_dynamic_canaries(record: Record) -> str:
     if record["dynamic_canaries"]:
         return f"The dynamic canaries were not issued: {', '.join(map(str, record['dynamic_canaries']))}."
     if record["status"] == RECOVERED:
@@ -148,15 +158,15 @@ def _is_dynamic(record: Record, secret: Record) -> bool:
     return secret.get("kind") == "dynamic" or secret["path"] in [path.strip("/") for path in record["dynamic_canaries"]]
 
 
-def _problems(record: Record) -> Iterable[tuple[Record, str]]:
+def _find_step_problems(record: Record) -> Iterable[tuple[Record, str]]:
     return ((step, step["detail"]["problem"]) for step in record["steps"] if step["detail"].get("problem"))
 
 
-def _reason(rejected: Record) -> str:
+def _format_rejection(rejected: Record) -> str:
     return f"{rejected['path']}: {rejected['problem']}"
 
 
-def _snapshot(record: Record, manifest: Mapping[str, Any]) -> list[tuple[str, str]]:
+def _build_snapshot_rows(record: Record, manifest: Mapping[str, Any]) -> list[tuple[str, str]]:
     snapshot = record["snapshot"]
     if not snapshot["path"]:
         return []
@@ -164,7 +174,7 @@ def _snapshot(record: Record, manifest: Mapping[str, Any]) -> list[tuple[str, st
     rows = [
         ("Name", os.path.basename(snapshot["path"])),
         ("Store", snapshot["store"]),
-        ("Taken at", _time(snapshot["taken_at"]) if snapshot["taken_at"] else None),
+        ("Taken at", _format_time(snapshot["taken_at"]) if snapshot["taken_at"] else None),
         ("Taken by", f"{taken_by.get('user')} on {taken_by.get('host')}" if isinstance(taken_by, dict) else None),
         ("Cluster", manifest.get("cluster_name")),
         ("Server version", manifest.get("vault_version")),
@@ -178,76 +188,82 @@ def _snapshot(record: Record, manifest: Mapping[str, Any]) -> list[tuple[str, st
     return [(name, str(value)) for name, value in rows if value is not None]
 
 
-def _matrix(secrets: Sequence[Record]) -> dict[str, Any]:
+def _build_canary_matrix(secrets: Sequence[Record]) -> dict[str, Any]:
     """Return the static canaries as rows, with a cell for each node."""
-    nodes = list(dict.fromkeys(one["node"] for one in secrets))
-    by_path = {path: list(group) for path, group in groupby(sorted(secrets, key=_path), key=_path)}
+    nodes = list(dict.fromkeys(secret["node"] for secret in secrets))
+    by_path = {path: list(group) for path, group in groupby(sorted(secrets, key=_get_path), key=_get_path)}
     rows = []
-    for path, group in list(by_path.items())[:MOST]:
-        at = {one["node"]: one for one in group}
-        about = [group[0].get("kind"), "fields: " + ", ".join(group[0]["fields"]) if group[0]["fields"] else None]
+    for path, group in list(by_path.items())[:MAX_ROWS]:
+        by_node = {secret["node"]: secret for secret in group}
+        details = [group[0].get("kind"), "fields: " + ", ".join(group[0]["fields"]) if group[0]["fields"] else None]
         rows.append(
             {
                 "path": path,
-                "about": ", ".join(str(text) for text in about if text),
-                "cells": [at.get(node) for node in nodes[:MOST]],
+                "about": ", ".join(str(text) for text in details if text),
+                "cells": [by_node.get(node) for node in nodes[:MAX_ROWS]],
             }
         )
-    return {"nodes": nodes[:MOST], "rows": rows, "more": max(len(by_path), len(nodes)) > MOST}
+    return {"nodes": nodes[:MAX_ROWS], "rows": rows, "more": max(len(by_path), len(nodes)) > MAX_ROWS}
 
 
-def _path(secret: Record) -> str:
+def _get_path(secret: Record) -> str:
     return str(secret["path"])
 
 
-def _steps(record: Record) -> list[dict[str, Any]]:
+def _build_step_rows(record: Record) -> list[dict[str, Any]]:
     return [
         {
             "name": step["name"],
             "run": step["run"],
-            "began": _offset(record, step["started_at"]),
+            "began": _get_offset(record, step["started_at"]),
             "seconds": step["seconds"],
             "detail": step_detail(step),
         }
-        for step in record["steps"][:MOST]
+        for step in record["steps"][:MAX_ROWS]
     ]
 
 
-def _timeline(record: Record) -> str:
+def _draw_timeline(record: Record) -> str:
     bars, end, run = list[Bar](), 0.0, 1
-    for step in record["steps"][:MOST]:
-        begin = _offset(record, step["started_at"])
+    for step in record["steps"][:MAX_ROWS]:
+        begin = _get_offset(record, step["started_at"])
         if step["run"] != run:
-            bars.append(_bar("Between two runs", end, begin, "skipped"))
+            bars.append(_make_bar("Between two runs", end, begin, "skipped"))
         run, end = step["run"], begin + step["seconds"]
         name = step["name"] if record["runs"] == 1 else f"{run}: {step['name']}"
-        bars.append(_bar(name, begin, end, "aborted" if step["detail"].get("problem") else "passed"))
-    whole = _offset(record, record["finished_at"])
+        bars.append(_make_bar(name, begin, end, "aborted" if step["detail"].get("problem") else "passed"))
+    total_seconds = _get_offset(record, record["finished_at"])
     if record["status"] != RECOVERED:
-        bars.append(_bar(record["failed_task"] or "Stopped", end, whole, "failed"))
+        bars.append(_make_bar(record["failed_task"] or "Stopped", end, total_seconds, "failed"))
     readable = record["rto_seconds"]
     mark = None if readable is None else (readable, f"readable after {duration(readable)}")
     return charts.timeline(
-        bars, whole, f"Timeline of {len(bars)} rows over {duration(whole)}", labels=_LABELS, mark=mark
+        bars,
+        total_seconds,
+        f"Timeline of {len(bars)} rows over {duration(total_seconds)}",
+        labels=_LABEL_WIDTH,
+        mark=mark,
     )
 
 
-def _bar(name: str, begin: float, end: float, kind: str) -> Bar:
-    label = name if len(name) <= _LABEL else f"{name[: _LABEL - 1].rstrip()}\N{HORIZONTAL ELLIPSIS}"
+def _make_bar(name: str, begin: float, end: float, kind: str) -> Bar:
+    label = (
+        name if len(name) <= _MAX_LABEL_LENGTH else f"{name[: _MAX_LABEL_LENGTH - 1].rstrip()}\N{HORIZONTAL ELLIPSIS}"
+    )
     return Bar(label, begin, end, kind, f"{name}: {duration(end - begin)}")
 
 
-def _offset(record: Record, moment: str) -> float:
+def _get_offset(record: Record, timestamp: str) -> float:
     """Return the seconds from the start of the first run to a timestamp in the record."""
-    return (datetime.fromisoformat(moment) - datetime.fromisoformat(record["started_at"])).total_seconds()
+    return (datetime.fromisoformat(timestamp) - datetime.fromisoformat(record["started_at"])).total_seconds()
 
 
-def _ended(record: Record, step: Record) -> float:
-    return _offset(record, step["started_at"]) + float(step["seconds"])
+def _get_end_offset(record: Record, step: Record) -> float:
+    return _get_offset(record, step["started_at"]) + float(step["seconds"])
 
 
-def _time(moment: str) -> str:
-    return f"{datetime.fromisoformat(moment).astimezone(timezone.utc):%Y-%m-%d %H:%M:%S} UTC"
+def _format_time(timestamp: str) -> str:
+    return f"{datetime.fromisoformat(timestamp).astimezone(timezone.utc):%Y-%m-%d %H:%M:%S} UTC"
 
 
-PAGE = Page(Path(__file__).with_name("recovery.html.j2"), duration=duration, time=_time)
+PAGE = Page(Path(__file__).with_name("recovery.html.j2"), duration=duration, time=_format_time)

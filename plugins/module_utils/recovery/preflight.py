@@ -129,11 +129,11 @@ def plan(situation: Situation) -> Plan:
     connection_errors = [
         str(node["problem"] or f"{node['url']} does not answer").rstrip(".") for node in nodes if not node["reachable"]
     ]
-    others = ", ".join(str(node["url"]) for node in nodes if node["reachable"])
+    reachable_urls = ", ".join(str(node["url"]) for node in nodes if node["reachable"])
     advice = (
         "If Vault runs on a node that does not answer, restart it. If such a node is permanently lost, list only the "
-        f"others in vault_recovery_nodes: {others}."
-        if others
+        f"others in vault_recovery_nodes: {reachable_urls}."
+        if reachable_urls
         else "No node answers. If the nodes still have their data, start Vault there. Only if all data is lost, start "
         "Vault on new nodes with empty data folders, and run the playbook again."
     )
@@ -158,24 +158,26 @@ def plan(situation: Situation) -> Plan:
     if not unreachable:
         action, refusal = _decide(situation, reachable)
         check("the nodes may be overwritten", [refusal] if refusal else [], None, action or "")
-    alive, origin_detail = situation.origin
+    origin_result, origin_detail = situation.origin
     # After the restore, the recovered cluster has this ID, perhaps at an address that is not in nodes. Also, a cluster
     # that is replaced with its own older snapshot is the origin cluster.
-    ours = action == VERIFY or (action == REPLACE and _cluster_ids(reachable) == {manifest.get("cluster_id")})
-    unknown = origin_detail if alive == NOT_CHECKED or (alive == FAILED and ours) else None
+    origin_is_target = action == VERIFY or (
+        action == REPLACE and _get_cluster_ids(reachable) == {manifest.get("cluster_id")}
+    )
+    unknown = origin_detail if origin_result == NOT_CHECKED or (origin_result == FAILED and origin_is_target) else None
     check(
         "the origin cluster is not running",
-        [origin_detail] if alive == FAILED and not ours else [],
+        [origin_detail] if origin_result == FAILED and not origin_is_target else [],
         unknown,
         origin_detail,
     )
 
     by_shares = situation.proof_by_shares or (action == REPLACE and situation.replace_by_shares)
     remedy = generate_root.REMEDY if situation.proof_by_shares else generate_root.TARGET_REMEDY
-    refused = generate_root.problem(reachable, situation.generate_root, situation.generate_root_enabled, remedy)
+    root_problem = generate_root.problem(reachable, situation.generate_root, situation.generate_root_enabled, remedy)
     check(
         "key shares can generate a root token",
-        [refused] if by_shares and refused else [],
+        [root_problem] if by_shares and root_problem else [],
         None if situation.generate_root or not by_shares else "there was no active node to query",
         "" if by_shares else "not needed",
     )
@@ -201,7 +203,7 @@ def plan(situation: Situation) -> Plan:
         steps=steps,
         seal_type=seal_types.pop() if len(seal_types) == 1 else None,
         versions=versions,
-        cluster_id=next(iter(_cluster_ids(reachable))) if action == REPLACE else None,
+        cluster_id=next(iter(_get_cluster_ids(reachable))) if action == REPLACE else None,
         standby_reads=standby_reads,
         leader=next((str(node["url"]) for node in reachable if node["http_status"] == 200), None),
     )
@@ -209,10 +211,10 @@ def plan(situation: Situation) -> Plan:
 
 def _is_recovered(situation: Situation) -> bool:
     """Return whether the operator is rerunning a completed recovery, and all of its nodes still serve requests."""
-    wanted = situation.recovered_cluster_id
-    if not wanted or situation.confirm:
+    expected_id = situation.recovered_cluster_id
+    if not expected_id or situation.confirm:
         return False
-    return all(node["serving"] and node["cluster_id"] == wanted for node in situation.nodes)
+    return all(node["serving"] and node["cluster_id"] == expected_id for node in situation.nodes)
 
 
 def _reads_on_standby(node: Mapping[str, Any]) -> bool:
@@ -223,7 +225,7 @@ def _reads_on_standby(node: Mapping[str, Any]) -> bool:
     return (node["seal"] or {}).get("type") != "shamir" and answers_reads_on_standby(node["product"], node["version"])
 
 
-def _cluster_ids(nodes: Sequence[Mapping[str, Any]]) -> set[str]:
+def _get_cluster_ids(nodes: Sequence[Mapping[str, Any]]) -> set[str]:
     return {str(node["cluster_id"]) for node in nodes if node["cluster_id"]}
 
 
@@ -236,8 +238,8 @@ def _decide(situation: Situation, nodes: Sequence[Mapping[str, Any]]) -> tuple[s
         return CONTINUE, None
     restore = situation.restore
     origin = (situation.snapshot.get("manifest") or {}).get("cluster_id")
-    ours = {origin, situation.temporary_cluster_id, situation.restored_cluster_id} - {None}
-    if ours and _cluster_ids(initialized) - ours:
+    expected_ids = {origin, situation.temporary_cluster_id, situation.restored_cluster_id} - {None}
+    if expected_ids and _get_cluster_ids(initialized) - expected_ids:
         # The nodes do not have the data of the recorded restore: they are in a different cluster.
         restore = None
     if situation.restored_sha256 not in (None, situation.snapshot.get("sha256")):
@@ -271,7 +273,7 @@ def _decide(situation: Situation, nodes: Sequence[Mapping[str, Any]]) -> tuple[s
     if len(names) > 1:
         return None, f"The nodes belong to different clusters ({', '.join(names)}): correct vault_recovery_nodes."
     name = names[0] if names else "vault"
-    ids = sorted(_cluster_ids(initialized))
+    ids = sorted(_get_cluster_ids(initialized))
     if len(ids) > 1:
         return None, (
             f"The nodes belong to different clusters with the name '{name}' (IDs {', '.join(ids)}): correct "
@@ -297,9 +299,9 @@ def _decide(situation: Situation, nodes: Sequence[Mapping[str, Any]]) -> tuple[s
             "data is correct, there is nothing to do. To replace it with the snapshot, set vault_recovery_confirm to "
             "the name of the cluster. You then lose everything that was written since the snapshot."
         )
-    typed = f" (vault_recovery_confirm is '{situation.confirm}')" if situation.confirm else ""
+    confirm_hint = f" (vault_recovery_confirm is '{situation.confirm}')" if situation.confirm else ""
     return None, (
-        f"{initialized[0]['url']} is initialized and holds the data of the cluster '{name}'{typed}. To replace that "
-        "data, run the playbook again with the cluster's name in vault_recovery_confirm. The playbook takes a safety "
-        "snapshot first."
+        f"{initialized[0]['url']} is initialized and holds the data of the cluster '{name}'{confirm_hint}. To replace "
+        "that data, run the playbook again with the cluster's name in vault_recovery_confirm. The playbook takes a "
+        "safety snapshot first."
     )

@@ -63,13 +63,13 @@ class Recovery:
             if self.writes:
                 previous.set_aside()
             previous = None
-        known = previous.data.get("nodes", []) if previous is not None else list(nodes)
-        if previous is not None and known != list(nodes) and not previous.has_changed_something():
+        previous_nodes = previous.data.get("nodes", []) if previous is not None else list(nodes)
+        if previous is not None and previous_nodes != list(nodes) and not previous.has_changed_something():
             if self.writes:
                 previous.set_aside()
             previous = None
-        elif previous is not None and known != list(nodes):
-            if not nodes or not set(nodes) < set(known) or previous.data.get("quorum"):
+        elif previous is not None and previous_nodes != list(nodes):
+            if not nodes or not set(nodes) < set(previous_nodes) or previous.data.get("quorum"):
                 advice = (
                     "use the same hosts and vault_api_addr in the inventory group 'vault'. To recover another cluster, "
                     "use another vault_quorum_directory."
@@ -78,8 +78,8 @@ class Recovery:
                     "later. To recover another cluster, use another vault_recovery_directory."
                 )
                 raise RecoveryError(
-                    f"{self.directory} has an unfinished recovery of {', '.join(known)}, but this recovery is for "
-                    f"{', '.join(nodes)}. Nothing was changed. To finish the previous recovery, {advice}"
+                    f"{self.directory} has an unfinished recovery of {', '.join(previous_nodes)}, but this recovery is "
+                    f"for {', '.join(nodes)}. Nothing was changed. To finish the previous recovery, {advice}"
                 )
             if self.writes:
                 previous.note(nodes=list(nodes))
@@ -87,31 +87,31 @@ class Recovery:
         journal.data["lock_id"] = lock_id or secrets.token_hex(4)
         if self.writes:
             journal.begin_run(now)
-        held = asdict(lock.current_holder())
+        holder = asdict(lock.current_holder())
         result = {"changed": self.writes, "resumed": previous is not None, "journal": journal.data}
         result["keeps_lock"] = journal.has_changed_something()
         result["holder"] = {
             "id": journal.data["lock_id"],
-            "user": held["user"],
-            "host": held["host"],
+            "user": holder["user"],
+            "host": holder["host"],
             "since": now.isoformat(timespec="seconds"),
             "directory": str(self.directory),
         }
         if self.writes:
-            result["lock"] = {"path": str(lock.lock_file(self.directory, "recovery")), "holder": held}
+            result["lock"] = {"path": str(lock.lock_file(self.directory, "recovery")), "holder": holder}
         return result
 
     def step(self, name: str, detail: Mapping[str, Any], facts: Mapping[str, Any], now: datetime) -> dict[str, Any]:
         """Record a step that ends now. Raises FileError."""
         journal = self._journal(now)
         if self.writes:
-            noted = dict(facts)
-            if "secrets" in noted:
-                canaries = noted["secrets"] or []
+            new_facts = dict(facts)
+            if "secrets" in new_facts:
+                canaries = new_facts["secrets"] or []
                 readable = bool(canaries) and all(canary.get("readable") for canary in canaries)
-                noted["readable_at"] = now.isoformat(timespec="milliseconds") if readable else None
-            if noted:
-                journal.note(**noted)
+                new_facts["readable_at"] = now.isoformat(timespec="milliseconds") if readable else None
+            if new_facts:
+                journal.note(**new_facts)
             journal.add(name, detail, now)
         return {"changed": self.writes, "journal": journal.data}
 
@@ -157,8 +157,8 @@ class Recovery:
 
         Tags and --start-at-task can skip any step. Such a run could succeed without a recovery.
         """
-        this_run = [step["name"] for step in journal.data["steps"] if step["run"] == journal.data["runs"]]
-        if PROOF in this_run and lock.is_held(self.directory, lock.current_holder(), "recovery"):
+        step_names = [step["name"] for step in journal.data["steps"] if step["run"] == journal.data["runs"]]
+        if PROOF in step_names and lock.is_held(self.directory, lock.current_holder(), "recovery"):
             return
         raise RecoveryError(
             "Cannot finish the recovery: this run did not read the canaries, because steps were skipped (--tags, "

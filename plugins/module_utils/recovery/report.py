@@ -69,7 +69,7 @@ def build_record(journal: Journal, ending: Ending, now: datetime) -> dict[str, A
         "operator": f"{user_name()}@{platform.node()}",
         "versions": {**ending.versions, **({"server": server} if server else {})},
         "snapshot": {name: snapshot.get(name) for name in SNAPSHOT},
-        "rejected_snapshots": [_rejected(one) for one in snapshot.get("rejected") or []],
+        "rejected_snapshots": [_describe_rejection(rejection) for rejection in snapshot.get("rejected") or []],
         "safety_snapshot": data.get("safety_snapshot"),
         "restore": journal.restore,
         "rpo_seconds": None if rpo is None else round(rpo, 3),
@@ -86,9 +86,9 @@ def build_record(journal: Journal, ending: Ending, now: datetime) -> dict[str, A
     }
 
 
-def _rejected(one: Mapping[str, Any]) -> dict[str, str]:
+def _describe_rejection(rejection: Mapping[str, Any]) -> dict[str, str]:
     """Return the address and the problem of a snapshot that was not used."""
-    return {"path": f"{one['store']}/{one['name']}", "problem": one["problem"]}
+    return {"path": f"{rejection['store']}/{rejection['name']}", "problem": rejection["problem"]}
 
 
 def duration(seconds: float | None) -> str:
@@ -107,16 +107,18 @@ def duration(seconds: float | None) -> str:
 
 def step_detail(step: Mapping[str, Any]) -> str:
     """Return the details of a step as text, without the empty ones."""
-    return ", ".join(f"{name.replace('_', ' ')}: {_text(value)}" for name, value in step["detail"].items() if value)
+    return ", ".join(
+        f"{name.replace('_', ' ')}: {_format_value(value)}" for name, value in step["detail"].items() if value
+    )
 
 
-def _text(value: object) -> str:
+def _format_value(value: object) -> str:
     if isinstance(value, list):
         return " ".join(map(str, value))
     return duration(value) if isinstance(value, float) else str(value)
 
 
-def _troubled(record: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+def _find_problem_steps(record: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     """Return the steps that had a problem but did not fail the recovery."""
     return [step for step in record["steps"] if step["detail"].get("problem")]
 
@@ -134,7 +136,7 @@ def verdict(record: Mapping[str, Any], name: str) -> str:
     return "no objective" if record["rpo_objective_seconds"] is None else "not restored"
 
 
-def _measured(record: Mapping[str, Any], name: str) -> str:
+def _format_measurement(record: Mapping[str, Any], name: str) -> str:
     """Return the measured time with its objective and the verdict."""
     measured, objective = record[f"{name}_seconds"], record[f"{name}_objective_seconds"]
     outcome = verdict(record, name).replace("missed", "MISSED")
@@ -144,20 +146,22 @@ def _measured(record: Mapping[str, Any], name: str) -> str:
     return f"{duration(measured)} ({limit}, {outcome})" if limit else duration(measured)
 
 
-def _verdicts(record: Mapping[str, Any]) -> list[tuple[str, str]]:
+def _build_verdict_rows(record: Mapping[str, Any]) -> list[tuple[str, str]]:
     snapshot = record["snapshot"]
     rows = [
         ("Status", record["status"] + (f": {record['problem']}" if record["problem"] else "")),
         ("Snapshot", "{path}, taken {taken_at}".format(**snapshot) if snapshot["path"] else "no snapshot was chosen"),
-        ("Age of the snapshot (RPO)", _measured(record, "rpo")),
-        ("Recovery time (RTO)", _measured(record, "rto")),
+        ("Age of the snapshot (RPO)", _format_measurement(record, "rpo")),
+        ("Recovery time (RTO)", _format_measurement(record, "rto")),
     ]
-    not_yet = ": ".join(["NOT YET", *(step["detail"]["problem"] for step in _troubled(record)[-1:])])
+    not_yet = ": ".join(["NOT YET", *(step["detail"]["problem"] for step in _find_problem_steps(record)[-1:])])
     redundant = {None: "not known", True: "yes", False: not_yet}[record["redundant"]]
     rows.append(("Tolerates the loss of a node", redundant))
     if not record["secrets"]:
-        none = "NONE: list canary secrets in vault_recovery_canaries" if record["status"] == RECOVERED else "none yet"
-        rows.append(("Canaries read", none))
+        placeholder = (
+            "NONE: list canary secrets in vault_recovery_canaries" if record["status"] == RECOVERED else "none yet"
+        )
+        rows.append(("Canaries read", placeholder))
     if record["safety_snapshot"]:
         rows.append(("Safety snapshot of the replaced cluster", record["safety_snapshot"]))
     rows += [(f"Rejected snapshot {item['path']}", item["problem"]) for item in record["rejected_snapshots"]]
@@ -176,23 +180,25 @@ def summary_lines(record: Mapping[str, Any]) -> list[str]:
         state = "readable" if secret["readable"] else f"NOT READABLE: {secret['problem']}"
         lines.append(f"{secret['path']} at {secret['node']}: {state}")
     lines.append("")
-    lines += [f"{name}: {value}" for name, value in _verdicts(record)]
+    lines += [f"{name}: {value}" for name, value in _build_verdict_rows(record)]
     return lines
 
 
-def _cell(value: object) -> str:
+def _escape_cell(value: object) -> str:
     return " ".join(str(value).split()).replace("|", "\\|")
 
 
 def markdown(record: Mapping[str, Any]) -> str:
     """Return the record as a Markdown page for the incident records."""
     lines = [f"# Vault recovery of {record['started_at']}", "", "| | |", "| --- | --- |"]
-    rows = [*_verdicts(record), ("Operator", record["operator"]), ("Runs", record["runs"])]
-    lines += [f"| {_cell(name)} | {_cell(value)} |" for name, value in rows]
+    rows = [*_build_verdict_rows(record), ("Operator", record["operator"]), ("Runs", record["runs"])]
+    lines += [f"| {_escape_cell(name)} | {_escape_cell(value)} |" for name, value in rows]
     lines += ["", "## Steps", "", "| step | started | seconds | detail |", "| --- | --- | ---: | --- |"]
     for step in record["steps"]:
         detail = step_detail(step)
-        lines.append(f"| {_cell(step['name'])} | {step['started_at']} | {step['seconds']:.1f} | {_cell(detail)} |")
+        lines.append(
+            f"| {_escape_cell(step['name'])} | {step['started_at']} | {step['seconds']:.1f} | {_escape_cell(detail)} |"
+        )
     lines += [
         "",
         "## Canaries read",
@@ -201,10 +207,13 @@ def markdown(record: Mapping[str, Any]) -> str:
         "| --- | --- | --- | --- | --- |",
     ]
     lines += [
-        f"| {_cell(item['path'])} | {item['node']} | {'yes' if item['readable'] else 'NO'} | "
-        f"{_cell(', '.join(item['fields']))} | {_cell(item['problem'] or '')} |"
+        f"| {_escape_cell(item['path'])} | {item['node']} | {'yes' if item['readable'] else 'NO'} | "
+        f"{_escape_cell(', '.join(item['fields']))} | {_escape_cell(item['problem'] or '')} |"
         for item in record["secrets"]
     ]
     lines += ["", "## Preflight", "", "| check | result | detail |", "| --- | --- | --- |"]
-    lines += [f"| {_cell(item['name'])} | {item['result']} | {_cell(item['detail'])} |" for item in record["checks"]]
+    lines += [
+        f"| {_escape_cell(item['name'])} | {item['result']} | {_escape_cell(item['detail'])} |"
+        for item in record["checks"]
+    ]
     return "\n".join(lines) + "\n"

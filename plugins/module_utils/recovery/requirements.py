@@ -54,39 +54,41 @@ def check_version(nodes: Nodes, manifest: Mapping[str, Any], other_product: bool
         return Check(name, [f"{difference}. The two products store their data differently. {advice}"])
     if not version:
         return Check(name, unknown="the snapshot has no manifest with its version")
-    older = [
+    problems = [
         f"{node['url']} runs {node['product'] or VAULT} {node['version']}, but the snapshot is from {source}: install "
         "that version or a newer one."
         for node in nodes
         if node["version"] and numbers(node["version"]) < numbers(version)
     ]
     unknown = None if product else f"the manifest has the version {version}, but not the product"
-    return Check(name, older, unknown if nodes else NO_ANSWER, source)
+    return Check(name, problems, unknown if nodes else NO_ANSWER, source)
 
 
 def check_seal(nodes: Nodes, manifest: Mapping[str, Any]) -> Check:
     """Check that the nodes have the type of seal that encrypted the snapshot."""
-    name, wanted = "the nodes have the snapshot's seal type", known_seal_type(manifest)
+    name, snapshot_seal = "the nodes have the snapshot's seal type", known_seal_type(manifest)
     # Vault up to 1.14 and OpenBao up to 2.3 report an auto-unseal, but not its type.
-    found = {str((node["seal"] or {}).get("type") or UNKNOWN_SEAL) for node in nodes}
-    known = found - {UNKNOWN_SEAL}
-    if len(known) > 1 or (UNKNOWN_SEAL in found and "shamir" in found):
-        types = ", ".join(sorted(found))
+    node_seals = {str((node["seal"] or {}).get("type") or UNKNOWN_SEAL) for node in nodes}
+    known_seals = node_seals - {UNKNOWN_SEAL}
+    if len(known_seals) > 1 or (UNKNOWN_SEAL in node_seals and "shamir" in node_seals):
+        types = ", ".join(sorted(node_seals))
         return Check(name, [f"The nodes have different seal types ({types}): correct their configuration."])
-    if not wanted:
+    if not snapshot_seal:
         return Check(name, unknown="the snapshot has no manifest with its seal type")
-    if not found or wanted in found:
-        return Check(name, unknown=None if found else NO_ANSWER, detail=wanted)
-    if not known and wanted != "shamir":
-        unknown = f"the nodes do not report the type of their auto-unseal; the snapshot's type is {wanted}"
+    if not node_seals or snapshot_seal in node_seals:
+        return Check(name, unknown=None if node_seals else NO_ANSWER, detail=snapshot_seal)
+    if not known_seals and snapshot_seal != "shamir":
+        unknown = f"the nodes do not report the type of their auto-unseal; the snapshot's type is {snapshot_seal}"
         return Check(name, unknown=unknown)
     advice = (
         "Remove the seal stanza from the configuration of every node, and restart Vault."
-        if wanted == "shamir"
-        else f"Configure the '{wanted}' seal with the same key on every node. If that key is lost, you need "
+        if snapshot_seal == "shamir"
+        else f"Configure the '{snapshot_seal}' seal with the same key on every node. If that key is lost, you need "
         "an escrow snapshot, and this is not one. Choose the folder or prefix that is in vault_escrow_stores."
     )
-    problem = f"The snapshot was sealed with '{wanted}', but the nodes have a '{min(known or found)}' seal"
+    problem = (
+        f"The snapshot was sealed with '{snapshot_seal}', but the nodes have a '{min(known_seals or node_seals)}' seal"
+    )
     return Check(name, [f"{problem} and cannot decrypt it. {advice}"])
 
 
@@ -97,14 +99,14 @@ def check_space(free: Mapping[str, int], state_size: Optional[int]) -> Check:
         return Check(name, unknown="the nodes are not hosts in the inventory, or could not be queried")
     if state_size is None:
         return Check(name, unknown="the snapshot is not downloaded yet")
-    needed = ROOM * state_size
-    short = [
-        f"{host} has {size // 2**20} MiB free for Vault's data, but the restore needs {needed // 2**20} MiB: free up "
-        "disk space."
+    needed_bytes = ROOM * state_size
+    problems = [
+        f"{host} has {size // 2**20} MiB free for Vault's data, but the restore needs {needed_bytes // 2**20} MiB: "
+        "free up disk space."
         for host, size in sorted(free.items())
-        if size < needed
+        if size < needed_bytes
     ]
-    return Check(name, short, detail=f"{needed // 2**20} MiB needed")
+    return Check(name, problems, detail=f"{needed_bytes // 2**20} MiB needed")
 
 
 def login_problems(method: str, options: Mapping[str, bool]) -> list[str]:

@@ -60,26 +60,28 @@ def survey(
     restore = journal.restore if journal else None
     init_file = directory / INIT
     # Keys that this recovery did not create belong to another cluster, which may be running.
-    ours = bool(journal and (journal.data.get("initializing") or journal.data.get("temporary_cluster_id")))
-    root_token = _root_token(init_file) if ours else None
-    nodes = _settled(clients, settle_timeout if root_token or restore else 0.0, sleep, monotonic)
+    owns_keys = bool(journal and (journal.data.get("initializing") or journal.data.get("temporary_cluster_id")))
+    root_token = _read_root_token(init_file) if owns_keys else None
+    nodes = _wait_for_leader(clients, settle_timeout if root_token or restore else 0.0, sleep, monotonic)
     own_token = None
     leader = next((client for client, node in zip(clients, nodes) if node.http_status == 200), None)
     if root_token and leader is not None:
         own_token = is_valid(VaultClient(leader.connection, root_token))
     by_shares = options.get("proof_by_shares") or options.get("replace_by_shares")
-    finished = {} if journal and journal.has_changed_something() else _recent_record(directory, snapshot, now())
+    last_record = {} if journal and journal.has_changed_something() else _find_recent_record(directory, snapshot, now())
     situation = Situation(
         nodes=[node.to_dict() for node in nodes],
         snapshot=snapshot,
         own_token=own_token,
         has_init_file=root_token is not None,
-        lost_init=ours and root_token is None and init_file.exists(),
+        lost_init=owns_keys and root_token is None and init_file.exists(),
         restore=restore,
         temporary_cluster_id=journal.data.get("temporary_cluster_id") if journal else None,
         restored_cluster_id=journal.data.get("restored_cluster_id") if journal else None,
         restored_sha256=(journal.data.get("snapshot") or {}).get("sha256") if journal and restore else None,
-        recovered_cluster_id=finished["cluster_id"] if {n.url for n in nodes} == {*finished.get("nodes", ())} else None,
+        recovered_cluster_id=last_record["cluster_id"]
+        if {n.url for n in nodes} == {*last_record.get("nodes", ())}
+        else None,
         confirm=confirm,
         free=free,
         generate_root=is_allowed(leader) if leader and by_shares else None,
@@ -89,7 +91,7 @@ def survey(
     if decision.problems:
         raise RecoveryError("Cannot recover this cluster:\n- " + "\n- ".join(decision.problems))
     if decision.action == INITIALIZE and writes:
-        if root_token or (not ours and init_file.exists()):
+        if root_token or (not owns_keys and init_file.exists()):
             _set_aside(init_file)
         if journal and journal.restore:
             # These facts are about nodes that no longer exist. A later run must not assume that the new nodes are
@@ -104,9 +106,9 @@ def survey(
                 restored_cluster_id=None,
                 initializing=None,
             )
-    repeated = decision.action == NOTHING
-    summary = describe_recovered(finished, now()) if repeated else describe_plan(situation, decision, now())
-    needs_shares = not repeated and (decision.seal_type == "shamir" or situation.proof_by_shares)
+    is_rerun = decision.action == NOTHING
+    summary = describe_recovered(last_record, now()) if is_rerun else describe_plan(situation, decision, now())
+    needs_shares = not is_rerun and (decision.seal_type == "shamir" or situation.proof_by_shares)
     shares = (key_threshold(snapshot["path"]) or 1) if needs_shares else 0
     if shares:
         summary.append(f"Key shares: the playbook needs at least {shares}.")
@@ -119,7 +121,7 @@ def survey(
     }
 
 
-def _recent_record(directory: Path, snapshot: Mapping[str, Any], now: datetime) -> dict[str, Any]:
+def _find_recent_record(directory: Path, snapshot: Mapping[str, Any], now: datetime) -> dict[str, Any]:
     """Return the record of the last restore if it succeeded with this snapshot in this incident, else an empty dict."""
     sha256 = snapshot.get("sha256") or (snapshot.get("manifest") or {}).get("sha256")
     # A damaged record must not prevent a recovery.
@@ -128,12 +130,12 @@ def _recent_record(directory: Path, snapshot: Mapping[str, Any], now: datetime) 
             record = read_json(file)
             if record["restore"]:
                 recent = now - datetime.fromisoformat(record["finished_at"]) < ABANDONED_AFTER
-                same = record["snapshot"]["sha256"] == sha256 and record["cluster_id"]
-                return record if record["status"] == RECOVERED and recent and same else {}
+                same_snapshot = record["snapshot"]["sha256"] == sha256 and record["cluster_id"]
+                return record if record["status"] == RECOVERED and recent and same_snapshot else {}
     return {}
 
 
-def _root_token(init_file: Path) -> str | None:
+def _read_root_token(init_file: Path) -> str | None:
     """Return the temporary cluster's root token, or None if the file does not exist or a killed run left it empty."""
     try:
         if not init_file.read_text(encoding="utf-8").strip():
@@ -145,7 +147,7 @@ def _root_token(init_file: Path) -> str | None:
     return str(read_json(init_file).get("root_token") or "") or None
 
 
-def _settled(
+def _wait_for_leader(
     clients: Sequence[VaultClient],
     timeout: float,
     sleep: Callable[[float], None],
@@ -167,6 +169,6 @@ def _set_aside(init_file: Path) -> None:
     The keys should no longer be needed, but they are kept because deletion is irreversible.
     """
     number = 1
-    while (aside := init_file.with_suffix(f".{number}.json")).exists():
+    while (backup_path := init_file.with_suffix(f".{number}.json")).exists():
         number += 1
-    init_file.rename(aside)
+    init_file.rename(backup_path)

@@ -18,11 +18,11 @@ from .page import printable
 
 WIDTH = 900
 """Width of every chart in SVG units. The page scales it."""
-LABELS = 150
+LABEL_WIDTH = 150
 """Width of the label column on the left of a timeline."""
-_RIGHT = 20
-_ROW = 34
-_STEPS = (1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14400, 28800, 86400)
+_RIGHT_MARGIN = 20
+_ROW_HEIGHT = 34
+_TICK_STEPS = (1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 14400, 28800, 86400)
 
 
 @dataclass(frozen=True)
@@ -65,46 +65,53 @@ def duration(value: Optional[float]) -> str:
 
 
 def timeline(
-    bars: Sequence[Bar], whole: float, title: str, *, labels: int = LABELS, mark: Optional[tuple[float, str]] = None
+    bars: Sequence[Bar],
+    total_seconds: float,
+    title: str,
+    *,
+    labels: int = LABEL_WIDTH,
+    mark: Optional[tuple[float, str]] = None,
 ) -> str:
     """Draw a timeline with a row for each bar.
 
     Args:
-        whole: length of the timeline in seconds.
+        total_seconds: length of the timeline in seconds.
         title: text for screen readers.
         labels: width of the label column.
         mark: time and name of an event, drawn as a vertical line through all rows.
     """
-    whole = max(whole, 1.0)
-    scale = (WIDTH - labels - _RIGHT) / whole
+    total_seconds = max(total_seconds, 1.0)
+    scale = (WIDTH - labels - _RIGHT_MARGIN) / total_seconds
     top = 24 if mark else 6
-    height = top + _ROW * len(bars) + 34
-    drawn = []
-    for moment in _ticks(whole):
+    height = top + _ROW_HEIGHT * len(bars) + 34
+    elements = []
+    for moment in _compute_ticks(total_seconds):
         x = labels + moment * scale
-        drawn.append(f'<line class="grid" x1="{x:.1f}" y1="{top}" x2="{x:.1f}" y2="{height - 30}"/>')
-        drawn.append(f'<text class="axis" x="{x:.1f}" y="{height - 12}" text-anchor="middle">{duration(moment)}</text>')
-    for row, one in enumerate(bars):
-        y = top + 4 + row * _ROW
-        drawn.append(
-            f'<text class="label" x="{labels - 10}" y="{y + 16}" text-anchor="end">{escape(one.label)}</text>'
-            f"{_rect(one.kind, labels + one.begin * scale, y, (one.end - one.begin) * scale, 22, one.tip)}"
+        elements.append(f'<line class="grid" x1="{x:.1f}" y1="{top}" x2="{x:.1f}" y2="{height - 30}"/>')
+        elements.append(
+            f'<text class="axis" x="{x:.1f}" y="{height - 12}" text-anchor="middle">{duration(moment)}</text>'
         )
-        if one.within:
-            begin, end, tip = one.within
-            drawn.append(_rect("fault", labels + begin * scale, y + 15, (end - begin) * scale, 7, tip))
+    for row, bar in enumerate(bars):
+        y = top + 4 + row * _ROW_HEIGHT
+        elements.append(
+            f'<text class="label" x="{labels - 10}" y="{y + 16}" text-anchor="end">{escape(bar.label)}</text>'
+            f"{_draw_rect(bar.kind, labels + bar.begin * scale, y, (bar.end - bar.begin) * scale, 22, bar.tip)}"
+        )
+        if bar.within:
+            begin, end, tip = bar.within
+            elements.append(_draw_rect("fault", labels + begin * scale, y + 15, (end - begin) * scale, 7, tip))
     if mark:
         moment, name = mark
         x = labels + moment * scale
-        anchor = "start" if moment < whole / 2 else "end"
-        drawn.append(f'<line class="mark" x1="{x:.1f}" y1="{top - 6}" x2="{x:.1f}" y2="{height - 30}"/>')
-        drawn.append(
+        anchor = "start" if moment < total_seconds / 2 else "end"
+        elements.append(f'<line class="mark" x1="{x:.1f}" y1="{top - 6}" x2="{x:.1f}" y2="{height - 30}"/>')
+        elements.append(
             f'<text class="axis mark-text" x="{x:.1f}" y="{top - 10}" text-anchor="{anchor}">{escape(name)}</text>'
         )
-    return _svg(height, title, drawn)
+    return _render_svg(height, title, elements)
 
 
-def _rect(kind: str, x: float, y: float, width: float, height: int, tip: str) -> str:
+def _draw_rect(kind: str, x: float, y: float, width: float, height: int, tip: str) -> str:
     return (
         f'<rect class="{escape(kind)}" x="{x:.1f}" y="{y}" width="{max(width, 2):.1f}" height="{height}" rx="3">'
         f"<title>{escape(tip)}</title></rect>"
@@ -121,56 +128,60 @@ def trend(points: Sequence[tuple[str, Optional[float], bool]], objective: Option
     """
     height, bottom, top = 220, 180, 16
     values = [value for _day, value, _passed in points if value is not None]
-    highest = _round_up(max([*values, objective or 0.0, 1.0]))
-    across = (WIDTH - 90 - _RIGHT) / max(len(points) - 1, 1)
+    axis_max = _round_up(max([*values, objective or 0.0, 1.0]))
+    x_step = (WIDTH - 90 - _RIGHT_MARGIN) / max(len(points) - 1, 1)
 
-    def y_of(value: float) -> float:
-        return bottom - value / highest * (bottom - top)
+    def scale_y(value: float) -> float:
+        return bottom - value / axis_max * (bottom - top)
 
-    drawn = []
-    for part in (0.0, 0.5, 1.0):
-        y = y_of(part * highest)
-        drawn.append(f'<line class="grid" x1="90" y1="{y:.1f}" x2="{WIDTH - _RIGHT}" y2="{y:.1f}"/>')
-        drawn.append(f'<text class="axis" x="82" y="{y + 4:.1f}" text-anchor="end">{duration(part * highest)}</text>')
+    elements = []
+    for fraction in (0.0, 0.5, 1.0):
+        y = scale_y(fraction * axis_max)
+        elements.append(f'<line class="grid" x1="90" y1="{y:.1f}" x2="{WIDTH - _RIGHT_MARGIN}" y2="{y:.1f}"/>')
+        elements.append(
+            f'<text class="axis" x="82" y="{y + 4:.1f}" text-anchor="end">{duration(fraction * axis_max)}</text>'
+        )
     if objective is not None:
-        y = y_of(objective)
-        drawn.append(f'<line class="objective" x1="90" y1="{y:.1f}" x2="{WIDTH - _RIGHT}" y2="{y:.1f}"/>')
-        drawn.append(
-            f'<text class="axis objective-text" x="{WIDTH - _RIGHT}" y="{y - 5:.1f}" text-anchor="end">'
+        y = scale_y(objective)
+        elements.append(f'<line class="objective" x1="90" y1="{y:.1f}" x2="{WIDTH - _RIGHT_MARGIN}" y2="{y:.1f}"/>')
+        elements.append(
+            f'<text class="axis objective-text" x="{WIDTH - _RIGHT_MARGIN}" y="{y - 5:.1f}" text-anchor="end">'
             f"objective {duration(objective)}</text>"
         )
-    positions = [(90 + number * across, point) for number, point in enumerate(points)]
-    path = " ".join(f"{x:.1f},{y_of(value):.1f}" for x, (_day, value, _passed) in positions if value is not None)
-    drawn.append(f'<polyline class="trend" points="{path}"/>')
-    every = math.ceil(len(points) / 8)
+    positions = [(90 + number * x_step, point) for number, point in enumerate(points)]
+    path = " ".join(f"{x:.1f},{scale_y(value):.1f}" for x, (_day, value, _passed) in positions if value is not None)
+    elements.append(f'<polyline class="trend" points="{path}"/>')
+    label_interval = math.ceil(len(points) / 8)
     for number, (x, (day, value, passed)) in enumerate(positions):
-        if number % every == 0 or number == len(points) - 1:
+        if number % label_interval == 0 or number == len(points) - 1:
             anchor = "end" if number == len(points) - 1 and number else "start" if number == 0 else "middle"
-            drawn.append(
+            elements.append(
                 f'<text class="axis" x="{x:.1f}" y="{bottom + 20}" text-anchor="{anchor}">{escape(day)}</text>'
             )
         if value is not None:
             kind = "passed" if passed else "failed"
-            drawn.append(
-                f'<circle class="{kind}" cx="{x:.1f}" cy="{y_of(value):.1f}" r="5">'
+            elements.append(
+                f'<circle class="{kind}" cx="{x:.1f}" cy="{scale_y(value):.1f}" r="5">'
                 f"<title>{escape(day)}: {duration(value)}, {kind}</title></circle>"
             )
-    return _svg(height, f"{name} over {len(points)} drills", drawn)
+    return _render_svg(height, f"{name} over {len(points)} drills", elements)
 
 
-def _ticks(whole: float) -> list[float]:
-    step = next((step for step in _STEPS if whole / step <= 8), math.ceil(whole / 8 / 86400) * 86400)
-    return [number * step for number in range(int(whole / step) + 1)]
+def _compute_ticks(total_seconds: float) -> list[float]:
+    step = next(
+        (step for step in _TICK_STEPS if total_seconds / step <= 8), math.ceil(total_seconds / 8 / 86400) * 86400
+    )
+    return [number * step for number in range(int(total_seconds / step) + 1)]
 
 
 def _round_up(value: float) -> float:
     """Round a duration up so that both the axis maximum and its midpoint are round values."""
-    steps = [2 * step for step in _STEPS if 2 * step >= value]
+    steps = [2 * step for step in _TICK_STEPS if 2 * step >= value]
     return float(steps[0]) if steps else 172800.0 * math.ceil(value / 172800)
 
 
-def _svg(height: float, title: str, drawn: Sequence[str]) -> str:
+def _render_svg(height: float, title: str, elements: Sequence[str]) -> str:
     return (
         f'<svg viewBox="0 0 {WIDTH} {height:.0f}" role="img" aria-label="{escape(title)}" '
-        f'xmlns="http://www.w3.org/2000/svg">{"".join(drawn)}</svg>'
+        f'xmlns="http://www.w3.org/2000/svg">{"".join(elements)}</svg>'
     )

@@ -11,8 +11,8 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
-SHARED = [Path(__file__).with_name(name) for name in ("page.html.j2", "macros.html.j2")]
-SIGNS = {"passed": "\N{CHECK MARK}", "failed": "\N{BALLOT X}", "skipped": "-", "aborted": "!"}
+SHARED_TEMPLATES = [Path(__file__).with_name(name) for name in ("page.html.j2", "macros.html.j2")]
+VERDICT_SYMBOLS = {"passed": "\N{CHECK MARK}", "failed": "\N{BALLOT X}", "skipped": "-", "aborted": "!"}
 """Symbols shown before the verdicts, for readers who cannot distinguish the colors."""
 
 LONGEST = 4000
@@ -46,7 +46,7 @@ class Page:
 
     def render(self, title: str, **values: Any) -> str:
         """Return the page with this title and these values."""
-        return str(self._template.render(title=title, signs=SIGNS, **values))
+        return str(self._template.render(title=title, signs=VERDICT_SYMBOLS, **values))
 
     @cached_property
     def _template(self) -> Any:
@@ -54,7 +54,7 @@ class Page:
         from jinja2 import DictLoader, Environment, StrictUndefined  # noqa: PLC0415
         from markupsafe import Markup  # noqa: PLC0415
 
-        texts = {file.name: file.read_text(encoding="utf-8") for file in (*SHARED, self._file)}
+        texts = {file.name: file.read_text(encoding="utf-8") for file in (*SHARED_TEMPLATES, self._file)}
         environment = Environment(
             autoescape=True,
             finalize=lambda value: value if isinstance(value, Markup) else printable(value),

@@ -30,7 +30,7 @@ META, STATE, SUMS, SEALED = "meta.json", "state.bin", "SHA256SUMS", "SHA256SUMS.
 ORDER = (META, STATE, SUMS, SEALED)
 
 # archive.go rejects meta.json and the checksum files if they are this size or larger.
-SMALL_LIMIT = 8192
+METADATA_SIZE_LIMIT = 8192
 READ_SIZE = 256 * 1024
 INFLATE_SIZE = 512 * 1024
 
@@ -176,10 +176,10 @@ class SnapshotReader:
         while pos < len(out):
             if self._part == _END:
                 raise SnapshotCorruptError("there is data after the end of the tar")
-            take = min(self._part_size - self._part_done, len(out) - pos)
-            piece = out if take == len(out) else out[pos : pos + take]
-            pos += take
-            self._part_done += take
+            length = min(self._part_size - self._part_done, len(out) - pos)
+            piece = out if length == len(out) else out[pos : pos + length]
+            pos += length
+            self._part_done += length
             if self._streamed:
                 self._state_hash.update(piece)
                 self._entries.feed(piece)
@@ -215,34 +215,36 @@ class SnapshotReader:
             header = tarfile.TarInfo.frombuf(block, "utf-8", "surrogateescape")
         except tarfile.HeaderError as exc:
             raise SnapshotCorruptError(f"{self._part} is damaged: {exc}") from None
-        wanted = ORDER[len(self._seen)] if len(self._seen) < len(ORDER) else None
+        expected_name = ORDER[len(self._seen)] if len(self._seen) < len(ORDER) else None
         if (
             header.type == tarfile.XHDTYPE
-            and wanted == STATE
+            and expected_name == STATE
             and self._pax_size is None
-            and 0 < header.size < SMALL_LIMIT
+            and 0 < header.size < METADATA_SIZE_LIMIT
         ):
             self._expect("the extended header of state.bin", header.size, self._extended)
             return
-        self._check_member(header, wanted)
+        self._check_member(header, expected_name)
         if header.name == STATE:
             self._expect_state(header.size if self._pax_size is None else self._pax_size)
             return
-        if not 0 <= header.size < SMALL_LIMIT:
+        if not 0 <= header.size < METADATA_SIZE_LIMIT:
             raise SnapshotCorruptError(
-                f"{header.name} has {header.size} bytes, but at most {SMALL_LIMIT - 1} are allowed"
+                f"{header.name} has {header.size} bytes, but at most {METADATA_SIZE_LIMIT - 1} are allowed"
             )
-        take = {META: self._take_meta, SUMS: self._take_sums, SEALED: self._take_sealed}[header.name]
-        self._expect(header.name, header.size, take)
+        handler = {META: self._take_meta, SUMS: self._take_sums, SEALED: self._take_sealed}[header.name]
+        self._expect(header.name, header.size, handler)
 
-    def _check_member(self, header: tarfile.TarInfo, wanted: str | None) -> None:
+    def _check_member(self, header: tarfile.TarInfo, expected_name: str | None) -> None:
         name = header.name
         if name not in ORDER:
             raise SnapshotCorruptError(f"it contains {name!r}, which is not part of a Vault snapshot")
         if name in self._seen:
             raise SnapshotCorruptError(f"it contains {name} twice")
-        if name != wanted:
-            raise SnapshotCorruptError(f"{name} was found instead of {wanted}: files are missing or out of order")
+        if name != expected_name:
+            raise SnapshotCorruptError(
+                f"{name} was found instead of {expected_name}: files are missing or out of order"
+            )
         if header.type not in (tarfile.REGTYPE, tarfile.AREGTYPE):
             raise SnapshotCorruptError(f"{name} is not a regular file: its tar type is {header.type!r}")
         self._seen.append(name)

@@ -22,20 +22,20 @@ from typing import Any
 from ..host.files import FileError
 from ..vault.client import VaultClient
 from .archive import SnapshotInfo, SnapshotReader
-from .catalogue import Copy, dated_in_future, good_ones
+from .catalogue import Copy, dated_in_future, iter_valid_copies
 from .download import SNAPSHOT_API, file_name
 from .errors import SnapshotCorruptError, SnapshotError, StoreError
 from .manifest import Origin, build_manifest
 from .retention import Retention, plan
 from .stores.base import Store, Stored
 
-QUEUED = 8
+MAX_QUEUED_CHUNKS = 8
 """Chunks (vault/client.py, CHUNK) in the queue of a destination: 2 MiB, enough to keep it busy."""
 
 CANCEL_SECONDS = 20.0
 """Seconds to wait for a cancelled destination."""
 
-ABANDONED = timedelta(days=1)
+ABANDONED_AGE = timedelta(days=1)
 """Incomplete files older than this were left by a killed run."""
 
 
@@ -53,15 +53,15 @@ class Destination:
     retention: Retention | None = None
 
 
-class _NotKeptError(Exception):
+class _DiscardedError(Exception):
     """Makes the writer of a store discard its data, because the snapshot is invalid."""
 
 
-_REPORTED = ("verified", "proof", "problem", "kept", "pruned", "prune_problem")
+_REPORTED_FIELDS = ("verified", "proof", "problem", "kept", "pruned", "prune_problem")
 
 
-class Leg:
-    """The part of a run for one destination.
+class Upload:
+    """The upload of a snapshot to one destination.
 
     Attributes:
         problem: reason why there is no verified copy, or None if there is no problem.
@@ -87,7 +87,7 @@ class Leg:
         self.entries: list[Stored] = []
         self.last_good: dict[str, Any] | None = None
         self.bug: Exception | None = None
-        self._queue: queue.Queue[bytes | None] = queue.Queue(QUEUED)
+        self._queue: queue.Queue[bytes | None] = queue.Queue(MAX_QUEUED_CHUNKS)
         self._manifest: dict[str, Any] = {}
         self._read_back = False
         self._cancelled = False
@@ -98,7 +98,7 @@ class Leg:
         return {
             "label": self.label,
             "required": self.destination.required,
-            **{name: getattr(self, name) for name in _REPORTED},
+            **{name: getattr(self, name) for name in _REPORTED_FIELDS},
         }
 
     def look(self, now: datetime, clean: bool) -> None:
@@ -109,13 +109,13 @@ class Leg:
         try:
             self.entries = self.store.listing()
             copies = (Copy(self.store, entry) for entry in self.entries)
-            self.last_good = next((manifest for _copy, manifest in good_ones(copies, now)), None)
+            self.last_good = next((manifest for _copy, manifest in iter_valid_copies(copies, now)), None)
         except FileError as error:
             self.problem = str(error)
             return
         try:
             if clean:
-                self.store.clean(ABANDONED)
+                self.store.clean(ABANDONED_AGE)
         except FileError as error:
             self.warnings.append(f"Cannot remove incomplete files left by killed runs from {self.label}: {error}")
         self.kept = len(self.entries)
@@ -195,7 +195,7 @@ class Leg:
             self.proof = prove(self.store, name, self._manifest["sha256"], self._read_back)
             self.store.write_manifest(name, self._manifest)
             self.verified = True
-        except _NotKeptError:
+        except _DiscardedError:
             pass
         except FileError as error:
             self.problem = str(error)
@@ -205,7 +205,7 @@ class Leg:
     def _next(self) -> bytes | None:
         chunk = self._queue.get()
         if self._cancelled:
-            raise _NotKeptError
+            raise _DiscardedError
         return chunk
 
 
@@ -238,16 +238,16 @@ def prove(store: Store, name: str, sha256: str, read_back: bool) -> str:
     )
 
 
-def look(legs: Sequence[Leg], now: datetime, clean: bool = True) -> None:
+def look(uploads: Sequence[Upload], now: datetime, clean: bool = True) -> None:
     """List the snapshots in all destinations simultaneously, and remove incomplete files."""
-    with ThreadPoolExecutor(max_workers=len(legs)) as pool:
-        for _done in pool.map(lambda leg: leg.look(now, clean), legs):
+    with ThreadPoolExecutor(max_workers=len(uploads)) as pool:
+        for _done in pool.map(lambda upload: upload.look(now, clean), uploads):
             pass
 
 
 @dataclass(frozen=True)
 class Taken:
-    """A snapshot that was verified during the download. Each Leg holds the result for one destination."""
+    """A snapshot that was verified during the download. Each Upload holds the result for one destination."""
 
     info: SnapshotInfo
     manifest: dict[str, Any]
@@ -262,7 +262,7 @@ class Taken:
 def deliver(
     leader: VaultClient,
     origin: Origin,
-    legs: Sequence[Leg],
+    uploads: Sequence[Upload],
     taken_at: datetime,
     first_byte_timeout: float,
     judge: Callable[[SnapshotInfo], str | None],
@@ -282,46 +282,46 @@ def deliver(
         FileError: all destinations have failed.
         In each case, no destination keeps the snapshot.
     """
-    used = {entry.name for leg in legs for entry in leg.entries}
+    used_names = {entry.name for upload in uploads for entry in upload.entries}
     taken_at = taken_at.astimezone(timezone.utc).replace(microsecond=0)
-    while file_name(origin, taken_at) in used:
+    while file_name(origin, taken_at) in used_names:
         taken_at += timedelta(seconds=1)
     name = file_name(origin, taken_at)
-    running = [leg for leg in legs if leg.problem is None]
+    running = [upload for upload in uploads if upload.problem is None]
     if not running:
-        raise StoreError(f"Cannot take a snapshot: all destinations have failed. {problems(legs)}")
-    for leg in running:
-        leg.start(name, read_back)
+        raise StoreError(f"Cannot take a snapshot: all destinations have failed. {problems(uploads)}")
+    for upload in running:
+        upload.start(name, read_back)
     try:
         info = _stream(leader, running, first_byte_timeout)
         manifest = build_manifest(name, info, origin, taken_at, judge(info))
-        for leg in running:
-            leg.commit(manifest)
-        for leg in running:
-            leg.join()
+        for upload in running:
+            upload.commit(manifest)
+        for upload in running:
+            upload.join()
     except BaseException:
-        for leg in running:
-            leg.cancel()
-        for leg in running:
+        for upload in running:
+            upload.cancel()
+        for upload in running:
             # A destination that hangs must not prevent the run from being recorded.
-            leg.join(CANCEL_SECONDS)
+            upload.join(CANCEL_SECONDS)
         raise
-    for leg in running:
-        if leg.bug is not None:
-            raise leg.bug
+    for upload in running:
+        if upload.bug is not None:
+            raise upload.bug
     return Taken(info, manifest)
 
 
-def _stream(leader: VaultClient, legs: Sequence[Leg], first_byte_timeout: float) -> SnapshotInfo:
+def _stream(leader: VaultClient, uploads: Sequence[Upload], first_byte_timeout: float) -> SnapshotInfo:
     reader = SnapshotReader()
     try:
         with leader.download(SNAPSHOT_API, first_byte_timeout) as chunks:
             for chunk in chunks:
                 reader.feed(chunk)
-                for leg in legs:
-                    leg.put(chunk)
-                if not any(leg.alive for leg in legs):
-                    raise StoreError(f"Cannot store the snapshot: all destinations have failed. {problems(legs)}")
+                for upload in uploads:
+                    upload.put(chunk)
+                if not any(upload.alive for upload in uploads):
+                    raise StoreError(f"Cannot store the snapshot: all destinations have failed. {problems(uploads)}")
         return reader.finish()
     except SnapshotCorruptError as error:
         raise SnapshotCorruptError(
@@ -330,12 +330,12 @@ def _stream(leader: VaultClient, legs: Sequence[Leg], first_byte_timeout: float)
         ) from error
 
 
-def problems(legs: Sequence[Leg]) -> str:
+def problems(uploads: Sequence[Upload]) -> str:
     """Return the problem of each destination."""
-    return " ".join(f"[{leg.label}] {leg.problem}" for leg in legs if leg.problem)
+    return " ".join(f"[{upload.label}] {upload.problem}" for upload in uploads if upload.problem)
 
 
-def why_flagged(
+def get_flag_reason(
     info: SnapshotInfo, origin: Origin, last: Mapping[str, Any] | None, max_key_loss_percent: float
 ) -> str | None:
     """Return the reason to flag a snapshot, compared with the last valid one. None if there is no reason.
@@ -348,12 +348,12 @@ def why_flagged(
         return None
     reasons = []
     index, keys = last.get("index"), sum((last.get("key_counts") or {}).values())
-    now_keys = sum(info.key_counts.values())
+    current_keys = sum(info.key_counts.values())
     if isinstance(index, int) and info.index < index:
         reasons.append(f"its Raft index is lower than before ({info.index}, was {index})")
-    if now_keys < keys * (1 - max_key_loss_percent / 100):
+    if current_keys < keys * (1 - max_key_loss_percent / 100):
         reasons.append(
-            f"it has {now_keys} keys, the last one had {keys} (a loss of more than {max_key_loss_percent:g}%)"
+            f"it has {current_keys} keys, the last one had {keys} (a loss of more than {max_key_loss_percent:g}%)"
         )
     if not reasons:
         return None

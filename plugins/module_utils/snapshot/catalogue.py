@@ -17,8 +17,8 @@ from .stores.base import Store, Stored
 CLOCK_SLACK = timedelta(days=1)
 """A snapshot dated further in the future than this indicates an incorrect clock."""
 
-DAMAGED = 3
-"""After this number of consecutive unreadable manifests, the store itself has a problem."""
+MAX_UNREADABLE_MANIFESTS = 3
+"""This many consecutive unreadable manifests indicate a problem with the store itself."""
 
 
 @dataclass(frozen=True)
@@ -46,14 +46,14 @@ def survey(stores: Sequence[Store]) -> tuple[list[Copy], list[dict[str, str]]]:
         except FileError as error:
             unreachable.append({"store": store.label, "problem": str(error)})
     if len(unreachable) == len(stores):
-        reasons = " ".join(f"[{one['store']}] {one['problem']}" for one in unreachable)
+        reasons = " ".join(f"[{failure['store']}] {failure['problem']}" for failure in unreachable)
         raise StoreError(f"Cannot read any store: {reasons or 'the list of stores is empty'}")
     return copies, unreachable
 
 
 def dated_in_future(entries: Iterable[Stored], now: datetime) -> list[Stored]:
     """Return the snapshots whose name contains a future timestamp."""
-    return [one for one in entries if one.taken_at > now + CLOCK_SLACK]
+    return [entry for entry in entries if entry.taken_at > now + CLOCK_SLACK]
 
 
 def newest_first(copies: Iterable[Copy], now: datetime, *, proven: bool = True) -> list[Copy]:
@@ -72,27 +72,27 @@ def newest_first(copies: Iterable[Copy], now: datetime, *, proven: bool = True) 
     present = verified[len(future) :]
     if not future or not present:
         return verified
-    index = next((known for known in map(_index, present) if known is not None), -1)
-    ahead = [copy for copy in future if (_index(copy) or 0) > index]
+    index = next((value for value in map(_read_index, present) if value is not None), -1)
+    ahead = [copy for copy in future if (_read_index(copy) or 0) > index]
     return [*ahead, *present, *(copy for copy in future if copy not in ahead)]
 
 
-def good_ones(copies: Iterable[Copy], now: datetime) -> Iterator[tuple[Copy, dict[str, Any]]]:
+def iter_valid_copies(copies: Iterable[Copy], now: datetime) -> Iterator[tuple[Copy, dict[str, Any]]]:
     """Yield the valid snapshots (verified and not flagged) with their manifests, newest first. Reads manifests lazily.
 
     Raises:
-        FileError: DAMAGED manifests in a row cannot be read.
+        FileError: MAX_UNREADABLE_MANIFESTS manifests in a row cannot be read.
     """
-    failed = 0
+    failure_count = 0
     for copy in newest_first(copies, now):
         try:
             manifest = copy.manifest()
         except FileError:
-            failed += 1
-            if failed >= DAMAGED:
+            failure_count += 1
+            if failure_count >= MAX_UNREADABLE_MANIFESTS:
                 raise
             continue
-        failed = 0
+        failure_count = 0
         if manifest is not None and not manifest.get("flagged"):
             yield copy, manifest
 
@@ -107,40 +107,46 @@ def overview(stores: Sequence[Store], limit: int, now: datetime) -> dict[str, An
         FileError: no store can be read.
     """
     copies, unreachable = survey(stores)
-    unproven = [copy for copy in copies if not copy.entry.has_manifest]
-    unproven.sort(key=lambda copy: (copy.entry.taken_at, copy.entry.name), reverse=True)
-    described = [_describe(copy) for copy in [*newest_first(copies, now), *unproven][: max(limit, 0)]]
-    latest = next((_describe(copy) for copy, _manifest in good_ones(copies, now)), None)
-    problems = {one["store"]: one["problem"] for one in unreachable}
+    unverified = [copy for copy in copies if not copy.entry.has_manifest]
+    unverified.sort(key=lambda copy: (copy.entry.taken_at, copy.entry.name), reverse=True)
+    descriptions = [_describe(copy) for copy in [*newest_first(copies, now), *unverified][: max(limit, 0)]]
+    latest = next((_describe(copy) for copy, _manifest in iter_valid_copies(copies, now)), None)
+    problems = {failure["store"]: failure["problem"] for failure in unreachable}
     return {
         "latest": latest,
-        "snapshots": sorted(described, key=lambda one: (not one["verified"], one["flagged"] is not None)),
-        "table": _table(described, len(copies), now),
-        "stores": [_state(store, copies, problems.get(store.label)) for store in stores],
+        "snapshots": sorted(
+            descriptions, key=lambda snapshot: (not snapshot["verified"], snapshot["flagged"] is not None)
+        ),
+        "table": _format_table(descriptions, len(copies), now),
+        "stores": [_describe_store(store, copies, problems.get(store.label)) for store in stores],
     }
 
 
-def _table(described: Sequence[dict[str, Any]], total: int, now: datetime) -> list[str]:
+def _format_table(descriptions: Sequence[dict[str, Any]], total: int, now: datetime) -> list[str]:
     """Return one line for each copy, newest first. The name of a snapshot contains its cluster and its time."""
     rows = [["SNAPSHOT", "AGE", "SIZE", "SEAL", "STATUS", "STORE"]]
-    for one in sorted(described, key=lambda one: one["taken_at"], reverse=True):
-        days, minutes = divmod((now - datetime.fromisoformat(one["taken_at"])) // timedelta(minutes=1), 24 * 60)
+    for snapshot in sorted(descriptions, key=lambda snapshot: snapshot["taken_at"], reverse=True):
+        days, minutes = divmod((now - datetime.fromisoformat(snapshot["taken_at"])) // timedelta(minutes=1), 24 * 60)
         age = "future" if days < 0 else f"{days}d {minutes // 60}h" if days else f"{minutes // 60}h {minutes % 60}m"
-        size = f"{one['size'] / 2**20:.1f} MiB" if one["size"] >= 2**20 else f"{one['size'] / 2**10:.0f} KiB"
-        manifest = one["manifest"] or {}
-        status = "escrow" if manifest.get("escrow_of") else "verified" if one["verified"] else "no manifest"
-        if one["verified"] and manifest.get("size") != one["size"]:
+        size = (
+            f"{snapshot['size'] / 2**20:.1f} MiB"
+            if snapshot["size"] >= 2**20
+            else f"{snapshot['size'] / 2**10:.0f} KiB"
+        )
+        manifest = snapshot["manifest"] or {}
+        status = "escrow" if manifest.get("escrow_of") else "verified" if snapshot["verified"] else "no manifest"
+        if snapshot["verified"] and manifest.get("size") != snapshot["size"]:
             status = "wrong size"
-        status = "unreadable manifest" if one["problem"] else "flagged" if one["flagged"] else status
-        rows.append([one["name"], age, size, manifest.get("seal_type") or "unknown", status, one["store"]])
-    if len({one["store"] for one in described}) < 2:
+        status = "unreadable manifest" if snapshot["problem"] else "flagged" if snapshot["flagged"] else status
+        rows.append([snapshot["name"], age, size, manifest.get("seal_type") or "unknown", status, snapshot["store"]])
+    if len({snapshot["store"] for snapshot in descriptions}) < 2:
         rows = [row[:-1] for row in rows]
     widths = [max(map(len, column)) for column in zip(*rows)]
     lines = ["  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip() for row in rows]
-    return [*lines, f"{len(described)} of {total} snapshots. The status is from the time of the backup."]
+    return [*lines, f"{len(descriptions)} of {total} snapshots. The status is from the time of the backup."]
 
 
-def _state(store: Store, copies: list[Copy], problem: str | None) -> dict[str, Any]:
+def _describe_store(store: Store, copies: list[Copy], problem: str | None) -> dict[str, Any]:
     entries = [copy.entry for copy in copies if copy.store is store]
     warnings = []
     if problem is None:
@@ -176,7 +182,7 @@ def _describe(copy: Copy) -> dict[str, Any]:
     }
 
 
-def _index(copy: Copy) -> int | None:
+def _read_index(copy: Copy) -> int | None:
     try:
         index = (copy.manifest() or {}).get("index")
     except FileError:

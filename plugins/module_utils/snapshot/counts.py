@@ -63,7 +63,7 @@ class EntryCounter:
             self._carry = b""
         counts = self._counts
         length = len(data)
-        room = self._size - self._base
+        remaining_bytes = self._size - self._base
         start = pos = self._skip
         # This loop runs once per entry, half a million times in 512 MiB of small secrets. For speed, it decodes
         # one-byte and two-byte lengths inline and relies on IndexError to detect the end of the data.
@@ -80,7 +80,7 @@ class EntryCounter:
                     else:
                         size, pos = self._uvarint(data, start, start)
                 stop = pos + size
-                if stop > room:
+                if stop > remaining_bytes:
                     raise self._malformed(start, f"is {size} bytes long, which is more than the rest of state.bin")
                 if data[pos] != _KEY_TAG:
                     raise self._malformed(start, "does not begin with a key")
@@ -165,7 +165,7 @@ class EntryCounter:
         except UnicodeDecodeError:
             raise self._malformed(start, "has a key that is not UTF-8 text") from None
 
-    def _malformed(self, start: int, what: str) -> SnapshotCorruptError:
+    def _malformed(self, start: int, problem: str) -> SnapshotCorruptError:
         return SnapshotCorruptError(
-            f"state.bin is damaged: entry {self.entries + 1}, at byte {self._base + start}, {what}"
+            f"state.bin is damaged: entry {self.entries + 1}, at byte {self._base + start}, {problem}"
         )

@@ -18,7 +18,7 @@ def describe(path: Path) -> dict[str, Any]:
     """Verify a file. Raises FileError if it does not exist or cannot be read."""
     try:
         info = verify(path)
-        when = taken_at(path.name, path.stat().st_mtime)
+        timestamp = taken_at(path.name, path.stat().st_mtime)
     except SnapshotError as error:
         return {"path": str(path), "verified": False, "problem": str(error)}
     except OSError as error:
@@ -29,7 +29,7 @@ def describe(path: Path) -> dict[str, Any]:
         "path": str(path),
         "verified": True,
         "problem": None,
-        "taken_at": (manifest or {}).get("taken_at") or when.isoformat(timespec="seconds"),
+        "taken_at": (manifest or {}).get("taken_at") or timestamp.isoformat(timespec="seconds"),
         "manifest": manifest,
         **{name: facts[name] for name in ("index", "term", "size", "state_size", "sha256", "key_counts")},
     }

@@ -50,7 +50,7 @@ def origin_of(leader: VaultClient) -> Origin:
     health = read_health(leader)
     autopilot = health.autopilot or {}
     # The listener may redact the version, but autopilot reports it.
-    versions = [one["version"] for one in autopilot.get("servers", []) if one["id"] == autopilot["leader"]]
+    versions = [server["version"] for server in autopilot.get("servers", []) if server["id"] == autopilot["leader"]]
     version = health.version or next(iter(versions), None)
     seal_type = (health.seal or {}).get("type")
     product = health.product or product_of(version, {})
@@ -68,13 +68,13 @@ def find_young(dest: Path, max_age: timedelta, now: datetime) -> Taken | None:
     if not dest.exists():
         return None
     try:
-        found = find(dest, 1, now)
+        snapshot = find(dest, 1, now)
     except (SnapshotError, FileError):
         return None
-    taken = found.copy.entry.taken_at
-    if now - taken > max_age or found.info is None:
+    taken_at = snapshot.copy.entry.taken_at
+    if now - taken_at > max_age or snapshot.info is None:
         return None
-    return Taken(found.path, found.info, found.manifest or {}, taken, 0.0, True)
+    return Taken(snapshot.path, snapshot.info, snapshot.manifest or {}, taken_at, 0.0, True)
 
 
 def take(

@@ -105,12 +105,12 @@ def fetch(
         # In check mode, the folder may not exist yet.
         is_folder = dest.is_dir() or (check and not dest.exists() and dest.suffix != SUFFIX)
         fetched = Fetched(copy, dest / copy.entry.name if is_folder else dest, manifest, unreachable=unreachable)
-        fetched.warnings = _copy_warnings(copy, manifest)
+        fetched.warnings = _get_copy_warnings(copy, manifest)
         _obtain(fetched, check)
         return fetched
 
     chosen = _choose(copies, name, now)
-    fetched, rejected = _first_usable(
+    fetched, rejected = _find_first_usable(
         chosen, obtain, candidates, named=name.endswith(SUFFIX), before=name == PREVIOUS, seal_type=seal_type
     )
     if fetched is None:
@@ -152,13 +152,13 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
             raise _RejectedError(f"{file} cannot be read: {explain(error)}") from error
 
     chosen = newest_first(copies, now, proven=False)
-    fetched, rejected = _first_usable(chosen, obtain, candidates, named=not is_folder, seal_type=seal_type)
+    fetched, rejected = _find_first_usable(chosen, obtain, candidates, named=not is_folder, seal_type=seal_type)
     if fetched is None:
         raise SnapshotError(_not_found_message(str(path), copies, rejected, []))
     return fetched
 
 
-def _first_usable(
+def _find_first_usable(
     chosen: Sequence[Copy],
     obtain: Callable[[Copy, dict[str, Any] | None], Fetched],
     candidates: int,
@@ -228,23 +228,23 @@ def _choose(copies: list[Copy], name: str, now: datetime) -> list[Copy]:
         )
     try:
         # Python 3.9 does not support the suffix Z.
-        until = datetime.fromisoformat(name[:-1] + "+00:00" if name.endswith("Z") else name)
+        cutoff = datetime.fromisoformat(name[:-1] + "+00:00" if name.endswith("Z") else name)
     except ValueError:
         raise SnapshotError(
             f"'{name}' is not a valid snapshot. Use '{LATEST}', '{PREVIOUS}', the name of a snapshot, which ends in "
             f"{SUFFIX}, or a time such as 2026-11-24T05:30:00Z."
         ) from None
-    if until.tzinfo is None:
+    if cutoff.tzinfo is None:
         raise SnapshotError(f"The time '{name}' has no time zone. Add Z for UTC, or an offset such as +01:00.")
-    return newest_first((copy for copy in copies if copy.entry.taken_at <= until), now)
+    return newest_first((copy for copy in copies if copy.entry.taken_at <= cutoff), now)
 
 
-def _copy_warnings(copy: Copy, manifest: dict[str, Any] | None) -> list[str]:
-    where = f"{copy.entry.name} in {copy.store.label}"
+def _get_copy_warnings(copy: Copy, manifest: dict[str, Any] | None) -> list[str]:
+    location = f"{copy.entry.name} in {copy.store.label}"
     if manifest is None:
-        return [f"{where} has no manifest: it was never verified there, and its cluster is unknown."]
+        return [f"{location} has no manifest: it was never verified there, and its cluster is unknown."]
     if manifest.get("flagged"):
-        return [f"{where} is flagged: {manifest['flagged']}. Restore it only if you know the reason."]
+        return [f"{location} is flagged: {manifest['flagged']}. Restore it only if you know the reason."]
     return []
 
 
@@ -305,13 +305,13 @@ def _receive(copy: Copy, path: Path, file: IO[bytes]) -> SnapshotInfo:
 def _not_found_message(
     name: str, copies: list[Copy], rejected: list[dict[str, str]], unreachable: list[dict[str, str]]
 ) -> str:
-    reasons = [f"{one['name']} in {one['store']}: {one['problem']}" for one in rejected]
-    reasons += [f"{one['store']} could not be read: {one['problem']}" for one in unreachable]
+    reasons = [f"{entry['name']} in {entry['store']}: {entry['problem']}" for entry in rejected]
+    reasons += [f"{entry['store']} could not be read: {entry['problem']}" for entry in unreachable]
     if not reasons:
         reasons.append("there is no snapshot that matches" if copies else "there is no snapshot")
-    others = sorted({copy.entry.name for copy in copies} - {one["name"] for one in rejected}, reverse=True)
+    untried = sorted({copy.entry.name for copy in copies} - {entry["name"] for entry in rejected}, reverse=True)
     advice = (
-        f" Not tried: {', '.join(others[:5])}{' and more' if others[5:] else ''}; you can request each of them by its "
-        "name."
+        f" Not tried: {', '.join(untried[:5])}{' and more' if untried[5:] else ''}; you can request each of them by "
+        "its name."
     )
-    return f"Cannot find a valid snapshot for '{name}': {'; '.join(reasons)}.{advice if others else ''}"
+    return f"Cannot find a valid snapshot for '{name}': {'; '.join(reasons)}.{advice if untried else ''}"

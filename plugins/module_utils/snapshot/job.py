@@ -24,7 +24,7 @@ from ..vault import auth
 from ..vault.client import Connection, VaultClient
 from . import backup, metrics
 from .archive import SnapshotInfo
-from .backup import Leg
+from .backup import Upload
 from .catalogue import CLOCK_SLACK
 from .download import origin_of
 from .errors import SnapshotError, StoreError
@@ -44,7 +44,7 @@ class Report:
         started_at: start time, UTC, ISO 8601.
         duration: duration in seconds.
         snapshot: manifest of the snapshot, None if the download failed. `destinations` lists the stores that hold it.
-        destinations: results of Leg.to_dict.
+        destinations: results of Upload.to_dict.
         skipped: reason why the run was skipped, otherwise None.
         error_type: name of the exception that failed the run, or SnapshotError if none was raised.
     """
@@ -96,7 +96,7 @@ def run_job(
         report.fail(error)
         path = Settings.metrics_path(config)
         if path and not check:
-            _write_metrics(report, _previous_state(config), [], path, now())
+            _write_metrics(report, _load_previous_state(config), [], path, now())
         return report
     run = _Run(settings, environ, started, report, client)
     if check:
@@ -140,7 +140,7 @@ class _Run:
         self.report = report
         self.client = client
         self.state = State()
-        self.legs = [Leg(destination) for destination in settings.destinations]
+        self.legs = [Upload(destination) for destination in settings.destinations]
 
     def load_state(self) -> None:
         try:
@@ -154,8 +154,8 @@ class _Run:
             self._work(check)
         except CustodesError as error:
             self.report.fail(error)
-        self.report.warnings += [warning for leg in self.legs for warning in leg.warnings]
-        self.report.destinations = [leg.to_dict() for leg in self.legs]
+        self.report.warnings += [warning for upload in self.legs for warning in upload.warnings]
+        self.report.destinations = [upload.to_dict() for upload in self.legs]
 
     def _work(self, check: bool) -> None:
         client = self.client(self.settings.connection)
@@ -176,7 +176,7 @@ class _Run:
                 self._conclude(None)
                 return
             origin = replace(origin_of(leader_client), seal_key_id=self.settings.seal_key_id)
-            taken = backup.deliver(
+            snapshot = backup.deliver(
                 leader_client,
                 origin,
                 self.legs,
@@ -187,32 +187,35 @@ class _Run:
             )
         finally:
             client.logout()
-        self.report.snapshot = taken.manifest
-        self._conclude(taken)
+        self.report.snapshot = snapshot.manifest
+        self._conclude(snapshot)
         if self.report.ok:
-            for leg in self.legs:
-                if leg.verified:
-                    leg.prune(self.started)
+            for upload in self.legs:
+                if upload.verified:
+                    upload.prune(self.started)
 
-    def _skip(self, why: str) -> None:
-        self.report.result, self.report.skipped = "skipped", why
+    def _skip(self, reason: str) -> None:
+        self.report.result, self.report.skipped = "skipped", reason
 
     def _recent_enough(self) -> str | None:
         """Return the reason to skip the run, if all required destinations have a recent snapshot."""
         ages = [
-            self.started - _taken_at(leg.last_good) if leg.last_good and leg.problem is None else None
-            for leg in self.legs
-            if leg.destination.required
+            self.started - _parse_taken_at(upload.last_good) if upload.last_good and upload.problem is None else None
+            for upload in self.legs
+            if upload.destination.required
         ]
         limit = timedelta(seconds=self.settings.min_interval)
-        known = [age for age in ages if age is not None and timedelta(0) <= age < limit]
-        if not ages or len(known) < len(ages):
+        recent_ages = [age for age in ages if age is not None and timedelta(0) <= age < limit]
+        if not ages or len(recent_ages) < len(ages):
             return None
-        return f"every required destination has a valid snapshot that is at most {max(known).total_seconds():.0f} s old"
+        return (
+            f"every required destination has a valid snapshot that is at most {max(recent_ages).total_seconds():.0f} s "
+            "old"
+        )
 
     def _judge(self, info: SnapshotInfo, origin: Origin) -> str | None:
         last = self._last_good()
-        reason = backup.why_flagged(info, origin, last, self.settings.max_key_loss_percent)
+        reason = backup.get_flag_reason(info, origin, last, self.settings.max_key_loss_percent)
         if reason is None and last is not None and last.get("cluster_id") != origin.cluster_id:
             self.report.warnings.append(
                 f"The last valid snapshot, {last.get('name')}, is from the cluster {last.get('cluster_id')}, but this "
@@ -225,36 +228,39 @@ class _Run:
 
     def _last_good(self) -> dict[str, Any] | None:
         """Return the newest valid manifest of all destinations and of the state on this host."""
-        found = [manifest for manifest in (*(leg.last_good for leg in self.legs), self.state.last_good) if manifest]
-        present = [manifest for manifest in found if _taken_at(manifest) <= self.started + CLOCK_SLACK]
-        return max(present or found, key=_taken_at, default=None)
+        manifests = [
+            manifest for manifest in (*(upload.last_good for upload in self.legs), self.state.last_good) if manifest
+        ]
+        past_manifests = [manifest for manifest in manifests if _parse_taken_at(manifest) <= self.started + CLOCK_SLACK]
+        return max(past_manifests or manifests, key=_parse_taken_at, default=None)
 
-    def _conclude(self, taken: backup.Taken | None) -> None:
+    def _conclude(self, snapshot: backup.Taken | None) -> None:
         """Set the result and the problem. Without a snapshot, they depend on the state of the destinations."""
-        done = [leg for leg in self.legs if (leg.verified if taken else leg.problem is None)]
-        lost = [leg for leg in self.legs if leg not in done and leg.destination.required]
+        succeeded = [upload for upload in self.legs if (upload.verified if snapshot else upload.problem is None)]
+        failed = [upload for upload in self.legs if upload not in succeeded and upload.destination.required]
         problems: list[str] = []
-        if taken is not None and taken.flagged and done:
+        if snapshot is not None and snapshot.flagged and succeeded:
             problems.append(
-                f"{taken.manifest['name']} was stored, but flagged: {taken.flagged}. A recovery does not use it as "
-                "the latest snapshot, and no old snapshot was deleted. Find out what happened to Vault. If the change "
-                "was intended, run the backup once with accept_flagged."
+                f"{snapshot.manifest['name']} was stored, but flagged: {snapshot.flagged}. A recovery does not use it "
+                "as the latest snapshot, and no old snapshot was deleted. Find out what happened to Vault. If the "
+                "change was intended, run the backup once with accept_flagged."
             )
-        if lost or not done:
+        if failed or not succeeded:
             self.report.error_type = StoreError.__name__
-            held = ", ".join(leg.label for leg in done) or "none"
-            what = "with a verified copy of the new snapshot" if taken else "that responded"
+            labels = ", ".join(upload.label for upload in succeeded) or "none"
+            qualifier = "with a verified copy of the new snapshot" if snapshot else "that responded"
             problems.append(
-                f"The run failed, because {len(lost) or len(self.legs)} of {len(self.legs)} destinations failed: "
-                f"{backup.problems(lost or self.legs)} No old snapshot was deleted. Destinations {what}: {held}."
+                f"The run failed, because {len(failed) or len(self.legs)} of {len(self.legs)} destinations failed: "
+                f"{backup.problems(failed or self.legs)} No old snapshot was deleted. Destinations {qualifier}: "
+                f"{labels}."
             )
         self.report.problem = " ".join(problems) or None
-        flagged = taken is not None and taken.flagged and done
+        flagged = snapshot is not None and snapshot.flagged and succeeded
         self.report.result = "flagged" if flagged else "failed" if problems else "success"
         self.report.warnings += [
-            f"The optional destination {leg.label} failed: {leg.problem}"
-            for leg in self.legs
-            if leg not in (*done, *lost)
+            f"The optional destination {upload.label} failed: {upload.problem}"
+            for upload in self.legs
+            if upload not in (*succeeded, *failed)
         ]
 
     def record(self, ended: datetime) -> None:
@@ -279,14 +285,14 @@ class _Run:
             _write_metrics(report, state, self.legs, self.settings.metrics_file, ended)
 
 
-def _previous_state(config: Mapping[str, Any]) -> State:
+def _load_previous_state(config: Mapping[str, Any]) -> State:
     """Return the state of previous runs, even if the configuration is invalid."""
     with suppress(FileError, KeyError, TypeError):
         return load(Path(config["state_directory"]))
     return State()
 
 
-def _write_metrics(report: Report, state: State, legs: list[Leg], path: Path, ended: datetime) -> None:
+def _write_metrics(report: Report, state: State, uploads: list[Upload], path: Path, ended: datetime) -> None:
     last = state.last_snapshot or {}
     values = {
         "last_success_timestamp_seconds": state.last_success,
@@ -297,21 +303,21 @@ def _write_metrics(report: Report, state: State, legs: list[Leg], path: Path, en
         "keys": sum(last["key_counts"].values()) if last else None,
     }
     by_destination: list[tuple[str, Mapping[str, Any]]] = []
-    for leg in legs:
-        reported: dict[str, Any] = {"kept": leg.kept}
+    for upload in uploads:
+        stats: dict[str, Any] = {"kept": upload.kept}
         if report.result != "skipped":
-            reported.update(verified=leg.verified, destination_success=leg.verified and not leg.prune_problem)
-            reported.update(pruned=len(leg.pruned))
-        by_destination.append((leg.label, reported))
+            stats.update(verified=upload.verified, destination_success=upload.verified and not upload.prune_problem)
+            stats.update(pruned=len(upload.pruned))
+        by_destination.append((upload.label, stats))
     try:
         textfile.write(path, metrics.render(report.result, values, by_destination))
     except FileError as error:
         report.warnings.append(f"Cannot write the metrics of this run: {error}")
 
 
-def _taken_at(manifest: Mapping[str, Any] | None) -> datetime:
+def _parse_taken_at(manifest: Mapping[str, Any] | None) -> datetime:
     try:
-        moment = datetime.fromisoformat(str((manifest or {}).get("taken_at")))
+        timestamp = datetime.fromisoformat(str((manifest or {}).get("taken_at")))
     except ValueError:
         return datetime.fromtimestamp(0, timezone.utc)
-    return moment if moment.tzinfo else moment.replace(tzinfo=timezone.utc)
+    return timestamp if timestamp.tzinfo else timestamp.replace(tzinfo=timezone.utc)

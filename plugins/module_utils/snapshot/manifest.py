@@ -24,9 +24,9 @@ from .errors import SnapshotMismatchError
 FORMAT = 1
 LONGEST = 1024 * 1024
 """Maximum size of a manifest in bytes. With 256 key counts and the longest names, a manifest is 50,000 bytes."""
-_LONGEST_TEXT = 4096
+_MAX_TEXT_LENGTH = 4096
 """Maximum length of a string. Python does not convert numbers with more than 4300 digits."""
-_DEEPEST = 8
+_MAX_DEPTH = 8
 """Maximum depth of nested values, for later formats."""
 
 
@@ -128,14 +128,14 @@ def read_manifest(snapshot: Path) -> dict[str, Any] | None:
         return None
 
 
-def parse_manifest(data: bytes, where: str) -> dict[str, Any]:
+def parse_manifest(data: bytes, source: str) -> dict[str, Any]:
     """Parse a manifest from a store. Raises FileError if it is damaged."""
     if len(data) > LONGEST:
-        raise damaged(where, f"it is larger than {LONGEST} bytes")
-    return check_fields(parse_json(data, where), where)
+        raise damaged(source, f"it is larger than {LONGEST} bytes")
+    return check_fields(parse_json(data, source), source)
 
 
-def check_fields(manifest: dict[str, Any], where: str | Path) -> dict[str, Any]:
+def check_fields(manifest: dict[str, Any], source: str | Path) -> dict[str, Any]:
     """Return the manifest if each field that `build_manifest` writes has the correct type, or is null or missing.
 
     Raises:
@@ -144,18 +144,18 @@ def check_fields(manifest: dict[str, Any], where: str | Path) -> dict[str, Any]:
     for name, (is_valid, expected) in _FIELDS.items():
         value = manifest.get(name)
         if value is not None and not is_valid(value):
-            raise damaged(where, f"its {name} is {_shown(value)}, not {expected}")
-    if not _is_shallow(manifest, _DEEPEST):
-        raise damaged(where, "it is nested too deeply")
+            raise damaged(source, f"its {name} is {_format_value(value)}, not {expected}")
+    if not _is_shallow(manifest, _MAX_DEPTH):
+        raise damaged(source, "it is nested too deeply")
     try:
         json.dumps(manifest, ensure_ascii=False, allow_nan=False).encode()
     except ValueError as error:
-        raise damaged(where, f"it contains a value that cannot be encoded as JSON or UTF-8: {error}") from error
+        raise damaged(source, f"it contains a value that cannot be encoded as JSON or UTF-8: {error}") from error
     return manifest
 
 
 def _is_text(value: object) -> bool:
-    return isinstance(value, str) and len(value) <= _LONGEST_TEXT and value.isprintable()
+    return isinstance(value, str) and len(value) <= _MAX_TEXT_LENGTH and value.isprintable()
 
 
 def _is_number(value: object) -> bool:
@@ -166,31 +166,31 @@ def _is_number(value: object) -> bool:
 def _is_time(value: object) -> bool:
     try:
         # Python 3.9 does not support the suffix Z.
-        when = datetime.fromisoformat(value.replace("Z", "+00:00")) if isinstance(value, str) else None
-        return when is not None and when.tzinfo is not None and bool(when.astimezone(timezone.utc))
+        timestamp = datetime.fromisoformat(value.replace("Z", "+00:00")) if isinstance(value, str) else None
+        return timestamp is not None and timestamp.tzinfo is not None and bool(timestamp.astimezone(timezone.utc))
     except (ValueError, OverflowError):
         return False
 
 
 def _is_taken_by(value: object) -> bool:
-    return isinstance(value, dict) and all(_is_text(one) for one in value.values())
+    return isinstance(value, dict) and all(_is_text(item) for item in value.values())
 
 
 def _is_counts(value: object) -> bool:
-    return isinstance(value, dict) and all(_is_number(one) for one in value.values())
+    return isinstance(value, dict) and all(_is_number(item) for item in value.values())
 
 
 def _is_shallow(value: object, levels: int) -> bool:
-    inner = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
-    return levels > 0 and all(_is_shallow(one, levels - 1) for one in inner)
+    children = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
+    return levels > 0 and all(_is_shallow(item, levels - 1) for item in children)
 
 
-def _shown(value: object) -> str:
+def _format_value(value: object) -> str:
     text = ascii(value)
     return text if len(text) <= 40 else f"{text[:40]}..."
 
 
-_TEXT = (_is_text, f"a line of at most {_LONGEST_TEXT} characters")
+_TEXT = (_is_text, f"a line of at most {_MAX_TEXT_LENGTH} characters")
 _NUMBER = (_is_number, "a 64-bit integer")
 _FIELDS: Mapping[str, tuple[Callable[[object], bool], str]] = {
     **dict.fromkeys(("format", "index", "term", "size"), _NUMBER),

@@ -38,8 +38,8 @@ def render(result: str, values: Mapping[str, Any], destinations: Sequence[tuple[
         destinations: label and values of each destination, keyed as in _BY_DESTINATION.
     """
     families: list[Family] = [(name, text, [({}, values.get(name))]) for name, text in _SINGLE.items()]
-    last = [({"result": one}, int(one == result)) for one in RESULTS]
-    families.append(("last_run_result", "1 for the result of the last run.", last))
+    result_samples = [({"result": outcome}, int(outcome == result)) for outcome in RESULTS]
+    families.append(("last_run_result", "1 for the result of the last run.", result_samples))
     for name, text in _BY_DESTINATION.items():
-        families.append((name, text, [({"destination": label}, given.get(name)) for label, given in destinations]))
+        families.append((name, text, [({"destination": label}, stats.get(name)) for label, stats in destinations]))
     return gauges("vault_snapshot_", families)

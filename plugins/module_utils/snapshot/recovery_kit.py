@@ -13,10 +13,17 @@ from typing import Any
 from ..host.files import FileError, explain, read_regular
 
 VAULT_CA, STORE_CA = "vault-ca.pem", "store-ca.pem"
-LONGEST_BUNDLE = 4 * 2**20
+MAX_BUNDLE_BYTES = 4 * 2**20
 """Maximum size in bytes of a CA bundle."""
 
-_ONLY_FOR_BACKUPS = {"required", "retention", "vault_region", "object_lock_mode", "object_lock_days", "storage_class"}
+_BACKUP_ONLY_OPTIONS = {
+    "required",
+    "retention",
+    "vault_region",
+    "object_lock_mode",
+    "object_lock_days",
+    "storage_class",
+}
 
 ANSIBLE_CFG = """\
 [defaults]
@@ -68,25 +75,27 @@ def write_kit(folder: str, vault: Mapping[str, Any], destinations: list[Mapping[
     Raises:
         FileError: the folder exists, or a file cannot be read or written.
     """
-    chosen = next((one for one in destinations if one["type"] != "filesystem"), destinations[0])
-    store = {name: value for name, value in chosen.items() if value is not None and name not in _ONLY_FOR_BACKUPS}
+    destination = next((candidate for candidate in destinations if candidate["type"] != "filesystem"), destinations[0])
+    store = {
+        name: value for name, value in destination.items() if value is not None and name not in _BACKUP_ONLY_OPTIONS
+    }
     certificates = {STORE_CA: store.pop("ca_cert", None), VAULT_CA: vault.get("ca_cert")}
-    lines = ["vault_recovery_store:", *(f"  {name}: {_yaml(value)}" for name, value in store.items())]
+    lines = ["vault_recovery_store:", *(f"  {name}: {_format_yaml(value)}" for name, value in store.items())]
     for option, name in (("  ca_cert", STORE_CA), ("vault_recovery_ca_cert", VAULT_CA)):
         if certificates[name]:
             lines.append(f"{option}: \"{{{{ lookup('ansible.builtin.env', 'PWD') }}}}/{name}\"")
     variables = VARIABLES.format(url=json.dumps(vault["url"]), source="\n".join(lines))
     try:
-        files = {name: read_regular(path, LONGEST_BUNDLE) for name, path in certificates.items() if path}
+        files = {name: read_regular(path, MAX_BUNDLE_BYTES) for name, path in certificates.items() if path}
         _create(folder, {**files, "ansible.cfg": ANSIBLE_CFG.encode(), "recovery.yml": variables.encode()})
     except FileExistsError as error:
         raise FileError(f"Cannot create {folder}: it exists. Nothing was changed. Choose a new folder.") from error
     except OSError as error:
         raise FileError(f"Cannot write the recovery kit: {error.filename or folder}: {explain(error)}.") from error
-    return list(_warnings(store))
+    return list(_collect_warnings(store))
 
 
-def _yaml(value: object) -> str:
+def _format_yaml(value: object) -> str:
     """Return a value as YAML. Ansible must not evaluate braces in a password as a template."""
     text = json.dumps(value)
     return f"!unsafe {text}" if "{" in text else text
@@ -104,7 +113,7 @@ def _create(folder: str, files: Mapping[str, bytes]) -> None:
         os.close(handle)
 
 
-def _warnings(store: Mapping[str, Any]) -> Iterator[str]:
+def _collect_warnings(store: Mapping[str, Any]) -> Iterator[str]:
     if store["type"] == "filesystem":
         yield f"The backup has no bucket. The controller needs a copy of {store['path']}, which is lost with this host."
     elif "session_token" in store:

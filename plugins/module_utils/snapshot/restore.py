@@ -50,7 +50,7 @@ def inspect_target(client: VaultClient, cluster_id: str | None = None, nodes: Se
         VaultConfigError: it is another cluster, it does not use Raft storage, or none of the nodes is the leader.
         VaultError: there is no leader, or a request failed.
     """
-    leader = _leader(client, nodes) if nodes else client.at_leader()
+    leader = _find_leader(client, nodes) if nodes else client.at_leader()
     health = read_health(leader)
     if health.http_status != 200:
         raise VaultUnreachableError(
@@ -73,7 +73,7 @@ def inspect_target(client: VaultClient, cluster_id: str | None = None, nodes: Se
     return health
 
 
-def _leader(client: VaultClient, nodes: Sequence[VaultClient]) -> VaultClient:
+def _find_leader(client: VaultClient, nodes: Sequence[VaultClient]) -> VaultClient:
     for node in nodes:
         if read_health(node).http_status == 200:
             return client.at(node.connection.url)
@@ -111,9 +111,9 @@ def restore(
         SnapshotError: the snapshot is invalid. Nothing was sent.
         VaultError: the restore failed before, during or after the upload. The message says when.
     """
-    moments = [monotonic()]
+    timestamps = [monotonic()]
     info = verify(path)
-    moments.append(monotonic())
+    timestamps.append(monotonic())
     before = inspect_target(client, cluster_id, nodes)
     leader = client.at(before.url)
     # The restore replaces the token store, so the token is not valid afterwards.
@@ -130,21 +130,21 @@ def restore(
     except VaultUnreachableError as error:
         raise VaultUnreachableError(
             f"The upload of {path} ({info.size / 1e6:.0f} MB) to {leader.connection.url} ended after "
-            f"{monotonic() - moments[1]:.1f} s: {error} Vault aborts a request that takes longer than the listener's "
-            "http_read_timeout. Vault's default is 30 s. The vault_server role uses vault_server_http_read_timeout. "
-            "If the upload ended after about that timeout, increase it and restart Vault. It is unknown whether the "
-            "snapshot was restored: wait for a leader, read a secret that exists only in the snapshot, and restore "
-            "again if it is missing."
+            f"{monotonic() - timestamps[1]:.1f} s: {error} Vault aborts a request that takes longer than the "
+            "listener's http_read_timeout. Vault's default is 30 s. The vault_server role uses "
+            "vault_server_http_read_timeout. If the upload ended after about that timeout, increase it and restart "
+            "Vault. It is unknown whether the snapshot was restored: wait for a leader, read a secret that exists only "
+            "in the snapshot, and restore again if it is missing."
         ) from error
-    moments.append(monotonic())
+    timestamps.append(monotonic())
     # Vault sends its response and locks its state for the restore at the same time. On a busy cluster, the index alone
     # would not show whether the restore is done.
     sleep(0.2)
     sealed = _wait_reloaded(watcher, before, reload_timeout, sleep, monotonic)
-    moments.append(monotonic())
+    timestamps.append(monotonic())
     seconds = {
         step: round(end - start, 3)
-        for step, start, end in zip(("verify", "upload", "reload"), moments[:-1], moments[1:])
+        for step, start, end in zip(("verify", "upload", "reload"), timestamps[:-1], timestamps[1:])
     }
     restored_id = None if sealed else read_health(watcher).cluster_id
     return Restored(leader.connection.url, info, sealed, seconds, restored_id)
@@ -163,42 +163,45 @@ def _wait_reloaded(
     (hashicorp/raft, restoreUserSnapshot), and while it is applied sys/leader waits for the same lock.
     """
     deadline = monotonic() + timeout
-    moved_to: str | None = None
+    new_leader: str | None = None
     problem = "it did not respond"
     while True:
-        now = read_health(leader)
-        moved_to = None
-        if now.removed_from_cluster:
+        health = read_health(leader)
+        new_leader = None
+        if health.removed_from_cluster:
             raise VaultSealedError(
                 f"{leader.connection.url} loaded the snapshot, but reports that it was removed from its cluster "
-                f"(sys/health: {now.http_status}). So the origin cluster, which the snapshot was taken from, is still "
-                "running and reachable. Isolate the nodes from the origin cluster, stop Vault on them, empty their "
-                "data folders, start Vault, and run this again."
+                f"(sys/health: {health.http_status}). So the origin cluster, which the snapshot was taken from, is "
+                "still running and reachable. Isolate the nodes from the origin cluster, stop Vault on them, empty "
+                "their data folders, start Vault, and run this again."
             )
-        if now.sealed and (before.seal or {}).get("type") != "shamir":
+        if health.sealed and (before.seal or {}).get("type") != "shamir":
             raise VaultSealedError(
                 f"{leader.connection.url} received the snapshot and sealed itself. Its API does not report the reason "
-                f"(sys/health: {now.http_status}, seal type {(now.seal or {}).get('type')}). The reason is in the log "
-                "of Vault on that host. Known reasons: the KMS cannot decrypt the keys in the snapshot (another KMS "
-                "key, or no permission), or the KMS is unreachable."
+                f"(sys/health: {health.http_status}, seal type {(health.seal or {}).get('type')}). The reason is in "
+                "the log of Vault on that host. Known reasons: the KMS cannot decrypt the keys in the snapshot "
+                "(another KMS key, or no permission), or the KMS is unreachable."
             )
-        if now.sealed:
+        if health.sealed:
             return True
-        if not now.reachable:
-            problem = (now.problem or problem).rstrip(".")
-        elif now.http_status == 200 and (now.raft_applied_index is None or _passed(now, before)):
+        if not health.reachable:
+            problem = (health.problem or problem).rstrip(".")
+        elif health.http_status == 200 and (health.raft_applied_index is None or _has_index_advanced(health, before)):
             return False
         else:
-            problem = f"it is {now.state}, raft index {now.raft_applied_index}"
+            problem = f"it is {health.state}, raft index {health.raft_applied_index}"
             # While it loads the snapshot, it may report its own address but not be the leader yet.
-            elsewhere = not now.is_leader and now.leader_address not in (before.leader_address, leader.connection.url)
-            moved_to = now.leader_address if elsewhere else None
-        if monotonic() >= deadline or moved_to:
+            leader_changed = not health.is_leader and health.leader_address not in (
+                before.leader_address,
+                leader.connection.url,
+            )
+            new_leader = health.leader_address if leader_changed else None
+        if monotonic() >= deadline or new_leader:
             break
         sleep(0.1)
-    if moved_to:
+    if new_leader:
         raise VaultUnreachableError(
-            f"The leadership changed from {leader.connection.url} to {moved_to} during the restore. It is unknown "
+            f"The leadership changed from {leader.connection.url} to {new_leader} during the restore. It is unknown "
             "whether the new leader has the snapshot. Read a secret that exists only in the snapshot, and restore "
             "again if it is missing."
         )
@@ -208,5 +211,5 @@ def _wait_reloaded(
     )
 
 
-def _passed(now: NodeHealth, before: NodeHealth) -> bool:
-    return now.raft_applied_index is not None and now.raft_applied_index > (before.raft_applied_index or 0)
+def _has_index_advanced(health: NodeHealth, before: NodeHealth) -> bool:
+    return health.raft_applied_index is not None and health.raft_applied_index > (before.raft_applied_index or 0)

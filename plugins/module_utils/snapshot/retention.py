@@ -19,9 +19,9 @@ from ..errors import ConfigError
 from .stores.base import Stored
 
 _PERIODS: Mapping[str, Callable[[datetime], object]] = {
-    "daily": lambda moment: moment.date(),
-    "weekly": lambda moment: moment.isocalendar()[:2],
-    "monthly": lambda moment: (moment.year, moment.month),
+    "daily": lambda timestamp: timestamp.date(),
+    "weekly": lambda timestamp: timestamp.isocalendar()[:2],
+    "monthly": lambda timestamp: (timestamp.year, timestamp.month),
 }
 
 
@@ -44,26 +44,26 @@ class Retention:
     monthly: int = 0
 
     def __post_init__(self) -> None:
-        for name, least in (("max_age_days", 0), ("min_count", 1), ("daily", 0), ("weekly", 0), ("monthly", 0)):
+        for name, minimum in (("max_age_days", 0), ("min_count", 1), ("daily", 0), ("weekly", 0), ("monthly", 0)):
             value = getattr(self, name)
-            whole = name == "max_age_days" or isinstance(value, int)
-            if isinstance(value, bool) or not isinstance(value, (int, float)) or not whole or not value >= least:
+            valid_type = name == "max_age_days" or isinstance(value, int)
+            if isinstance(value, bool) or not isinstance(value, (int, float)) or not valid_type or not value >= minimum:
                 raise ConfigError(
-                    f"retention: {name} is {value!r} but must be a number greater than or equal to {least}."
+                    f"retention: {name} is {value!r} but must be a number greater than or equal to {minimum}."
                 )
 
     @classmethod
     def from_options(cls, options: Mapping[str, Any]) -> Retention:
         """Return the rules from the options of a destination. Raises ConfigError."""
-        given = {name: value for name, value in options.items() if value is not None}
-        unknown = sorted(set(given) - set(cls.__dataclass_fields__))
-        lacking = sorted({"max_age_days", "min_count"} - set(given))
-        if unknown or lacking:
+        values = {name: value for name, value in options.items() if value is not None}
+        unknown = sorted(set(values) - set(cls.__dataclass_fields__))
+        missing = sorted({"max_age_days", "min_count"} - set(values))
+        if unknown or missing:
             raise ConfigError(
-                f"retention {f'has no option {unknown[0]}' if unknown else f'needs {lacking[0]}'}. Required options: "
+                f"retention {f'has no option {unknown[0]}' if unknown else f'needs {missing[0]}'}. Required options: "
                 "max_age_days, min_count. Optional: daily, weekly, monthly."
             )
-        return cls(**given)
+        return cls(**values)
 
 
 def plan(entries: Iterable[Stored], now: datetime, rule: Retention, is_good: Callable[[Stored], bool]) -> list[Stored]:
@@ -82,34 +82,36 @@ def plan(entries: Iterable[Stored], now: datetime, rule: Retention, is_good: Cal
         limit = now - timedelta(days=rule.max_age_days)
     except OverflowError:
         return []
-    known = sorted((one for one in entries if one.taken_at <= now), key=lambda one: (one.taken_at, one.name))
-    old = [one for one in known if one.taken_at < limit]
-    if not old:
+    past_entries = sorted(
+        (entry for entry in entries if entry.taken_at <= now), key=lambda entry: (entry.taken_at, entry.name)
+    )
+    expired = [entry for entry in past_entries if entry.taken_at < limit]
+    if not expired:
         return []
-    kept = _kept([one for one in reversed(known) if one.has_manifest], rule, is_good)
-    if not kept:
+    retained = _select_retained([entry for entry in reversed(past_entries) if entry.has_manifest], rule, is_good)
+    if not retained:
         return []
-    newest = max(kept, key=lambda one: one.taken_at).taken_at
+    newest = max(retained, key=lambda entry: entry.taken_at).taken_at
     # Delete a snapshot that was never verified only if there is a newer valid one.
-    return [one for one in old if one not in kept and one.taken_at < newest]
+    return [entry for entry in expired if entry not in retained and entry.taken_at < newest]
 
 
-def _kept(verified: list[Stored], rule: Retention, is_good: Callable[[Stored], bool]) -> set[Stored]:
+def _select_retained(verified: list[Stored], rule: Retention, is_good: Callable[[Stored], bool]) -> set[Stored]:
     """Return the snapshots that min_count or a period keeps. `verified` is sorted, newest first."""
-    kept: set[Stored] = set()
-    filled: dict[str, set[object]] = {name: set() for name in _PERIODS}
+    retained: set[Stored] = set()
+    covered_periods: dict[str, set[object]] = {name: set() for name in _PERIODS}
     count = 0
-    for one in verified:
-        wanted = [
+    for entry in verified:
+        open_periods = [
             name
             for name, period in _PERIODS.items()
-            if len(filled[name]) < getattr(rule, name) and period(one.taken_at) not in filled[name]
+            if len(covered_periods[name]) < getattr(rule, name) and period(entry.taken_at) not in covered_periods[name]
         ]
-        if (wanted or count < rule.min_count) and is_good(one):
-            kept.add(one)
+        if (open_periods or count < rule.min_count) and is_good(entry):
+            retained.add(entry)
             count += 1
-            for name in wanted:
-                filled[name].add(_PERIODS[name](one.taken_at))
-        if count >= rule.min_count and all(len(filled[name]) >= getattr(rule, name) for name in _PERIODS):
+            for name in open_periods:
+                covered_periods[name].add(_PERIODS[name](entry.taken_at))
+        if count >= rule.min_count and all(len(covered_periods[name]) >= getattr(rule, name) for name in _PERIODS):
             break
-    return kept
+    return retained

@@ -16,8 +16,8 @@ from .backup import Destination
 from .retention import Retention
 from .stores import open_store
 
-_FROM_ENVIRONMENT = {"url": "VAULT_ADDR", "ca_cert": "VAULT_CACERT", "namespace": "VAULT_NAMESPACE"}
-_NUMBERS = {
+_ENVIRONMENT_FALLBACKS = {"url": "VAULT_ADDR", "ca_cert": "VAULT_CACERT", "namespace": "VAULT_NAMESPACE"}
+_NUMERIC_OPTIONS = {
     "first_byte_timeout": (600.0, 0.0),
     "max_key_loss_percent": (50.0, 0.0),
     "read_back_every": (7, 0),
@@ -25,7 +25,7 @@ _NUMBERS = {
 }
 """Default and minimum of each option."""
 
-_KNOWN = {
+_KNOWN_OPTIONS = {
     "vault",
     "destinations",
     "state_directory",
@@ -33,7 +33,7 @@ _KNOWN = {
     "only_on_leader",
     "accept_flagged",
     "seal_key_id",
-    *_NUMBERS,
+    *_NUMERIC_OPTIONS,
 }
 
 
@@ -72,10 +72,10 @@ class Settings:
     @classmethod
     def from_config(cls, config: Mapping[str, Any], environ: Mapping[str, str]) -> Settings:
         """Validate a configuration. Raises ConfigError, StoreError or VaultConfigError."""
-        unknown = sorted(set(config) - _KNOWN)
+        unknown = sorted(set(config) - _KNOWN_OPTIONS)
         if unknown:
             raise ConfigError(
-                f"The configuration has no option {unknown[0]}. Valid options: {', '.join(sorted(_KNOWN))}."
+                f"The configuration has no option {unknown[0]}. Valid options: {', '.join(sorted(_KNOWN_OPTIONS))}."
             )
         for name in ("only_on_leader", "accept_flagged"):
             if not isinstance(config.get(name), (bool, type(None))):
@@ -83,20 +83,20 @@ class Settings:
         if not config.get("state_directory"):
             raise ConfigError("The configuration needs state_directory, a folder for the lock and the state.")
         vault = dict(config.get("vault") or {})
-        for name, variable in _FROM_ENVIRONMENT.items():
-            # An empty namespace is the root namespace. No empty option falls back to the environment.
+        for name, variable in _ENVIRONMENT_FALLBACKS.items():
+            # An empty namespace is the root namespace. Empty options never fall back to the environment.
             if vault.get(name) is None:
                 vault[name] = environ.get(variable)
         return cls(
             vault=vault,
             connection=Connection.from_options(vault),
-            destinations=_destinations(config.get("destinations")),
+            destinations=_parse_destinations(config.get("destinations")),
             state_directory=Path(config["state_directory"]),
             metrics_file=cls.metrics_path(config),
             only_on_leader=bool(config.get("only_on_leader")),
             accept_flagged=bool(config.get("accept_flagged")),
             seal_key_id=config.get("seal_key_id"),
-            **{name: _number(config, name) for name in _NUMBERS},
+            **{name: _read_number(config, name) for name in _NUMERIC_OPTIONS},
         )
 
     @staticmethod
@@ -105,31 +105,31 @@ class Settings:
         return Path(config["metrics_file"]) if config.get("metrics_file") else None
 
 
-def _number(config: Mapping[str, Any], name: str) -> Any:
-    default, least = _NUMBERS[name]
+def _read_number(config: Mapping[str, Any], name: str) -> Any:
+    default, minimum = _NUMERIC_OPTIONS[name]
     value = default if config.get(name) is None else config[name]
-    if isinstance(value, bool) or not isinstance(value, (int, type(default))) or not value >= least:
+    if isinstance(value, bool) or not isinstance(value, (int, type(default))) or not value >= minimum:
         raise ConfigError(
-            f"The configuration's {name} is {value!r} but must be a number greater than or equal to {least:g}."
+            f"The configuration's {name} is {value!r} but must be a number greater than or equal to {minimum:g}."
         )
     return value
 
 
-def _destinations(given: Any) -> list[Destination]:
-    if not given:
+def _parse_destinations(entries: Any) -> list[Destination]:
+    if not entries:
         raise ConfigError("The configuration has no destination. Add one or more to destinations, each with its type.")
-    found = []
-    for options in given:
+    destinations = []
+    for options in entries:
         rule = options.get("retention")
-        found.append(
+        destinations.append(
             Destination(
                 store=open_store(options),
                 required=options.get("required") is not False,
                 retention=Retention.from_options(rule) if rule else None,
             )
         )
-    labels = [destination.store.label for destination in found]
-    twice = sorted({label for label in labels if labels.count(label) > 1})
-    if twice:
-        raise ConfigError(f"The configuration lists the destination {twice[0]} twice. Remove one of them.")
-    return found
+    labels = [destination.store.label for destination in destinations]
+    duplicates = sorted({label for label in labels if labels.count(label) > 1})
+    if duplicates:
+        raise ConfigError(f"The configuration lists the destination {duplicates[0]} twice. Remove one of them.")
+    return destinations

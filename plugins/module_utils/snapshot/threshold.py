@@ -17,7 +17,7 @@ from contextlib import suppress
 from typing import IO, Optional
 
 SEAL, RECOVERY = b"core/seal-config", b"core/recovery-config"
-LONGEST_ENTRY = 16 * 2**20
+MAX_ENTRY_BYTES = 16 * 2**20
 """Maximum size of an entry in bytes. Vault's default limit is 1 MiB."""
 
 
@@ -29,29 +29,29 @@ def key_threshold(path: str) -> Optional[int]:
     with suppress(OSError, tarfile.TarError, LookupError, TypeError, ValueError), tarfile.open(path, "r|gz") as archive:
         for member in archive:
             if member.name == "state.bin" and (state := archive.extractfile(member)):
-                configs = dict(_configs(state))
+                configs = dict(_read_seal_configs(state))
                 shamir = json.loads(configs[SEAL])["type"] == "shamir"
                 return int(json.loads(configs[SEAL if shamir else RECOVERY])["secret_threshold"])
     return None
 
 
-def _configs(state: IO[bytes]) -> Iterator[tuple[bytes, bytes]]:
+def _read_seal_configs(state: IO[bytes]) -> Iterator[tuple[bytes, bytes]]:
     key = b""
     while key < SEAL:
-        entry = io.BytesIO(_delimited(state))
+        entry = io.BytesIO(_read_delimited(state))
         entry.read(1)  # The field number.
-        key = _delimited(entry)
+        key = _read_delimited(entry)
         if key in (SEAL, RECOVERY):
             entry.read(1)
-            yield key, _delimited(entry)
+            yield key, _read_delimited(entry)
 
 
-def _delimited(stream: IO[bytes]) -> bytes:
+def _read_delimited(stream: IO[bytes]) -> bytes:
     """Read a varint, then that number of bytes. Raises IndexError at the end of the stream, and ValueError."""
     length = 0
     for shift in range(0, 35, 7):
         byte = stream.read(1)[0]
         length |= (byte & 0x7F) << shift
-        if byte < 0x80 and length <= LONGEST_ENTRY:
+        if byte < 0x80 and length <= MAX_ENTRY_BYTES:
             return stream.read(length)
     raise ValueError("the entry is too long")

@@ -41,7 +41,7 @@ _SELF_SIGNED_LEAF, _SELF_SIGNED_IN_CHAIN, _NO_ISSUER_CERT = 18, 19, 21
 _NOT_A_CA = (24, 79)
 
 _WEAK_HASHES = ("md5", "sha1")
-_RSA_BITS, _EC_BITS = 2048, 224
+_MIN_RSA_BITS, _MIN_EC_BITS = 2048, 224
 _NOT_FOR_SERVERS = "The certificate is not valid for servers (extended key usage). Reissue it with serverAuth."
 
 
@@ -102,8 +102,8 @@ class Bundle:
     def store(self, at: datetime) -> crypto.X509Store:
         """Return an OpenSSL store that verifies chains at the given time."""
         store = crypto.X509Store()
-        for one in self.certificates:
-            store.add_cert(crypto.X509.from_cryptography(one))
+        for certificate in self.certificates:
+            store.add_cert(crypto.X509.from_cryptography(certificate))
         store.set_time(at)
         return store
 
@@ -113,13 +113,13 @@ def parse(pem: bytes, title: str) -> list[x509.Certificate]:
 
     Raises TlsError if a certificate is damaged.
     """
-    found = []
+    certificates = []
     for number, block in enumerate(_PEM.findall(pem), 1):
         try:
-            found.append(x509.load_pem_x509_certificate(block))
+            certificates.append(x509.load_pem_x509_certificate(block))
         except ValueError as error:
             raise TlsError(f"Certificate {number} of {title} is damaged: {error}.") from error
-    return found
+    return certificates
 
 
 def verify_chain(
@@ -133,21 +133,21 @@ def verify_chain(
         host: DNS name or address that the first certificate must be valid for.
         at: time to verify the chain at; defaults to the current time.
     """
-    when = at or datetime.now(timezone.utc)
+    check_time = at or datetime.now(timezone.utc)
     leaf = chain[0]
-    problem, path = _verify(chain, bundle, when)
+    problem, path = _verify(chain, bundle, check_time)
     if problem is None:
         # The strength of a standalone root is not checked, so that a weak root can be replaced.
         problem = _find_weakness(path if host is not None or len(path) > 1 else []) or (
             None if host is None or _allows_servers(leaf) else _NOT_FOR_SERVERS
         )
         path = [] if problem else path
-    names = _names(leaf)
-    matches = None if host is None else _matches(host, leaf)
+    names = _get_alt_names(leaf)
+    matches = None if host is None else _matches_host(host, leaf)
     sentences = [problem] if problem else []
     if matches is False:
         sentences.append(f"It is valid for {', '.join(names) or 'no name'}, not for {host}.")
-    ends = min((one.not_valid_after_utc for one in path or chain), default=leaf.not_valid_after_utc)
+    expiry = min((certificate.not_valid_after_utc for certificate in path or chain), default=leaf.not_valid_after_utc)
     return Verdict(
         verifies=problem is None,
         host_matches=matches,
@@ -158,10 +158,13 @@ def verify_chain(
         fingerprint_sha256=fingerprint(leaf),
         not_before=leaf.not_valid_before_utc.isoformat(),
         not_after=leaf.not_valid_after_utc.isoformat(),
-        days_left=round((ends - when).total_seconds() / 86400, 2),
+        days_left=round((expiry - check_time).total_seconds() / 86400, 2),
         names=names,
         anchor=_describe(path[-1]) if path else None,
-        chain=[{**_describe(one), "not_after": one.not_valid_after_utc.isoformat()} for one in chain],
+        chain=[
+            {**_describe(certificate), "not_after": certificate.not_valid_after_utc.isoformat()}
+            for certificate in chain
+        ],
     )
 
 
@@ -179,13 +182,13 @@ def _describe(certificate: x509.Certificate) -> dict[str, str]:
 
 
 def _verify(
-    chain: Sequence[x509.Certificate], bundle: Bundle, when: datetime
+    chain: Sequence[x509.Certificate], bundle: Bundle, check_time: datetime
 ) -> tuple[Optional[str], list[x509.Certificate]]:
     """Return the problem that OpenSSL reports, or None and the path from the certificate to the root."""
-    native = [crypto.X509.from_cryptography(one) for one in chain]
-    context = crypto.X509StoreContext(bundle.store(when), native[0], native[1:])
+    openssl_chain = [crypto.X509.from_cryptography(certificate) for certificate in chain]
+    context = crypto.X509StoreContext(bundle.store(check_time), openssl_chain[0], openssl_chain[1:])
     try:
-        return None, [one.to_cryptography() for one in context.get_verified_chain()]
+        return None, [certificate.to_cryptography() for certificate in context.get_verified_chain()]
     except crypto.X509StoreContextError as error:
         code, depth, message = error.errors[0], error.errors[1], str(error.errors[2])
         return _explain(int(code), int(depth), message, error.certificate.to_cryptography(), chain, bundle), []
@@ -200,12 +203,12 @@ def _explain(
     bundle: Bundle,
 ) -> str:
     subject, issuer = certificate.subject.rfc4514_string(), certificate.issuer.rfc4514_string()
-    which = _position(depth, certificate)
+    label = _describe_position(depth, certificate)
     if code == _EXPIRED:
-        return f"{which} expired on {certificate.not_valid_after_utc:%Y-%m-%d %H:%M} UTC. Renew it."
+        return f"{label} expired on {certificate.not_valid_after_utc:%Y-%m-%d %H:%M} UTC. Renew it."
     if code == _NOT_YET_VALID:
         return (
-            f"{which} is not valid before {certificate.not_valid_before_utc:%Y-%m-%d %H:%M} UTC. Check the clocks "
+            f"{label} is not valid before {certificate.not_valid_before_utc:%Y-%m-%d %H:%M} UTC. Check the clocks "
             "of this host and of the CA."
         )
     if code == _SELF_SIGNED_LEAF:
@@ -216,12 +219,12 @@ def _explain(
             "certificate."
         )
     if code in _UNABLE_TO_GET_ISSUER or code == _NO_ISSUER_CERT:
-        if any(one.subject == certificate.issuer for one in bundle.certificates):
+        if any(candidate.subject == certificate.issuer for candidate in bundle.certificates):
             return (
                 f"{issuer} is in {bundle.title} with a different key: the CA was rebuilt. Distribute its "
                 "new root, or reissue the certificate."
             )
-        if len(chain) == 1 or any(one.subject == certificate.issuer for one in chain):
+        if len(chain) == 1 or any(candidate.subject == certificate.issuer for candidate in chain):
             return (
                 f"Its issuer {issuer} is missing from the chain and from {bundle.title}. Add the intermediate to the "
                 "certificate file of the server, or distribute the root."
@@ -229,12 +232,12 @@ def _explain(
         return f"The chain ends at {issuer}, which is not in {bundle.title}."
     if code in _NOT_A_CA:
         return (
-            f"{which} signed the certificate below it, but is not a CA certificate. Reissue that certificate from a CA."
+            f"{label} signed the certificate below it, but is not a CA certificate. Reissue that certificate from a CA."
         )
-    return f"{which} was rejected: {message} (OpenSSL error {code})."
+    return f"{label} was rejected: {message} (OpenSSL error {code})."
 
 
-def _position(depth: int, certificate: x509.Certificate) -> str:
+def _describe_position(depth: int, certificate: x509.Certificate) -> str:
     if depth == 0:
         return "The certificate"
     return f"The certificate {depth} above it, {certificate.subject.rfc4514_string()},"
@@ -242,27 +245,32 @@ def _position(depth: int, certificate: x509.Certificate) -> str:
 
 def _find_weakness(path: Sequence[x509.Certificate]) -> Optional[str]:
     """Return the first weakness that clients reject, from leaf to root. The signature of the root is not checked."""
-    for depth, one in enumerate(path):
-        fault = _weak_key(one) or ("" if one is path[-1] else _weak_signature(one))
+    for depth, certificate in enumerate(path):
+        fault = _check_key_strength(certificate) or (
+            "" if certificate is path[-1] else _check_signature_strength(certificate)
+        )
         if fault:
-            return f"{_position(depth, one)} has a key or signature that is too weak ({fault}). Reissue it."
+            return (
+                f"{_describe_position(depth, certificate)} has a key or signature that is too weak ({fault}). Reissue "
+                "it."
+            )
     return None
 
 
-def _weak_key(certificate: x509.Certificate) -> str:
+def _check_key_strength(certificate: x509.Certificate) -> str:
     try:
         key = certificate.public_key()
     except (UnsupportedAlgorithm, ValueError):
         # OpenSSL accepted the key.
         return ""
-    if isinstance(key, (rsa.RSAPublicKey, dsa.DSAPublicKey)) and key.key_size < _RSA_BITS:
-        return f"a key of {key.key_size} bits, the minimum is {_RSA_BITS}"
-    if isinstance(key, ec.EllipticCurvePublicKey) and key.key_size < _EC_BITS:
-        return f"a key of {key.key_size} bits, the minimum is {_EC_BITS} for EC keys"
+    if isinstance(key, (rsa.RSAPublicKey, dsa.DSAPublicKey)) and key.key_size < _MIN_RSA_BITS:
+        return f"a key of {key.key_size} bits, the minimum is {_MIN_RSA_BITS}"
+    if isinstance(key, ec.EllipticCurvePublicKey) and key.key_size < _MIN_EC_BITS:
+        return f"a key of {key.key_size} bits, the minimum is {_MIN_EC_BITS} for EC keys"
     return ""
 
 
-def _weak_signature(certificate: x509.Certificate) -> str:
+def _check_signature_strength(certificate: x509.Certificate) -> str:
     try:
         algorithm = certificate.signature_hash_algorithm
     except UnsupportedAlgorithm:
@@ -275,31 +283,33 @@ def _allows_servers(leaf: x509.Certificate) -> bool:
         allowed = leaf.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
     except x509.ExtensionNotFound:
         return True
-    return any(one in allowed for one in (ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.ANY_EXTENDED_KEY_USAGE))
+    return any(
+        usage in allowed for usage in (ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.ANY_EXTENDED_KEY_USAGE)
+    )
 
 
-def _names(certificate: x509.Certificate) -> list[str]:
+def _get_alt_names(certificate: x509.Certificate) -> list[str]:
     try:
-        found = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+        alt_names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
     except x509.ExtensionNotFound:
         return []
-    addresses = [str(one) for one in found.get_values_for_type(x509.IPAddress)]
-    return [*found.get_values_for_type(x509.DNSName), *addresses]
+    addresses = [str(address) for address in alt_names.get_values_for_type(x509.IPAddress)]
+    return [*alt_names.get_values_for_type(x509.DNSName), *addresses]
 
 
-def _matches(host: str, certificate: x509.Certificate) -> bool:
+def _matches_host(host: str, certificate: x509.Certificate) -> bool:
     """Match a host as in RFC 6125: addresses exactly, names case-insensitively, a wildcard for the first label."""
-    names = _names(certificate)
+    names = _get_alt_names(certificate)
     try:
         address = ipaddress.ip_address(host)
     except ValueError:
-        wanted = host.rstrip(".").lower()
-        return any(_name_matches(wanted, name.rstrip(".").lower()) for name in names)
+        hostname = host.rstrip(".").lower()
+        return any(_name_matches(hostname, name.rstrip(".").lower()) for name in names)
     return str(address) in names
 
 
-def _name_matches(wanted: str, name: str) -> bool:
+def _name_matches(hostname: str, name: str) -> bool:
     if not name.startswith("*."):
-        return wanted == name
-    first, dot, rest = wanted.partition(".")
+        return hostname == name
+    first, dot, rest = hostname.partition(".")
     return bool(first) and bool(dot) and rest == name[2:] and "." in rest

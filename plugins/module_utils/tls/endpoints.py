@@ -81,25 +81,25 @@ def fetch(endpoint: Endpoint, timeout: float) -> list[x509.Certificate]:
     Raises OSError, or SSL.Error if the handshake fails before the server sends its certificate.
     """
     deadline = time.monotonic() + timeout
-    with socket.create_connection((endpoint.host, endpoint.port), timeout) as raw:
+    with socket.create_connection((endpoint.host, endpoint.port), timeout) as sock:
         context = SSL.Context(SSL.TLS_CLIENT_METHOD)
         context.set_verify(SSL.VERIFY_NONE)
-        connection = SSL.Connection(context, raw)
+        connection = SSL.Connection(context, sock)
         name = endpoint.server_name or endpoint.host
         if not _is_address(name):
             connection.set_tlsext_host_name(name.encode("idna"))
         connection.set_connect_state()
-        raw.setblocking(False)
+        sock.setblocking(False)
         refusal = None
         try:
-            _handshake(connection, raw, deadline)
+            _handshake(connection, sock, deadline)
         except SSL.Error as error:
             # In TLS 1.2, a server that requires a client certificate has already sent its own. If OpenSSL on this side
             # fails, for example because of weak parameters, clients would fail as well.
-            if not _by_server(error):
+            if not _is_ended_by_server(error):
                 raise
             refusal = error
-        chain = [one.to_cryptography() for one in connection.get_peer_cert_chain() or ()]
+        chain = [certificate.to_cryptography() for certificate in connection.get_peer_cert_chain() or ()]
         if refusal and not chain:
             raise refusal
         return chain
@@ -120,11 +120,11 @@ def verify_endpoints(
         parallel: maximum number of simultaneous connections.
     """
     with ThreadPoolExecutor(max_workers=max(1, min(parallel, len(endpoints) or 1))) as pool:
-        results = list(pool.map(lambda one: _endpoint(one, bundle, timeout, fetch_chain), endpoints))
-    return results + [_file(path, bundle) for path in files]
+        results = list(pool.map(lambda endpoint: _verify_endpoint(endpoint, bundle, timeout, fetch_chain), endpoints))
+    return results + [_verify_file(path, bundle) for path in files]
 
 
-def _endpoint(endpoint: Endpoint, bundle: Bundle, timeout: float, fetch_chain: Fetch) -> EndpointResult:
+def _verify_endpoint(endpoint: Endpoint, bundle: Bundle, timeout: float, fetch_chain: Fetch) -> EndpointResult:
     try:
         chain = fetch_chain(endpoint, timeout)
     except TimeoutError:
@@ -141,7 +141,7 @@ def _endpoint(endpoint: Endpoint, bundle: Bundle, timeout: float, fetch_chain: F
     return EndpointResult(endpoint.title, verify_chain(chain, bundle, endpoint.server_name or endpoint.host))
 
 
-def _file(path: str, bundle: Bundle) -> EndpointResult:
+def _verify_file(path: str, bundle: Bundle) -> EndpointResult:
     try:
         with open(path, "rb") as file:
             chain = parse(file.read(), path)
@@ -162,24 +162,24 @@ def _is_address(host: str) -> bool:
     return True
 
 
-def _handshake(connection: SSL.Connection, raw: socket.socket, deadline: float) -> None:
+def _handshake(connection: SSL.Connection, sock: socket.socket, deadline: float) -> None:
     """Complete the handshake before the deadline, as pyOpenSSL has no timeout. Raises TimeoutError and SSL.Error."""
     while True:
         try:
             connection.do_handshake()
             return
         except SSL.WantReadError:
-            wanted = select.POLLIN
+            event = select.POLLIN
         except SSL.WantWriteError:
-            wanted = select.POLLOUT
+            event = select.POLLOUT
         # select() does not support file descriptors above 1023.
         poll = select.poll()
-        poll.register(raw, wanted)
+        poll.register(sock, event)
         if not poll.poll(max(deadline - time.monotonic(), 0) * 1000):
             raise TimeoutError
 
 
-def _by_server(error: Exception) -> bool:
+def _is_ended_by_server(error: Exception) -> bool:
     """Return whether the server ended the handshake, with an alert or by closing the connection."""
     text = _error_text(error).lower()
     return isinstance(error, SSL.SysCallError) or "alert" in text or "eof" in text

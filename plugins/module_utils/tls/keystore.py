@@ -20,7 +20,7 @@ Run = Callable[[Sequence[str]], "tuple[int, str]"]
 """Function that runs a command and returns its exit code (127 if the program does not exist) and its output."""
 
 # Force English output, because the parser matches keytool's English labels.
-_ENGLISH = ("-J-Duser.language=en", "-J-Duser.country=US")
+_ENGLISH_LOCALE_ARGS = ("-J-Duser.language=en", "-J-Duser.country=US")
 
 
 class Keystore:
@@ -75,17 +75,30 @@ class Keystore:
                 self._run_keytool("-delete", "-alias", root.name, path=copy)
         entries = self.entries(copy)
         for root in roots:
-            others = [alias for alias, held in entries.items() if not root.present and held == root.fingerprint]
-            if others and root.name.lower() not in others:
+            aliases = [
+                alias for alias, fingerprint in entries.items() if not root.present and fingerprint == root.fingerprint
+            ]
+            if aliases and root.name.lower() not in aliases:
                 raise TlsError(
-                    f"{self.path} still has {root.name}: alias {', '.join(others)} also contains it. Remove that "
+                    f"{self.path} still has {root.name}: alias {', '.join(aliases)} also contains it. Remove that "
                     f"alias with {self._keytool} -delete. Nothing was changed."
                 )
             if entries.get(root.name.lower()) != (root.fingerprint if root.present else None):
-                raise TlsError(f"{self._keytool} succeeded, but {root.name} is not {_state(root)} in {self.path}.")
+                raise TlsError(
+                    f"{self._keytool} succeeded, but {root.name} is not {_format_state(root)} in {self.path}."
+                )
 
-    def _run_keytool(self, verb: str, *more: str, path: str) -> str:
-        command = [self._keytool, *_ENGLISH, verb, *more, "-keystore", path, "-storepass:file", self._password_file]
+    def _run_keytool(self, verb: str, *args: str, path: str) -> str:
+        command = [
+            self._keytool,
+            *_ENGLISH_LOCALE_ARGS,
+            verb,
+            *args,
+            "-keystore",
+            path,
+            "-storepass:file",
+            self._password_file,
+        ]
         code, output = self._run(command)
         if code == 127:
             raise TlsError(
@@ -101,14 +114,14 @@ class Keystore:
 
 def parse_listing(text: str) -> dict[str, str]:
     """Parse the output of `keytool -list -rfc`. Return the fingerprint of the first certificate of each alias."""
-    found = {}
+    fingerprints = {}
     for part in re.split(r"^Alias name: ", text, flags=re.MULTILINE)[1:]:
         alias, _line, rest = part.partition("\n")
-        found[alias.strip().lower()] = next(iter(certificates(rest.encode(), f"alias {alias.strip()}")), "")
-    return found
+        fingerprints[alias.strip().lower()] = next(iter(certificates(rest.encode(), f"alias {alias.strip()}")), "")
+    return fingerprints
 
 
-def _state(root: Root) -> str:
+def _format_state(root: Root) -> str:
     return "present" if root.present else "absent"
 
 

@@ -21,7 +21,7 @@ from .errors import TlsError
 
 _PEM = re.compile(rb"-----BEGIN CERTIFICATE-----\s(.*?)-----END CERTIFICATE-----", re.DOTALL)
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}")
-_SHORT = {"commonName": "CN", "organizationName": "O", "organizationalUnitName": "OU", "countryName": "C"}
+_SHORT_NAMES = {"commonName": "CN", "organizationName": "O", "organizationalUnitName": "OU", "countryName": "C"}
 
 
 class Root(NamedTuple):
@@ -61,30 +61,30 @@ def certificates(pem: bytes, title: str) -> dict[str, bytes]:
 
     Raises TlsError if a certificate is damaged.
     """
-    found = {}
+    pems = {}
     for number, block in enumerate(_PEM.findall(pem), 1):
         try:
             der = base64.b64decode(b"".join(block.split()), validate=True)
         except ValueError as error:
             raise TlsError(f"Certificate {number} of {title} is damaged: {error}.") from error
-        found[hashlib.sha256(der).hexdigest()] = ssl.DER_cert_to_PEM_cert(der).encode()
-    return found
+        pems[hashlib.sha256(der).hexdigest()] = ssl.DER_cert_to_PEM_cert(der).encode()
+    return pems
 
 
-def read_roots(given: Sequence[Mapping[str, Any]], now: datetime) -> list[Root]:
+def read_roots(entries: Sequence[Mapping[str, Any]], now: datetime) -> list[Root]:
     """Parse options with `name`, `content` and `state`. Raises TlsError for invalid or duplicate roots."""
-    roots = [_root(one["name"], one["content"], one["state"] == "present", now) for one in given]
-    for number, one in enumerate(roots):
+    roots = [_parse_root(entry["name"], entry["content"], entry["state"] == "present", now) for entry in entries]
+    for number, root in enumerate(roots):
         for other in roots[:number]:
             # Debian's links and Java's aliases are not case-sensitive.
-            if one.name.lower() == other.name.lower():
-                raise TlsError(f"Two roots have the name {one.name}. Give each root its own name.")
-            if one.fingerprint == other.fingerprint:
-                raise TlsError(f"{other.name} and {one.name} are the same certificate. Remove one of them.")
+            if root.name.lower() == other.name.lower():
+                raise TlsError(f"Two roots have the name {root.name}. Give each root its own name.")
+            if root.fingerprint == other.fingerprint:
+                raise TlsError(f"{other.name} and {root.name} are the same certificate. Remove one of them.")
     return roots
 
 
-def _root(name: str, content: str, present: bool, now: datetime) -> Root:
+def _parse_root(name: str, content: str, present: bool, now: datetime) -> Root:
     if not _NAME.fullmatch(name):
         raise TlsError(f"{name!r:.120} is not a valid root name. Use letters, digits, '.', '_' and '-'.")
     pem = content.encode()
@@ -93,13 +93,13 @@ def _root(name: str, content: str, present: bool, now: datetime) -> Root:
             f"The content of {name} includes a private key. Provide only the certificate, and keep the key secret."
         )
     count = pem.count(b"-----BEGIN ")
-    found = certificates(pem, f"the content of {name}")
-    if count != 1 or len(found) != 1:
+    pems = certificates(pem, f"the content of {name}")
+    if count != 1 or len(pems) != 1:
         raise TlsError(
             f"The content of {name} must be exactly one PEM certificate, but contains {count}. Give each certificate "
             "its own name."
         )
-    fingerprint, root_pem = next(iter(found.items()))
+    fingerprint, root_pem = next(iter(pems.items()))
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     try:
         context.load_verify_locations(cadata=ssl.PEM_cert_to_DER_cert(root_pem.decode()))
@@ -116,13 +116,13 @@ def _root(name: str, content: str, present: bool, now: datetime) -> Root:
         raise TlsError(
             f"{name}, {subject}, is not a root: {issuer} signed it. Provide the self-signed root of that chain."
         )
-    begins, ends = _time(details["notBefore"]), _time(details["notAfter"])
-    if present and begins > now:
+    not_before, not_after = _parse_time(details["notBefore"]), _parse_time(details["notAfter"])
+    if present and not_before > now:
         raise TlsError(
-            f"The root {name} is not valid before {begins:%Y-%m-%d %H:%M} UTC. Check the clocks of this host "
+            f"The root {name} is not valid before {not_before:%Y-%m-%d %H:%M} UTC. Check the clocks of this host "
             "and the CA."
         )
-    return Root(name, root_pem, fingerprint, subject, ends, present, ends <= now)
+    return Root(name, root_pem, fingerprint, subject, not_after, present, not_after <= now)
 
 
 def check_census(leaving: Iterable[Root], census: Sequence[Mapping[str, Any]], max_age: float, now: datetime) -> None:
@@ -136,47 +136,51 @@ def check_census(leaving: Iterable[Root], census: Sequence[Mapping[str, Any]], m
 
     Raises TlsError if a certificate needs one of the roots, or if the scan cannot rule that out.
     """
-    names = {one.fingerprint: one.name for one in leaving}
+    names = {root.fingerprint: root.name for root in leaving}
     if not names:
         return
-    which = ", ".join(names.values())
+    root_names = ", ".join(names.values())
     advice = (
         "Run tls_endpoint_info for all endpoints with a bundle of all roots, and pass its 'certificates' as census."
     )
     if not census:
         raise TlsError(
-            f"Cannot remove {which} without an endpoint scan (census) showing that no server certificate chains to "
-            f"it. {advice}"
+            f"Cannot remove {root_names} without an endpoint scan (census) showing that no server certificate chains "
+            f"to it. {advice}"
         )
-    for one in census:
+    for result in census:
         try:
-            name, anchor, checked = str(one["name"]), one.get("anchor"), datetime.fromisoformat(one["checked_at"])
-            age = abs((now - checked).total_seconds())
-            leads_to = anchor["fingerprint_sha256"] if anchor else None
+            name, anchor, checked_at = (
+                str(result["name"]),
+                result.get("anchor"),
+                datetime.fromisoformat(result["checked_at"]),
+            )
+            age = abs((now - checked_at).total_seconds())
+            root_fingerprint = anchor["fingerprint_sha256"] if anchor else None
         except (KeyError, TypeError, ValueError) as error:
             raise TlsError(
                 f"The census option is not a tls_endpoint_info result: {type(error).__name__}, {error}. {advice}"
             ) from error
         if age > max_age:
             raise TlsError(
-                f"{name} was scanned at {checked:%Y-%m-%d %H:%M} UTC, which differs from this host's clock by "
+                f"{name} was scanned at {checked_at:%Y-%m-%d %H:%M} UTC, which differs from this host's clock by "
                 f"{age:.0f} s. This exceeds census_max_age ({max_age:.0f} s). {advice}"
             )
-        if leads_to is None:
+        if root_fingerprint is None:
             raise TlsError(
-                f"The scan does not show which root {name} chains to: {one.get('reason') or 'no reason was given.'} "
-                f"{which} stays trusted. Fix this endpoint, or remove it from the scan if no client uses it."
+                f"The scan does not show which root {name} chains to: {result.get('reason') or 'no reason was given.'} "
+                f"{root_names} stays trusted. Fix this endpoint, or remove it from the scan if no client uses it."
             )
-        if leads_to in names:
+        if root_fingerprint in names:
             raise TlsError(
-                f"{name} still chains to {names[leads_to]}, which stays trusted. Reissue its certificate from the new "
-                "root first."
+                f"{name} still chains to {names[root_fingerprint]}, which stays trusted. Reissue its certificate from "
+                "the new root first."
             )
 
 
 def _format_name(name: Iterable[Iterable[tuple[str, str]]]) -> str:
-    return ",".join(f"{_SHORT.get(key, key)}={value}" for part in name for key, value in part)
+    return ",".join(f"{_SHORT_NAMES.get(key, key)}={value}" for part in name for key, value in part)
 
 
-def _time(text: str) -> datetime:
+def _parse_time(text: str) -> datetime:
     return datetime.fromtimestamp(ssl.cert_time_to_seconds(text), timezone.utc)

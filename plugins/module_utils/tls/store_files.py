@@ -14,7 +14,7 @@ from typing import Any, NamedTuple, Optional
 from ..host.owned_files import Content
 from .errors import TlsError
 
-LONGEST = 64 * 1024 * 1024
+MAX_STORE_BYTES = 64 * 1024 * 1024
 """Maximum size of a bundle or keystore in bytes."""
 
 
@@ -35,9 +35,9 @@ class BundleFile(NamedTuple):
     gid: Optional[int] = None
 
     @classmethod
-    def from_options(cls, given: Mapping[str, Any]) -> BundleFile:
+    def from_options(cls, options: Mapping[str, Any]) -> BundleFile:
         """Create a BundleFile from the options `path`, `system`, `mode`, `owner` and `group`. Raises TlsError."""
-        path, owner, group, mode = (given[name] for name in ("path", "owner", "group", "mode"))
+        path, owner, group, mode = (options[name] for name in ("path", "owner", "group", "mode"))
         try:
             # YAML parses 0644 as a number.
             permissions = mode if isinstance(mode, int) else int(str(mode), 8)
@@ -49,7 +49,7 @@ class BundleFile(NamedTuple):
             ) from error
         except KeyError as error:
             raise TlsError(f"The owner or group of {path} does not exist on this host: {error.args[0]}.") from error
-        return cls(path, given["system"], permissions, uid, gid)
+        return cls(path, options["system"], permissions, uid, gid)
 
 
 def owned(data: bytes, before: Optional[Content]) -> Content:

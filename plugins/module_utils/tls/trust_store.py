@@ -20,9 +20,9 @@ from ..host.owned_files import Change, Content, put, read
 from .errors import TlsError
 from .keystore import Keystore, Run
 from .roots import Root, certificates
-from .store_files import LONGEST, BundleFile, owned
+from .store_files import MAX_STORE_BYTES, BundleFile, owned
 
-_NUMBERED = re.compile(r"[0-9a-f]{8}\.[0-9]+")
+_HASH_LINK = re.compile(r"[0-9a-f]{8}\.[0-9]+")
 """Name of a link that OpenSSL uses to find a root: the hash of its subject, and a number."""
 
 HEADER = b"# Written by custodes.security_dr.trust_store, which replaces it whole.\n"
@@ -85,14 +85,20 @@ class Plan(NamedTuple):
     @property
     def paths(self) -> list[str]:
         """Return the paths that are written or removed."""
-        return [one.path for one in (*self.anchors, *self.bundles)] + [
-            one.path for one, _current, _desired in self.keystores
+        return [change.path for change in (*self.anchors, *self.bundles)] + [
+            keystore.path for keystore, _current, _desired in self.keystores
         ]
 
     def diff(self) -> list[dict[str, str]]:
         """Return the diff for the operator: the content of PEM files, the aliases of keystores."""
-        files = [(one.path, _shown(one.before), _shown(one.after)) for one in (*self.anchors, *self.bundles)]
-        stores = [(one.path, _aliases(current), _aliases(desired)) for one, current, desired in self.keystores]
+        files = [
+            (change.path, _decode_content(change.before), _decode_content(change.after))
+            for change in (*self.anchors, *self.bundles)
+        ]
+        stores = [
+            (keystore.path, _format_aliases(current), _format_aliases(desired))
+            for keystore, current, desired in self.keystores
+        ]
         return [
             {"before_header": path, "after_header": path, "before": before, "after": after}
             for path, before, after in (*files, *stores)
@@ -101,12 +107,13 @@ class Plan(NamedTuple):
 
 def find_system(root: str = "/") -> Optional[System]:
     """Return the trust store whose directory exists on this host. `root` replaces "/" in tests."""
-    for one in SYSTEMS:
+    for system in SYSTEMS:
         anchors, bundle, links = (
-            os.path.join(root, path.lstrip("/")) if path else "" for path in (one.anchors, one.bundle, one.links)
+            os.path.join(root, path.lstrip("/")) if path else ""
+            for path in (system.anchors, system.bundle, system.links)
         )
         if os.path.isdir(anchors):
-            return System(anchors, bundle, one.update, links)
+            return System(anchors, bundle, system.update, links)
     return None
 
 
@@ -133,12 +140,12 @@ class TrustStore:
         self._anchors = system if anchors else None
         self._external_bundle = certificates(external_bundle.encode(), "external_bundle")
         if anchors and system is None:
-            folders = ", ".join(one.anchors for one in SYSTEMS)
+            folders = ", ".join(candidate.anchors for candidate in SYSTEMS)
             raise TlsError(
                 f"This host has no system trust store: none of {folders} exists. Install ca-certificates, or set "
                 "'system' to false."
             )
-        self._listed = {one.fingerprint for one in roots}
+        self._listed = {root.fingerprint for root in roots}
 
     def plan(self, bundles: Sequence[BundleFile] = (), keystores: Sequence[Keystore] = ()) -> Plan:
         """Return the pending changes without applying them."""
@@ -147,14 +154,14 @@ class TrustStore:
             _reject_expired(self._roots, self._external_bundle, "external_bundle")
         trusted = set(self._external_bundle)
         anchors, update = self._plan_system(trusted)
-        files = [self._plan_bundle(one, trusted) for one in bundles]
-        stores = [(one, *self._plan_keystore(one, trusted)) for one in keystores]
+        files = [self._plan_bundle(bundle, trusted) for bundle in bundles]
+        stores = [(keystore, *self._plan_keystore(keystore, trusted)) for keystore in keystores]
         return Plan(
             anchors=anchors,
             update=update,
-            bundles=[one for one in files if one.before != one.after],
-            keystores=[one for one in stores if one[1] != one[2]],
-            leaving=[one for one in self._roots if not one.present and one.fingerprint in trusted],
+            bundles=[change for change in files if change.before != change.after],
+            keystores=[entry for entry in stores if entry[1] != entry[2]],
+            leaving=[root for root in self._roots if not root.present and root.fingerprint in trusted],
         )
 
     def apply(self, plan: Plan, marker: str = "") -> None:
@@ -166,50 +173,51 @@ class TrustStore:
                 interrupted before the services are reloaded, the next run finds the marker and reloads them.
         """
         # Keystores first: keytool works on copies, so it fails before the first change.
-        changes = [*plan.bundles, *(self._keystore_change(one) for one, _current, _desired in plan.keystores)]
+        changes = [*plan.bundles, *(self._keystore_change(keystore) for keystore, _current, _desired in plan.keystores)]
         if marker:
             put(marker, Content(b"", 0o600, os.geteuid(), os.getegid()))
-        old_bundle = self._anchors and read(self._anchors.bundle, LONGEST)
+        old_bundle = self._anchors and read(self._anchors.bundle, MAX_STORE_BYTES)
         try:
-            for one in plan.anchors:
-                put(one.path, one.after)
+            for change in plan.anchors:
+                put(change.path, change.after)
             if plan.update and self._anchors:
                 self._call(self._anchors.update)
                 self._verify_bundle()
-                self._remove_links(one.name for one in self._roots if not one.present)
-            for one in changes:
-                put(one.path, one.after)
+                self._remove_links(root.name for root in self._roots if not root.present)
+            for change in changes:
+                put(change.path, change.after)
         except (TlsError, FileError) as error:
             raise TlsError(f"{error} {self._roll_back(plan, changes, old_bundle)}") from error
 
     def bundle(self) -> bytes:
         """Return the present roots in PEM."""
-        return b"".join(b"# " + one.name.encode() + b"\n" + one.pem for one in self._roots if one.present)
+        return b"".join(b"# " + root.name.encode() + b"\n" + root.pem for root in self._roots if root.present)
 
     def _plan_system(self, trusted: set[str]) -> tuple[list[Change], bool]:
         if self._anchors is None:
             return [], False
-        held, changes = self._system_roots(), []
-        for one in self._roots:
-            path = os.path.join(self._anchors.anchors, f"{one.name}.crt")
-            before = read(path, LONGEST)
+        system_roots, changes = self._system_roots(), []
+        for root in self._roots:
+            path = os.path.join(self._anchors.anchors, f"{root.name}.crt")
+            before = read(path, MAX_STORE_BYTES)
             existing = certificates(before.data, path) if before else {}
-            _reject_unlisted(path, existing, {one.fingerprint})
-            _reject_expired([one], {*existing, *held}, self._anchors.anchors)
-            after = owned(one.pem, before) if one.present else None
+            _reject_unlisted(path, existing, {root.fingerprint})
+            _reject_expired([root], {*existing, *system_roots}, self._anchors.anchors)
+            after = owned(root.pem, before) if root.present else None
             changes.append(Change(path, before, after))
-        trusted.update(held)
-        changes = [one for one in changes if one.before != one.after]
+        trusted.update(system_roots)
+        changes = [change for change in changes if change.before != change.after]
         # An interrupted run may have written the files without running the update.
         stale = any(
-            one.present != (one.fingerprint in held) or (not one.present and os.path.islink(self._link(one.name)))
-            for one in self._roots
+            root.present != (root.fingerprint in system_roots)
+            or (not root.present and os.path.islink(self._link(root.name)))
+            for root in self._roots
         )
         return changes, bool(changes) or stale
 
     def _plan_bundle(self, file: BundleFile, trusted: set[str]) -> Change:
         path = os.path.realpath(file.path)
-        before = read(path, LONGEST)
+        before = read(path, MAX_STORE_BYTES)
         existing = certificates(before.data, path) if before else {}
         system: Mapping[str, bytes] = {}
         if file.system:
@@ -229,34 +237,41 @@ class TrustStore:
             return Change(path, before, None)
         content = owned(HEADER + data, before)
         uid, gid = (
-            mine if given is None else given for given, mine in ((file.uid, content.uid), (file.gid, content.gid))
+            default if configured is None else configured
+            for configured, default in ((file.uid, content.uid), (file.gid, content.gid))
         )
         return Change(path, before, Content(content.data, file.mode, uid, gid))
 
     def _plan_keystore(self, keystore: Keystore, trusted: set[str]) -> tuple[dict[str, str], dict[str, str]]:
         entries = keystore.entries()
-        current = {one.name: entries[one.name.lower()] for one in self._roots if one.name.lower() in entries}
-        for one in self._roots:
+        current = {root.name: entries[root.name.lower()] for root in self._roots if root.name.lower() in entries}
+        for root in self._roots:
             _reject_unlisted(
-                f"Alias {one.name} of {keystore.path}",
-                [current[one.name]] if one.name in current else [],
-                {one.fingerprint},
+                f"Alias {root.name} of {keystore.path}",
+                [current[root.name]] if root.name in current else [],
+                {root.fingerprint},
             )
         _reject_expired(self._roots, current.values(), keystore.path)
         trusted.update(entries.values())
         # An absent root under another alias would stay trusted. Keystore.changed reports such an alias.
-        absent = {one.fingerprint for one in self._roots if not one.present}
-        known = {one.name.lower() for one in self._roots}
-        current.update({alias: held for alias, held in entries.items() if held in absent and alias not in known})
-        return current, {one.name: one.fingerprint for one in self._roots if one.present}
+        absent = {root.fingerprint for root in self._roots if not root.present}
+        listed_aliases = {root.name.lower() for root in self._roots}
+        current.update(
+            {
+                alias: fingerprint
+                for alias, fingerprint in entries.items()
+                if fingerprint in absent and alias not in listed_aliases
+            }
+        )
+        return current, {root.name: root.fingerprint for root in self._roots if root.present}
 
     def _keystore_change(self, keystore: Keystore) -> Change:
-        before = read(keystore.path, LONGEST)
+        before = read(keystore.path, MAX_STORE_BYTES)
         return Change(keystore.path, before, owned(keystore.changed(self._roots), before))
 
     def _system_roots(self) -> dict[str, bytes]:
         """Return the roots that the system trusts, by fingerprint."""
-        current = self._system and read(self._system.bundle, LONGEST)
+        current = self._system and read(self._system.bundle, MAX_STORE_BYTES)
         return certificates(current.data, self._system.bundle) if current and self._system else {}
 
     def _remove_links(self, names: Iterable[str]) -> None:
@@ -268,9 +283,12 @@ class TrustStore:
         stale = [self._link(name) for name in names if os.path.islink(self._link(name))]
         if stale and self._anchors:
             folder = self._anchors.links
-            numbered = [os.path.join(folder, name) for name in os.listdir(folder) if _NUMBERED.fullmatch(name)]
+            hash_links = [os.path.join(folder, name) for name in os.listdir(folder) if _HASH_LINK.fullmatch(name)]
             targets = {os.path.basename(link) for link in stale}
-            for link in [*(one for one in numbered if os.path.islink(one) and os.readlink(one) in targets), *stale]:
+            for link in [
+                *(path for path in hash_links if os.path.islink(path) and os.readlink(path) in targets),
+                *stale,
+            ]:
                 put(link, None)
             self._call(("openssl", "rehash", folder))
 
@@ -285,17 +303,19 @@ class TrustStore:
             raise TlsError(f"{' '.join(command)} exited with {code}: {output.strip()[-1000:]}")
 
     def _verify_bundle(self) -> None:
-        held = self._system_roots()
-        for one in self._roots:
-            if one.present == (one.fingerprint in held) or self._anchors is None:
+        system_roots = self._system_roots()
+        for root in self._roots:
+            if root.present == (root.fingerprint in system_roots) or self._anchors is None:
                 continue
-            if one.present:
+            if root.present:
                 raise TlsError(
-                    f"{self._anchors.update[0]} succeeded, but {self._anchors.bundle} does not contain {one.name}."
+                    f"{self._anchors.update[0]} succeeded, but {self._anchors.bundle} does not contain {root.name}."
                 )
-            others = [path for path in _files(self._anchors.anchors) if one.fingerprint in _fingerprints(path)]
+            others = [
+                path for path in _list_files(self._anchors.anchors) if root.fingerprint in _read_fingerprints(path)
+            ]
             raise TlsError(
-                f"{self._anchors.bundle} still has {one.name}: "
+                f"{self._anchors.bundle} still has {root.name}: "
                 + (
                     f"{', '.join(others)} also contains it. Remove that file."
                     if others
@@ -306,26 +326,28 @@ class TrustStore:
     def _roll_back(self, plan: Plan, changes: Sequence[Change], old_bundle: Optional[Content]) -> str:
         """Roll back all changes. Return the result as a sentence."""
         try:
-            for one in [*plan.anchors, *changes]:
-                put(one.path, one.before)
+            for change in [*plan.anchors, *changes]:
+                put(change.path, change.before)
             if self._anchors is None or not plan.update:
                 return "All changes were rolled back."
-            created = [os.path.basename(one.path)[: -len(".crt")] for one in plan.anchors if one.before is None]
-            broken = ""
+            created = [
+                os.path.basename(change.path)[: -len(".crt")] for change in plan.anchors if change.before is None
+            ]
+            update_problem = ""
             try:
                 self._call(self._anchors.update)
             except (TlsError, FileError) as error:
-                broken = f" The update failed again during the rollback: {error} Fix it."
+                update_problem = f" The update failed again during the rollback: {error} Fix it."
             self._remove_links(created)
-            if old_bundle != read(self._anchors.bundle, LONGEST):
+            if old_bundle != read(self._anchors.bundle, MAX_STORE_BYTES):
                 put(self._anchors.bundle, old_bundle)
         except (TlsError, FileError) as error:
             return f"The rollback failed as well: {error} Check the trust stores of this host by hand."
-        return f"All changes were rolled back.{broken}"
+        return f"All changes were rolled back.{update_problem}"
 
 
-def _reject_unlisted(title: str, existing: Iterable[str], named: set[str]) -> None:
-    unknown = [one for one in existing if one not in named]
+def _reject_unlisted(title: str, existing: Iterable[str], listed: set[str]) -> None:
+    unknown = [fingerprint for fingerprint in existing if fingerprint not in listed]
     if unknown:
         raise TlsError(
             f"{title} has a certificate that would be removed but is not listed in roots, with the fingerprint "
@@ -333,30 +355,30 @@ def _reject_unlisted(title: str, existing: Iterable[str], named: set[str]) -> No
         )
 
 
-def _reject_expired(roots: Iterable[Root], existing: Iterable[str], where: str) -> None:
+def _reject_expired(roots: Iterable[Root], existing: Iterable[str], location: str) -> None:
     """Raise TlsError if an expired root would be added. One that is already trusted stays until it is set to absent."""
-    for one in roots:
-        if one.present and one.expired and one.fingerprint not in existing:
+    for root in roots:
+        if root.present and root.expired and root.fingerprint not in existing:
             raise TlsError(
-                f"The root {one.name} expired on {one.not_after:%Y-%m-%d %H:%M} UTC, so it is not added to {where}. "
-                "Nothing was changed. Provide the new root."
+                f"The root {root.name} expired on {root.not_after:%Y-%m-%d %H:%M} UTC, so it is not added to "
+                f"{location}. Nothing was changed. Provide the new root."
             )
 
 
-def _shown(content: Optional[Content]) -> str:
+def _decode_content(content: Optional[Content]) -> str:
     return content.data.decode("utf-8", "replace") if content else ""
 
 
-def _aliases(entries: Mapping[str, str]) -> str:
+def _format_aliases(entries: Mapping[str, str]) -> str:
     return "".join(f"{name} {fingerprint}\n" for name, fingerprint in sorted(entries.items()))
 
 
-def _files(folder: str) -> list[str]:
-    return [os.path.join(at, name) for at, _folders, names in os.walk(folder) for name in sorted(names)]
+def _list_files(folder: str) -> list[str]:
+    return [os.path.join(parent, name) for parent, _folders, names in os.walk(folder) for name in sorted(names)]
 
 
-def _fingerprints(path: str) -> Iterable[str]:
+def _read_fingerprints(path: str) -> Iterable[str]:
     with suppress(TlsError, FileError):
-        found = read(path, LONGEST)
-        return certificates(found.data, path) if found else ()
+        content = read(path, MAX_STORE_BYTES)
+        return certificates(content.data, path) if content else ()
     return ()

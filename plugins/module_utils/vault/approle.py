@@ -60,18 +60,18 @@ def enable(client: VaultClient, mount: str, write: bool) -> bool:
     return True
 
 
-def set_role(client: VaultClient, mount: str, name: str, wanted: Mapping[str, Any], write: bool) -> bool:
+def set_role(client: VaultClient, mount: str, name: str, desired: Mapping[str, Any], write: bool) -> bool:
     """Set these options of the AppRole and keep the others. Return whether anything changed. Raises VaultError."""
     current = _read(client, f"auth/{mount}/role/{name}")
-    if current is not None and all(_same(current.get(option), value) for option, value in wanted.items()):
+    if current is not None and all(_is_same_value(current.get(option), value) for option, value in desired.items()):
         return False
     if write:
-        client.request("POST", f"auth/{mount}/role/{name}", json=dict(wanted))
+        client.request("POST", f"auth/{mount}/role/{name}", json=dict(desired))
     return True
 
 
-def _same(current: Any, wanted: Any) -> bool:
-    return sorted(current or []) == sorted(wanted) if isinstance(wanted, list) else current == wanted
+def _is_same_value(current: Any, desired: Any) -> bool:
+    return sorted(current or []) == sorted(desired) if isinstance(desired, list) else current == desired
 
 
 def snapshot_role(policy: str, bound_cidrs: Sequence[str], secret_id_ttl: int) -> dict[str, Any]:
@@ -96,8 +96,8 @@ def snapshot_role(policy: str, bound_cidrs: Sequence[str], secret_id_ttl: int) -
 
 def role_id(client: VaultClient, mount: str, name: str) -> Optional[str]:
     """Return the role ID, or None if the role does not exist. Raises VaultError."""
-    found = _read(client, f"auth/{mount}/role/{name}/role-id")
-    return str(found["role_id"]) if found else None
+    data = _read(client, f"auth/{mount}/role/{name}/role-id")
+    return str(data["role_id"]) if data else None
 
 
 def new_secret_id(client: VaultClient, mount: str, name: str) -> str:

@@ -18,43 +18,45 @@ KUBERNETES_JWT = "/var/run/secrets/kubernetes.io/serviceaccount/token"
 Options = Mapping[str, Any]
 
 
-def _mount(options: Options) -> dict[str, Any]:
+def _get_mount_args(options: Options) -> dict[str, Any]:
     return {"mount_point": options["mount_point"]} if options.get("mount_point") else {}
 
 
-def _approle(client: VaultClient, options: Options) -> None:
-    client.hvac.auth.approle.login(role_id=options["role_id"], secret_id=options.get("secret_id"), **_mount(options))
+def _login_approle(client: VaultClient, options: Options) -> None:
+    client.hvac.auth.approle.login(
+        role_id=options["role_id"], secret_id=options.get("secret_id"), **_get_mount_args(options)
+    )
 
 
-def _kubernetes(client: VaultClient, options: Options) -> None:
+def _login_kubernetes(client: VaultClient, options: Options) -> None:
     jwt = options.get("jwt") or _read_secret(KUBERNETES_JWT, "the service account token of this pod (or set jwt)")
-    client.hvac.auth.kubernetes.login(role=options["role_id"], jwt=jwt, **_mount(options))
+    client.hvac.auth.kubernetes.login(role=options["role_id"], jwt=jwt, **_get_mount_args(options))
 
 
-def _jwt(client: VaultClient, options: Options) -> None:
+def _login_jwt(client: VaultClient, options: Options) -> None:
     path = options.get("mount_point")
     client.hvac.auth.jwt.jwt_login(role=options["role_id"], jwt=options["jwt"], **({"path": path} if path else {}))
 
 
-def _userpass(client: VaultClient, options: Options) -> None:
-    client.hvac.auth.userpass.login(options["username"], options["password"], **_mount(options))
+def _login_userpass(client: VaultClient, options: Options) -> None:
+    client.hvac.auth.userpass.login(options["username"], options["password"], **_get_mount_args(options))
 
 
-def _ldap(client: VaultClient, options: Options) -> None:
-    client.hvac.auth.ldap.login(options["username"], options["password"], **_mount(options))
+def _login_ldap(client: VaultClient, options: Options) -> None:
+    client.hvac.auth.ldap.login(options["username"], options["password"], **_get_mount_args(options))
 
 
-def _cert(client: VaultClient, options: Options) -> None:
+def _login_cert(client: VaultClient, options: Options) -> None:
     # The transport already sends the client certificate with every request.
     mount = options.get("mount_point") or "cert"
     body = {"name": options["role_id"]} if options.get("role_id") else {}
     client.hvac.adapter.login(f"/v1/auth/{mount}/login", json=body)
 
 
-def _aws_iam(client: VaultClient, options: Options) -> None:
+def _login_aws_iam(client: VaultClient, options: Options) -> None:
     access, secret, session = (options.get(f"aws_{name}") for name in ("access_key", "secret_key", "security_token"))
     if not (access and secret):
-        access, secret, session = _aws_credentials(options.get("aws_profile"))
+        access, secret, session = _find_aws_credentials(options.get("aws_profile"))
     client.hvac.auth.aws.iam_login(
         access,
         secret,
@@ -62,11 +64,11 @@ def _aws_iam(client: VaultClient, options: Options) -> None:
         header_value=options.get("aws_iam_server_id"),
         role=options.get("role_id"),
         region=options.get("region") or "us-east-1",
-        **_mount(options),
+        **_get_mount_args(options),
     )
 
 
-def _aws_credentials(profile: Optional[str]) -> tuple[str, str, Optional[str]]:
+def _find_aws_credentials(profile: Optional[str]) -> tuple[str, str, Optional[str]]:
     try:
         import boto3  # noqa: PLC0415 - only this method needs it
     except ImportError as error:
@@ -74,24 +76,24 @@ def _aws_credentials(profile: Optional[str]) -> tuple[str, str, Optional[str]]:
             "auth_method aws_iam needs boto3 to find AWS credentials. Install boto3, or set aws_access_key and "
             "aws_secret_key."
         ) from error
-    found = boto3.session.Session(profile_name=profile).get_credentials()
-    if found is None:
+    credentials = boto3.session.Session(profile_name=profile).get_credentials()
+    if credentials is None:
         raise VaultConfigError(
             "auth_method aws_iam found no AWS credentials in the options, the environment, the profile or the host "
             "role. Set aws_access_key and aws_secret_key, or aws_profile."
         )
-    frozen = found.get_frozen_credentials()
+    frozen = credentials.get_frozen_credentials()
     return frozen.access_key, frozen.secret_key, frozen.token
 
 
 METHODS: dict[str, tuple[tuple[str, ...], Callable[[VaultClient, Options], None]]] = {
-    "approle": (("role_id",), _approle),
-    "kubernetes": (("role_id",), _kubernetes),
-    "jwt": (("role_id", "jwt"), _jwt),
-    "userpass": (("username", "password"), _userpass),
-    "ldap": (("username", "password"), _ldap),
-    "cert": (("cert_auth_public_key", "cert_auth_private_key"), _cert),
-    "aws_iam": ((), _aws_iam),
+    "approle": (("role_id",), _login_approle),
+    "kubernetes": (("role_id",), _login_kubernetes),
+    "jwt": (("role_id", "jwt"), _login_jwt),
+    "userpass": (("username", "password"), _login_userpass),
+    "ldap": (("username", "password"), _login_ldap),
+    "cert": (("cert_auth_public_key", "cert_auth_private_key"), _login_cert),
+    "aws_iam": ((), _login_aws_iam),
 }
 """Required options and login function of each auth method. `token` is not in this list, because it needs no login."""
 
@@ -117,14 +119,16 @@ def find_token(options: Options, environment: Mapping[str, str]) -> Optional[str
     return _read_secret(default, "the token file") if os.path.exists(default) else None
 
 
-def _read_secret(path: str, what: str) -> str:
+def _read_secret(path: str, label: str) -> str:
     try:
         with open(path, encoding="utf-8") as file:
             value = file.read().strip()
     except (OSError, UnicodeDecodeError) as error:
-        raise VaultConfigError(f"Cannot read {what} at {path}: {getattr(error, 'strerror', None) or error}.") from error
+        raise VaultConfigError(
+            f"Cannot read {label} at {path}: {getattr(error, 'strerror', None) or error}."
+        ) from error
     if not value:
-        raise VaultConfigError(f"{what} at {path} is empty.")
+        raise VaultConfigError(f"{label} at {path} is empty.")
     return value
 
 

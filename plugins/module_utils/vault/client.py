@@ -105,10 +105,10 @@ class Connection:
         Options that are missing or None have their defaults. Raises VaultConfigError.
         """
         names = ("ca_cert", "validate_certs", "namespace", "timeout", "connect_timeout", "retries", "proxies")
-        given = {name: options[name] for name in names if options.get(name) is not None}
+        overrides = {name: options[name] for name in names if options.get(name) is not None}
         public, private = options.get("cert_auth_public_key"), options.get("cert_auth_private_key")
         pair = (public, private) if public and private else None
-        return cls(url=url or options.get("url") or "", client_cert=pair, **given)
+        return cls(url=url or options.get("url") or "", client_cert=pair, **overrides)
 
     @property
     def verify(self) -> Union[bool, str]:
@@ -118,7 +118,7 @@ class Connection:
         return self.ca_cert or os.environ.get("REQUESTS_CA_BUNDLE") or True
 
 
-def _shown_proxy(connection: Connection, proxies: Mapping[str, str]) -> str:
+def _describe_proxy(connection: Connection, proxies: Mapping[str, str]) -> str:
     """Return the proxy and the source of its setting for messages, without user and password. Empty without a proxy."""
     proxy = requests.utils.select_proxy(connection.url, proxies)
     if not proxy:
@@ -157,7 +157,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
             namespace=connection.namespace,
             verify=connection.verify,
         )
-        self.proxy = _shown_proxy(connection, session.proxies)
+        self.proxy = _describe_proxy(connection, session.proxies)
         self.where = connection.url + self.proxy
         self._retries = connection.retries
         self._sleep = sleep
@@ -171,7 +171,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
         attempt = 0
         while True:
             attempt += 1
-            left = self._retries - attempt + 1
+            budget = self._retries - attempt + 1
             try:
                 response: requests.Response = RawAdapter.request(self, method, url, raise_exception=False, **kwargs)
                 if response.status_code >= 300:
@@ -180,7 +180,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
                 timeout = kwargs.get("timeout", self._kwargs["timeout"])
                 error, never_sent = from_exception(caught, method, self.where, url, timeout, bool(self.proxy))
                 repeatable = isinstance(error, VaultUnreachableError) and is_transient(caught)
-                if left <= 0 or not repeatable or not (never_sent or method in SAFE_METHODS):
+                if budget <= 0 or not repeatable or not (never_sent or method in SAFE_METHODS):
                     raise error from caught
             else:
                 if response.status_code < 300 or not raise_exception:
@@ -188,7 +188,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
                 error = from_response(response, method, self.where, url)
                 # 412: the node lags behind. 429 and 502-504: the node is overloaded, or a leader election is in
                 # progress.
-                if method not in SAFE_METHODS or response.status_code not in (412, 429, 502, 503, 504) or left <= 0:
+                if method not in SAFE_METHODS or response.status_code not in (412, 429, 502, 503, 504) or budget <= 0:
                     raise error
                 if isinstance(error, VaultSealedError):
                     raise error
@@ -361,9 +361,9 @@ class VaultClient:
         headers = {"Accept-Encoding": "identity"}
         response = self._transport.send("GET", f"/v1/{path}", headers=headers, stream=True, timeout=timeout)
         try:
-            where = f"GET {path} at {self._transport.where}"
+            context = f"GET {path} at {self._transport.where}"
             encoding = str(response.headers.get("Content-Encoding") or "identity")
-            yield decoded(self._chunks(response, path, timeout), encoding, where)
+            yield decoded(self._chunks(response, path, timeout), encoding, context)
         finally:
             response.close()
 

@@ -98,15 +98,15 @@ def missing_for(state: ClusterState, goal: str) -> list[str]:
     missing = [f"{node.url} is {node.state}" for node in state.nodes if node.sealed or not node.initialized]
     if goal == "unsealed" or missing:
         return missing
-    missing = _stale_keys(state) or [
+    missing = _report_stale_keys(state) or [
         f"{node.url} is {node.state}, leader {node.leader_address}" for node in state.nodes if not node.serving
     ]
     if not missing and state.leader_address is None:
         missing = ["the nodes report different leaders"]
     # If the list does not have all nodes of the cluster, the leader may be another node.
-    named = {node.url.rstrip("/") for node in state.nodes}
-    led_by_one = (state.leader_address or "").rstrip("/") in named
-    if not missing and led_by_one and not any(node.http_status == 200 for node in state.nodes):
+    listed_urls = {node.url.rstrip("/") for node in state.nodes}
+    leader_is_listed = (state.leader_address or "").rstrip("/") in listed_urls
+    if not missing and leader_is_listed and not any(node.http_status == 200 for node in state.nodes):
         missing = ["no node is active"]
     if goal == "serving" or missing:
         return missing
@@ -116,36 +116,38 @@ def missing_for(state: ClusterState, goal: str) -> list[str]:
         ]
     healthy, tolerance = state.autopilot["healthy"], state.autopilot["failure_tolerance"] or 0
     voters = len(state.autopilot["voters"])
-    permanent = [one["id"] for one in state.autopilot["servers"] if one["node_type"] in PERMANENT_NON_VOTERS]
-    wanted = len(state.nodes) - len(permanent)
-    if not healthy or voters < wanted or (wanted > 2 and tolerance < 1):
-        beside = f" (and the permanent non-voters {', '.join(permanent)})" if permanent else ""
-        return [f"autopilot: healthy {healthy}, {voters} of {wanted} voters{beside}, failure tolerance {tolerance}"]
+    non_voters = [server["id"] for server in state.autopilot["servers"] if server["node_type"] in PERMANENT_NON_VOTERS]
+    expected_voters = len(state.nodes) - len(non_voters)
+    if not healthy or voters < expected_voters or (expected_voters > 2 and tolerance < 1):
+        note = f" (and the permanent non-voters {', '.join(non_voters)})" if non_voters else ""
+        return [
+            f"autopilot: healthy {healthy}, {voters} of {expected_voters} voters{note}, failure tolerance {tolerance}"
+        ]
     return []
 
 
-def _stale_keys(state: ClusterState) -> list[str]:
+def _report_stale_keys(state: ClusterState) -> list[str]:
     """Return a message for each unsealed node that missed the restored keys.
 
     Vault announces the new keys with an entry in the Raft log (physical/raft/raft.go, RestoreSnapshot). If a follower
     gets the restored data as a later snapshot, it never processes that entry. It cannot decrypt its data, and does not
     know the cluster ID. It can forward requests to the leader, but never become the leader.
     """
-    wanted = next((node.cluster_id for node in state.nodes if node.http_status == 200), None)
+    cluster_id = next((node.cluster_id for node in state.nodes if node.http_status == 200), None)
     return [
         f"{node.url} missed the restored keys and cannot decrypt its data: restart Vault on all nodes simultaneously "
         "(if that does not help, stop Vault on this node, move its data aside, and start Vault: the node joins again)"
         for node in state.nodes
-        if wanted and node.reachable and node.initialized and not node.sealed and node.cluster_id != wanted
+        if cluster_id and node.reachable and node.initialized and not node.sealed and node.cluster_id != cluster_id
     ]
 
 
-def _left_behind(state: ClusterState) -> bool:
+def _has_stale_node(state: ClusterState) -> bool:
     """Return whether a node missed the restored keys. Waiting does not resolve this."""
-    return bool(_stale_keys(state)) or {200, CANNOT_DECRYPT} <= {node.http_status for node in state.nodes}
+    return bool(_report_stale_keys(state)) or {200, CANNOT_DECRYPT} <= {node.http_status for node in state.nodes}
 
 
-def _cut_off(state: ClusterState) -> bool:
+def _has_isolated_node(state: ClusterState) -> bool:
     """Return whether a node cannot reach the existing leader. After a restore, waiting may not help."""
     statuses = {node.http_status for node in state.nodes}
     return {200, 474} <= statuses
@@ -172,13 +174,13 @@ def wait_for(
         VaultUnreachableError: the timeout has expired. The message includes the reasons from the last query.
         VaultConfigError: an address or the CA certificate is invalid.
     """
-    began = monotonic()
+    start_time = monotonic()
     while True:
         state = read_cluster(clients, goal)
         if not state.waiting_for:
             return state
-        passed, stale = monotonic() - began, _left_behind(state)
-        if passed >= timeout or (passed >= KEYS_SETTLE and stale):
+        elapsed, stale = monotonic() - start_time, _has_stale_node(state)
+        if elapsed >= timeout or (elapsed >= KEYS_SETTLE and stale):
             advice = (
                 "Read the logs of these nodes, fix the cause, and run this again. If a log has 'tls: unrecognized "
                 "name', first restart Vault on all nodes simultaneously: that node has lost its Raft connection."
@@ -188,8 +190,8 @@ def wait_for(
                     "The nodes already serve requests. Run 'vault operator raft autopilot state' until it reports a "
                     "healthy cluster."
                 )
-            raise (VaultMissedRestoreError if stale or _cut_off(state) else VaultUnreachableError)(
-                f"The cluster is not {goal} after {passed:.0f} s: {'; '.join(state.waiting_for).rstrip('.')}. {advice}"
+            raise (VaultMissedRestoreError if stale or _has_isolated_node(state) else VaultUnreachableError)(
+                f"The cluster is not {goal} after {elapsed:.0f} s: {'; '.join(state.waiting_for).rstrip('.')}. {advice}"
             )
         sleep(interval)
 

@@ -14,13 +14,13 @@ CHUNK = 256 * 1024
 """Maximum number of bytes to read from the socket at a time."""
 
 
-def decoded(chunks: Iterable[bytes], encoding: str, where: str) -> Iterator[bytes]:
+def decoded(chunks: Iterable[bytes], encoding: str, context: str) -> Iterator[bytes]:
     """Yield the decoded body, in chunks of at most CHUNK bytes.
 
     Args:
         chunks: the body as it arrives.
         encoding: Content-Encoding of the response. Vault itself sends none (tested with 1.21.0 and OpenBao 2.6.2).
-        where: request and address, for messages.
+        context: request and address, for messages.
 
     Raises:
         VaultConfigError: the encoding is unknown.
@@ -30,7 +30,7 @@ def decoded(chunks: Iterable[bytes], encoding: str, where: str) -> Iterator[byte
     if encoding == "identity":
         yield from chunks
         return
-    prefix = f"{where}: the response has the Content-Encoding {encoding}"
+    prefix = f"{context}: the response has the Content-Encoding {encoding}"
     advice = "Vault does not encode responses. Configure the proxy or load balancer to leave them unchanged."
     if encoding not in ("gzip", "x-gzip", "deflate"):
         raise VaultConfigError(f"{prefix}, which cannot be decoded here. {advice}")

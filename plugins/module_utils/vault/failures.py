@@ -27,21 +27,21 @@ except ImportError:
 Timeout = Union[float, tuple[float, float]]
 
 
-def _causes(error: BaseException) -> list[BaseException]:
+def _collect_causes(error: BaseException) -> list[BaseException]:
     """Return the exception and its nested exceptions. requests and urllib3 nest the cause several levels deep."""
-    found: list[BaseException] = []
+    causes: list[BaseException] = []
     queue: list[Any] = [error]
     while queue:
         item = queue.pop(0)
-        if isinstance(item, BaseException) and item not in found:
-            found.append(item)
+        if isinstance(item, BaseException) and item not in causes:
+            causes.append(item)
             queue += [getattr(item, "reason", None), item.__cause__, item.__context__, *item.args]
-    return found
+    return causes
 
 
 def is_transient(error: BaseException) -> bool:
     """Return whether an immediate retry may help. Retrying after a timeout would take too long."""
-    return not any(_is_timeout(cause) for cause in _causes(error))
+    return not any(_is_timeout(cause) for cause in _collect_causes(error))
 
 
 def _is_timeout(cause: BaseException) -> bool:
@@ -62,69 +62,69 @@ def from_exception(
         proxied: whether the request uses a proxy. If so, DNS and connection errors refer to the proxy.
     """
     connect, read = timeout if isinstance(timeout, tuple) else (timeout, timeout)
-    causes = _causes(error)
+    causes = _collect_causes(error)
     texts = " ".join(str(cause) for cause in causes)
-    where = f"{method} {path.replace('/v1/', '', 1)} at {base}"
+    label = f"{method} {path.replace('/v1/', '', 1)} at {base}"
 
     if "CERTIFICATE_VERIFY_FAILED" in texts or "certificate verify failed" in texts:
-        return VaultConfigError(f"{where}: {_certificate_problem(texts)}"), True
+        return VaultConfigError(f"{label}: {_describe_certificate_problem(texts)}"), True
     if any(mark in texts for mark in ("invalid path:", "NO_CERTIFICATE_OR_CRL")):
-        return VaultConfigError(f"{where}: the CA bundle has no certificate in PEM format. Check ca_cert."), True
+        return VaultConfigError(f"{label}: the CA bundle has no certificate in PEM format. Check ca_cert."), True
     if isinstance(error, exceptions.SSLError) or any(isinstance(c, urllib3_exceptions.SSLError) for c in causes):
         if any(mark in texts for mark in ("WRONG_VERSION_NUMBER", "record layer failure", "UNKNOWN_PROTOCOL")):
             return VaultConfigError(
-                f"{where}: the server{' or the proxy' if proxied else ''} does not use TLS on this port. Correct the "
+                f"{label}: the server{' or the proxy' if proxied else ''} does not use TLS on this port. Correct the "
                 "port, or use http:// if you do not want TLS."
             ), True
         # The connection may have failed after the request was sent. This looks the same as a failed handshake.
-        return VaultUnreachableError(f"{where}: the TLS connection failed ({_innermost(causes)})."), False
+        return VaultUnreachableError(f"{label}: the TLS connection failed ({_get_root_cause(causes)})."), False
     if isinstance(error, (exceptions.InvalidURL, exceptions.MissingSchema, exceptions.InvalidSchema)):
         if proxied:
             socks = "SOCKS" in texts and ": PySocks, which SOCKS proxies need, is not installed"
             return VaultConfigError(
-                f"{where}: the proxy cannot be used{socks or ''}. Set its address to http://HOST:PORT, or set proxies "
+                f"{label}: the proxy cannot be used{socks or ''}. Set its address to http://HOST:PORT, or set proxies "
                 "to {} to connect without a proxy."
             ), True
-        return VaultConfigError(f"{where}: the address is not valid. Set url to https://HOST:PORT."), True
-    if proxied and (problem := _proxy_problem(causes, connect)):
+        return VaultConfigError(f"{label}: the address is not valid. Set url to https://HOST:PORT."), True
+    if proxied and (problem := _describe_proxy_problem(causes, connect)):
         return VaultUnreachableError(
-            f"{where}: {problem}. Nothing was sent to Vault. Correct the address of the proxy, or connect without it: "
+            f"{label}: {problem}. Nothing was sent to Vault. Correct the address of the proxy, or connect without it: "
             "add Vault's host to NO_PROXY, or set proxies to {}."
         ), True
     if any(isinstance(cause, socket.gaierror) for cause in causes) or "NameResolution" in texts:
         return VaultUnreachableError(
-            f"{where}: the host name cannot be resolved. Check DNS, or use an IP address."
+            f"{label}: the host name cannot be resolved. Check DNS, or use an IP address."
         ), True
     if any(isinstance(cause, ConnectionRefusedError) for cause in causes):
         return VaultUnreachableError(
-            f"{where}: connection refused. Vault is not running there, or listens on another port."
+            f"{label}: connection refused. Vault is not running there, or listens on another port."
         ), True
     if any(isinstance(cause, urllib3_exceptions.NewConnectionError) for cause in causes):
         return VaultUnreachableError(
-            f"{where}: no connection ({_innermost(causes)}). Check that the host is running and reachable."
+            f"{label}: no connection ({_get_root_cause(causes)}). Check that the host is running and reachable."
         ), True
     if any(isinstance(cause, (exceptions.ConnectTimeout, urllib3_exceptions.ConnectTimeoutError)) for cause in causes):
         return VaultUnreachableError(
-            f"{where}: no connection within {connect:g} s. Check that the host is running and that no firewall drops "
+            f"{label}: no connection within {connect:g} s. Check that the host is running and that no firewall drops "
             "the packets."
         ), True
     # The connection timeout applies to the TLS handshake, although requests reports a read timeout.
     if "handshake operation timed out" in texts:
         return VaultUnreachableError(
-            f"{where}: connected, but no TLS handshake within {connect:g} s. The server is hung, or does not use TLS "
+            f"{label}: connected, but no TLS handshake within {connect:g} s. The server is hung, or does not use TLS "
             "on this port."
         ), True
     if any(_is_timeout(cause) for cause in causes):
         return VaultUnreachableError(
-            f"{where}: connected, but no response within {read:g} s. The server is hung or is overloaded. If it is "
+            f"{label}: connected, but no response within {read:g} s. The server is hung or is overloaded. If it is "
             "only slow, increase timeout."
         ), False
     return VaultUnreachableError(
-        f"{where}: the connection was lost ({_innermost(causes)}). Read the server's log for this time."
+        f"{label}: the connection was lost ({_get_root_cause(causes)}). Read the server's log for this time."
     ), False
 
 
-def _proxy_problem(causes: list[BaseException], connect: float) -> str:
+def _describe_proxy_problem(causes: list[BaseException], connect: float) -> str:
     """Return the reason why the proxy connection failed, or an empty string if it did not fail."""
     if any(isinstance(cause, socket.gaierror) for cause in causes):
         return "the host name of the proxy cannot be resolved"
@@ -132,14 +132,14 @@ def _proxy_problem(causes: list[BaseException], connect: float) -> str:
         return "the proxy refused the connection"
     # In urllib3, a failed connection is a subclass of a connection timeout.
     if any(isinstance(cause, urllib3_exceptions.NewConnectionError) for cause in causes):
-        return f"no connection to the proxy ({_innermost(causes)})"
+        return f"no connection to the proxy ({_get_root_cause(causes)})"
     if any(isinstance(cause, (exceptions.ConnectTimeout, urllib3_exceptions.ConnectTimeoutError)) for cause in causes):
         return f"no connection to the proxy within {connect:g} s"
     tunnel = next((str(cause) for cause in causes if str(cause).startswith("Tunnel connection failed")), "")
     return f"the proxy does not connect to Vault ({tunnel})" if tunnel else ""
 
 
-def _certificate_problem(texts: str) -> str:
+def _describe_certificate_problem(texts: str) -> str:
     if "has expired" in texts:
         return "the server's certificate has expired. Renew it."
     if "not yet valid" in texts:
@@ -152,7 +152,7 @@ def _certificate_problem(texts: str) -> str:
     )
 
 
-def _innermost(causes: list[BaseException]) -> str:
+def _get_root_cause(causes: list[BaseException]) -> str:
     with_text = [cause for cause in causes if str(cause)]
     return str(with_text[-1]) if with_text else type(causes[-1]).__name__
 
@@ -160,19 +160,19 @@ def _innermost(causes: list[BaseException]) -> str:
 def from_response(response: Response, method: str, base: str, path: str) -> VaultError:
     """Return the error for a response with an error status. The message quotes only Vault's own messages."""
     status = response.status_code
-    where = f"{method} {path.replace('/v1/', '', 1)} at {base}"
+    label = f"{method} {path.replace('/v1/', '', 1)} at {base}"
     try:
         body = response.json()
         errors = [str(item).strip() for item in body.get("errors") or []] if isinstance(body, dict) else []
     except ValueError:
         errors = []
         if status == 400 and "HTTP request to an HTTPS server" in response.text[:200]:
-            return VaultConfigError(f"{where}: the server uses TLS on this port. Use https:// in url.")
+            return VaultConfigError(f"{label}: the server uses TLS on this port. Use https:// in url.")
     message = "; ".join(" ".join(item.split()) for item in errors) or "no message"
 
     if status in (301, 302, 303, 307, 308):
         return VaultApiError(
-            f"{where}: redirected (HTTP {status}) to {response.headers.get('Location', 'nowhere')}. The client does "
+            f"{label}: redirected (HTTP {status}) to {response.headers.get('Location', 'nowhere')}. The client does "
             "not follow redirects, because it would send the token to another server. If that node belongs to your "
             "cluster, use its address.",
             status,
@@ -180,27 +180,27 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
         )
     if status == 407:
         return VaultUnreachableError(
-            f"{where}: the proxy requires a login (HTTP 407). Add user and password to the address of the proxy, or "
+            f"{label}: the proxy requires a login (HTTP 407). Add user and password to the address of the proxy, or "
             "set proxies to {} to connect without it."
         )
     if status == 503 and "sealed" in message:
-        return VaultSealedError(f"{where}: Vault is sealed. Unseal the node, or restore access to its KMS key.")
+        return VaultSealedError(f"{label}: Vault is sealed. Unseal the node, or restore access to its KMS key.")
     if status == 403:
         if "invalid token" in message or "bad token" in message:
             return VaultAuthError(
-                f"{where}: the token is not valid (HTTP 403: {message}). It is mistyped, expired, revoked, or from "
+                f"{label}: the token is not valid (HTTP 403: {message}). It is mistyped, expired, revoked, or from "
                 "another cluster. Log in again."
             )
         return VaultPermissionError(
-            f"{where}: permission denied (HTTP 403: {message}). "
+            f"{label}: permission denied (HTTP 403: {message}). "
             "The token's policies do not allow this, or it has expired."
         )
     if status == 400 and "not initialized" in message:
-        return VaultApiError(f"{where}: Vault is not initialized yet (HTTP 400: {message}).", status, errors)
+        return VaultApiError(f"{label}: Vault is not initialized yet (HTTP 400: {message}).", status, errors)
     if "active cluster node not found" in message or "node not active" in message:
         return VaultUnreachableError(
-            f"{where}: the node has no leader (HTTP {status}: {message}). "
+            f"{label}: the node has no leader (HTTP {status}: {message}). "
             "An election is in progress, or the cluster has "
             "lost its quorum."
         )
-    return VaultApiError(f"{where}: HTTP {status}: {message}.", status, errors)
+    return VaultApiError(f"{label}: HTTP {status}: {message}.", status, errors)

@@ -128,4 +128,4 @@ def _decode(encoded: str, otp: str) -> str:
     raw = base64.b64decode(encoded + "=" * (-len(encoded) % 4))
     if len(raw) != len(otp):
         raise VaultConfigError("Vault's encoded root token is not the same length as its one-time password.")
-    return bytes(one ^ two for one, two in zip(raw, otp.encode())).decode()
+    return bytes(token_byte ^ otp_byte for token_byte, otp_byte in zip(raw, otp.encode())).decode()

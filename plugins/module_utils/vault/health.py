@@ -118,34 +118,34 @@ def read_health(client: VaultClient) -> NodeHealth:
     except VaultUnreachableError as error:
         return NodeHealth(url=url, reachable=False, problem=str(error))
 
-    def known(name: str) -> Any:
+    def get_field(name: str) -> Any:
         # A listener that redacts a value returns an empty one, or omits it.
-        found = (value for value in (health.get(name), seal.get(name)) if value not in (None, ""))
-        return next(found, None)
+        values = (value for value in (health.get(name), seal.get(name)) if value not in (None, ""))
+        return next(values, None)
 
     return NodeHealth(
         url=url,
         reachable=True,
         http_status=status,
         state=HEALTH_CODES[status],
-        initialized=known("initialized"),
-        sealed=known("sealed"),
+        initialized=get_field("initialized"),
+        sealed=get_field("sealed"),
         standby=health.get("standby"),
-        removed_from_cluster=status == REMOVED or known("removed_from_cluster"),
-        version=known("version"),
-        product=product_of(known("version"), health),
-        cluster_name=known("cluster_name"),
-        cluster_id=known("cluster_id"),
+        removed_from_cluster=status == REMOVED or get_field("removed_from_cluster"),
+        version=get_field("version"),
+        product=product_of(get_field("version"), health),
+        cluster_name=get_field("cluster_name"),
+        cluster_id=get_field("cluster_id"),
         leader_address=address,
         is_leader=leader.get("is_self"),
         raft_committed_index=leader.get("raft_committed_index"),
         raft_applied_index=leader.get("raft_applied_index"),
-        seal=_seal(seal),
+        seal=_parse_seal_status(seal),
         autopilot=read_autopilot(client) if client.token and status in SERVING else None,
     )
 
 
-def _seal(response: dict[str, Any]) -> Optional[dict[str, Any]]:
+def _parse_seal_status(response: dict[str, Any]) -> Optional[dict[str, Any]]:
     if not response:
         return None
     return {

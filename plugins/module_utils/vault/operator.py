@@ -57,14 +57,14 @@ def initialize(
         body["root_token_pgp_key"] = root_token_pgp_key
     response = client.request("PUT", "sys/init", json=body)
     keys = response.get("recovery_keys_base64") or response.get("keys_base64") or []
-    auto = bool(response.get("recovery_keys_base64"))
+    auto_unseal = bool(response.get("recovery_keys_base64"))
     return {
-        "unseal_keys_b64": [] if auto else keys,
-        "unseal_shares": 1 if auto else shares,
-        "unseal_threshold": 1 if auto else threshold,
-        "recovery_keys_b64": keys if auto else [],
-        "recovery_keys_shares": shares if auto else 0,
-        "recovery_keys_threshold": threshold if auto else 0,
+        "unseal_keys_b64": [] if auto_unseal else keys,
+        "unseal_shares": 1 if auto_unseal else shares,
+        "unseal_threshold": 1 if auto_unseal else threshold,
+        "recovery_keys_b64": keys if auto_unseal else [],
+        "recovery_keys_shares": shares if auto_unseal else 0,
+        "recovery_keys_threshold": threshold if auto_unseal else 0,
         "root_token": response.get("root_token"),
     }
 
@@ -185,14 +185,14 @@ def step_down(
     """
     # If a listener redacts addresses, only a redirect reveals the leader's address. The redirect may briefly point to
     # the old leader.
-    before = client.connection.url
+    old_leader = client.connection.url
     client.request("PUT", "sys/step-down")
     deadline = monotonic() + timeout
     while True:
         response = client.request("GET", "sys/leader")
         if not response.get("is_self"):
             address = str(response.get("leader_address") or "") or client.redirected_leader()
-            if address and address.rstrip("/") != before.rstrip("/"):
+            if address and address.rstrip("/") != old_leader.rstrip("/"):
                 return address
         if monotonic() >= deadline:
             raise VaultUnreachableError(

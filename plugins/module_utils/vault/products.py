@@ -67,17 +67,17 @@ def answers_reads_on_standby(product: Optional[str], version: Optional[str]) -> 
 
 def reports_seal_type(version: Optional[str]) -> bool:
     """Return whether a server of this version reports the type of its seal. True for an unknown version."""
-    found = numbers(version)
+    version_numbers = numbers(version)
     product = product_of(version, {})
-    return not found or product is None or found >= SEAL_TYPE_SINCE[product]
+    return not version_numbers or product is None or version_numbers >= SEAL_TYPE_SINCE[product]
 
 
-def seal_type(answer: Mapping[str, Any]) -> Optional[str]:
+def seal_type(response: Mapping[str, Any]) -> Optional[str]:
     """Return the type of the seal from ``sys/seal-status``; None for an auto-unseal whose type is not reported."""
-    kind = answer.get("type")
-    return None if kind == "shamir" and answer.get("recovery_seal") else kind
+    kind = response.get("type")
+    return None if kind == "shamir" and response.get("recovery_seal") else kind
 
 
 def _is_since(versions: Mapping[str, tuple[int, ...]], product: Optional[str], version: Optional[str]) -> bool:
-    since = versions.get(product or "")
-    return since is not None and numbers(version) >= since
+    first_version = versions.get(product or "")
+    return first_version is not None and numbers(version) >= first_version

@@ -58,13 +58,13 @@ def prove(client: VaultClient, path: str, values: bool = False, revoke_lease: bo
     """
     path = path.strip("/")
     try:
-        mount = _mount(client, path)
+        mount = _find_mount(client, path)
         kv2 = mount is not None and (mount.get("options") or {}).get("version") == "2"
         read_path = path
         if kv2 and mount is not None:
             prefix = str(mount["path"])
-            inner = path[len(prefix) :]
-            read_path = path if inner.startswith("data/") else f"{prefix}data/{inner}"
+            relative_path = path[len(prefix) :]
+            read_path = path if relative_path.startswith("data/") else f"{prefix}data/{relative_path}"
         response = client.request("GET", read_path)
     except VaultPermissionError as error:
         return SecretProof(path, False, problem=str(error))
@@ -98,7 +98,7 @@ def prove(client: VaultClient, path: str, values: bool = False, revoke_lease: bo
     )
 
 
-def _mount(client: VaultClient, path: str) -> Optional[dict[str, Any]]:
+def _find_mount(client: VaultClient, path: str) -> Optional[dict[str, Any]]:
     """Return the mount of a path, as ``vault kv`` does. None if it is not reported."""
     try:
         return client.request("GET", f"sys/internal/ui/mounts/{path}").get("data")

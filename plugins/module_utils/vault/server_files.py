@@ -26,17 +26,17 @@ from .errors import VaultConfigError
 
 STAGE = "@STAGE@"
 """Placeholder for the temporary folder, which contains the certificate files and the `data` folder."""
-LONGEST = 1024 * 1024
+MAX_FILE_BYTES = 1024 * 1024
 """Maximum number of bytes to read from an existing file."""
 HIDDEN = "(hidden)\n"
 
 # The disk check also fails for other disks of the host, such as read-only images, which are always full. The telemetry
 # check reports any telemetry as an incomplete Stackdriver configuration.
-_SKIPPED = ("Check Disk Usage", "Check Telemetry")
+_SKIPPED_CHECKS = ("Check Disk Usage", "Check Telemetry")
 _COLOR = re.compile(r"\x1b\[[0-9;]*m")
 # Vault only warns about an unknown option and ignores it. Treat this as an error, because it may be a typo.
-_UNKNOWN = "Unknown or unsupported"
-_PROBLEM = re.compile(rf"failure \] .+: |{_UNKNOWN}")
+_UNKNOWN_OPTION = "Unknown or unsupported"
+_PROBLEM = re.compile(rf"failure \] .+: |{_UNKNOWN_OPTION}")
 
 Run = Callable[[Sequence[str]], tuple[int, str, str]]
 """Function that runs a program and returns its exit code, standard output and standard error."""
@@ -62,7 +62,7 @@ class Folder(NamedTuple):
 
 
 class Certificate(NamedTuple):
-    """A file that root and Vault's group own. Attributes: name, in the temporary folder; path; content; mode."""
+    """A file owned by root and Vault's group. Attributes: name, in the temporary folder; path; content; mode."""
 
     name: str
     path: str
@@ -133,20 +133,23 @@ class ServerFiles:
         Raises VaultConfigError and FileError.
         """
         files = list(self._files())
-        before = {file.path: read(file.path, LONGEST) for file in files}
-        todo = [file for file in files if before[file.path] != file.content]
+        before = {file.path: read(file.path, MAX_FILE_BYTES) for file in files}
+        pending_files = [file for file in files if before[file.path] != file.content]
         if self._wanted.user.uid >= 0 and os.path.exists(self._wanted.program):
             with self._stage() as stage:
                 self._check_config(stage)
-                if any(file.path == self._wanted.unit.path for file in todo):
+                if any(file.path == self._wanted.unit.path for file in pending_files):
                     self._check_unit(stage)
         changed = [folder.path for folder in self._wanted.folders if self._differs(folder)]
         if not self._check:
             for folder in self._wanted.folders:
                 self._make(folder)
-            for file in todo:
+            for file in pending_files:
                 put(file.path, file.content)
-        return Outcome(changed + [file.path for file in todo], [_diff(file, before[file.path]) for file in todo])
+        return Outcome(
+            changed + [file.path for file in pending_files],
+            [_build_diff(file, before[file.path]) for file in pending_files],
+        )
 
     def newer_than(self, started_file: str) -> bool:
         """Return whether the program, or a file that it reads only at startup, is newer than `started_file`.
@@ -155,24 +158,26 @@ class ServerFiles:
         """
         wanted = self._wanted
         paths = (wanted.program, wanted.environment.path, wanted.config.path, wanted.unit.path)
-        changed = max((found.st_ctime for found in map(_lstat, paths) if found), default=0.0)
+        changed = max((status.st_ctime for status in map(_lstat, paths) if status), default=0.0)
         started = _lstat(started_file)
         return changed > (started.st_mtime if started and started.st_uid == self._root[0] else 0.0)
 
     def _files(self) -> Iterator[_File]:
         wanted, (uid, gid) = self._wanted, self._root
-        for one in wanted.certificates:
-            yield _File(one.path, Content(one.content.encode(), one.mode, uid, wanted.user.gid), True)
+        for certificate in wanted.certificates:
+            yield _File(
+                certificate.path, Content(certificate.content.encode(), certificate.mode, uid, wanted.user.gid), True
+            )
         yield _File(wanted.environment.path, Content(wanted.environment.content.encode(), 0o600, uid, gid), True)
         yield _File(wanted.config.path, Content(wanted.config.content.encode(), 0o640, uid, wanted.user.gid), False)
         yield _File(wanted.unit.path, Content(wanted.unit.content.encode(), 0o644, uid, gid), False)
 
     def _differs(self, folder: Folder) -> bool:
-        found = _lstat(folder.path)
-        if found is None or not stat.S_ISDIR(found.st_mode):
+        status = _lstat(folder.path)
+        if status is None or not stat.S_ISDIR(status.st_mode):
             return True
-        owner = (found.st_uid, found.st_gid)
-        return owner != self._owner(folder) or stat.S_IMODE(found.st_mode) != folder.mode
+        owner = (status.st_uid, status.st_gid)
+        return owner != self._owner(folder) or stat.S_IMODE(status.st_mode) != folder.mode
 
     def _owner(self, folder: Folder) -> tuple[int, int]:
         return (self._wanted.user.uid if folder.own else self._root[0]), self._wanted.user.gid
@@ -202,7 +207,7 @@ class ServerFiles:
             os.chmod(stage, 0o750)  # noqa: S103 - Vault's group reads it
             os.mkdir(f"{stage}/data", 0o700)
             os.chown(f"{stage}/data", user.uid, user.gid)
-            texts = {one.name: (one.content, user.gid, 0o640) for one in wanted.certificates}
+            texts = {certificate.name: (certificate.content, user.gid, 0o640) for certificate in wanted.certificates}
             texts["vault.hcl"] = (wanted.trial.replace(STAGE, stage), user.gid, 0o640)
             texts["vault.env"] = (wanted.environment.content, self._root[1], 0o600)
             for name, (text, gid, mode) in texts.items():
@@ -215,10 +220,10 @@ class ServerFiles:
         # This runs as Vault's user. The seal's credentials are not on the command line.
         transient = ["systemd-run", "--quiet", "--collect", "--wait", "--pipe", f"--uid={self._wanted.user.name}"]
         environment = [f"--property=EnvironmentFile={stage}/vault.env", "--"]
-        diagnose = [self._wanted.program, "operator", "diagnose", *(f"-skip={name}" for name in _SKIPPED)]
+        diagnose = [self._wanted.program, "operator", "diagnose", *(f"-skip={name}" for name in _SKIPPED_CHECKS)]
         code, out, err = self._run([*transient, *environment, *diagnose, f"-config={stage}/vault.hcl"])
         # Exit code 2: there are only warnings.
-        if code not in (0, 2) or _UNKNOWN in out:
+        if code not in (0, 2) or _UNKNOWN_OPTION in out:
             output = "; ".join(problems(out)) or (out + err).strip()
             raise VaultConfigError(
                 f"Vault refuses the new configuration {self._wanted.config.path}: {output.replace(stage, 'STAGE')}. "
@@ -272,11 +277,11 @@ def _lstat(path: str) -> Optional[os.stat_result]:
         raise VaultConfigError(f"Cannot read {path}: {explain(error)}. Run the task as root (become).") from error
 
 
-def _diff(file: _File, before: Optional[Content]) -> dict[str, str]:
-    def shown(content: Optional[Content]) -> str:
+def _build_diff(file: _File, before: Optional[Content]) -> dict[str, str]:
+    def render(content: Optional[Content]) -> str:
         if content is None:
             return ""
         return HIDDEN if file.secret else content.data.decode(errors="replace")
 
-    after = f"{HIDDEN}new\n" if file.secret else shown(file.content)
-    return {"before_header": file.path, "after_header": file.path, "before": shown(before), "after": after}
+    after = f"{HIDDEN}new\n" if file.secret else render(file.content)
+    return {"before_header": file.path, "after_header": file.path, "before": render(before), "after": after}

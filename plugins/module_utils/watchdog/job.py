@@ -26,7 +26,7 @@ from ..host.options import read
 from ..host.run_lock import locked
 from ..notify import delivery, spool, transport
 
-LONGEST_STEP = 60.0
+MAX_STEP_SECONDS = 60.0
 """Maximum seconds that one run adds to the duration of a failure, so that time when the host was off does not count."""
 REPORTED = 1e9
 """Sentinel duration for a reported failure. It is kept until the target is healthy, even if the problem changes."""
@@ -93,39 +93,39 @@ class Settings(NamedTuple):
     @classmethod
     def from_config(cls, config: Mapping[str, Any], version: str = "") -> Settings:
         """Validate a configuration. Raises ConfigError."""
-        given = read(config, "file", _OPTIONS)
-        if not given["state_directory"].startswith("/"):
+        values = read(config, "file", _OPTIONS)
+        if not values["state_directory"].startswith("/"):
             raise ConfigError("The configuration's state_directory must be an absolute path.")
         targets = [
-            _target(kind, one, f"{kind}[{number}]")
+            _parse_target(kind, entry, f"{kind}[{number}]")
             for kind in ("prometheus", "alertmanager")
-            for number, one in enumerate(given[kind])
+            for number, entry in enumerate(values[kind])
         ]
-        if not given["alertmanager"]:
+        if not values["alertmanager"]:
             raise ConfigError("The configuration's alertmanager is empty. Add at least one server to check.")
         keys = [target.key for target in targets]
         duplicate = next((key for key in keys if keys.count(key) > 1), None)
         if duplicate:
             raise ConfigError(f"The configuration lists {duplicate!r:.100} twice.")
-        if not re.fullmatch(r"[A-Za-z_][A-Za-z0-9_]*", given["alert"]):
+        if not re.fullmatch(r"[A-Za-z_][A-Za-z0-9_]*", values["alert"]):
             raise ConfigError("The configuration's alert must be an alert name consisting of letters, digits and '_'.")
-        webhooks = delivery.Options.from_config(given["delivery"], version)
+        webhooks = delivery.Options.from_config(values["delivery"], version)
         if not webhooks.destinations:
             raise ConfigError("The configuration's delivery.destinations is empty. Add at least one webhook to notify.")
         return cls(
-            given["state_directory"],
+            values["state_directory"],
             tuple(targets),
-            given["alert"],
-            given["grace_period"],
-            given["heartbeat_age"],
-            given["timeout"],
-            given["reminder_hours"] * 3600.0,
+            values["alert"],
+            values["grace_period"],
+            values["heartbeat_age"],
+            values["timeout"],
+            values["reminder_hours"] * 3600.0,
             webhooks,
         )
 
 
-def _target(kind: str, given: Any, where: str) -> Target:
-    server = read(given, where, _SERVER)
+def _parse_target(kind: str, entry: Any, where: str) -> Target:
+    server = read(entry, where, _SERVER)
     transport.parse_url(server["url"], f"{where}.url")
     return Target(kind, server["name"], server["url"].rstrip("/"), server["ca_cert"])
 
@@ -157,23 +157,23 @@ def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) ->
     """Check that each Prometheus has recently sent the alert (by its label), and that the alert is not silenced."""
     try:
         alerts = [
-            (one["status"]["state"], _seconds(one["updatedAt"]), one.get("labels", {}).get("prometheus"))
-            for one in json.loads(body)
+            (alert["status"]["state"], _seconds(alert["updatedAt"]), alert.get("labels", {}).get("prometheus"))
+            for alert in json.loads(body)
         ]
     except (ValueError, KeyError, TypeError, AttributeError) as error:
-        trouble = f"{title} returned no list of alerts ({type(error).__name__}). Check its URL."
-        return Health(trouble, settings.grace_period)
+        problem = f"{title} returned no list of alerts ({type(error).__name__}). Check its URL."
+        return Health(problem, settings.grace_period)
     labels = sorted({str(sender) for _state, _updated, sender in alerts if sender})
     # Without the label, the alerts of several servers cannot be distinguished.
-    names: list[Optional[str]] = [one.name for one in settings.targets if labels and one.kind == "prometheus"]
+    names: list[Optional[str]] = [target.name for target in settings.targets if labels and target.kind == "prometheus"]
     for sender in names or [None]:
         name = f"{settings.alert} alert" + (f" from Prometheus {sender}" if sender else "")
-        matching = [one for one in alerts if sender in (None, one[2])]
+        matching = [alert for alert in alerts if sender in (None, alert[2])]
         if not matching:
             # Alertmanager loses its alerts on restart, until Prometheus sends them again.
-            why = f"it has only the alert from {', '.join(labels)}. " if sender else ""
-            trouble = f"{title} has no {name}: {why}Prometheus does not send it, or does not evaluate its rules."
-            return Health(trouble, settings.heartbeat_age)
+            detail = f"it has only the alert from {', '.join(labels)}. " if sender else ""
+            problem = f"{title} has no {name}: {detail}Prometheus does not send it, or does not evaluate its rules."
+            return Health(problem, settings.heartbeat_age)
         active = [updated for state, updated, _sender in matching if state != "suppressed"]
         if not active:
             return Health(f"{title} has the {name} silenced or inhibited. Remove the silence.")
@@ -204,34 +204,38 @@ def judge(
     """
     failing: dict[str, float] = {}
     findings: list[Finding] = []
-    for target, one in results.items():
-        if one.blind:
+    for target, health in results.items():
+        if health.blind:
             failing[target.key] = before.get(target.key, 0.0)
-        elif not one.trouble:
+        elif not health.trouble:
             failing[target.key] = 0.0
         else:
-            step = min(max(elapsed, 0.0), LONGEST_STEP)
-            failing[target.key] = before[target.key] + step if target.key in before else one.allowed
-            if failing[target.key] >= one.allowed:
+            step = min(max(elapsed, 0.0), MAX_STEP_SECONDS)
+            failing[target.key] = before[target.key] + step if target.key in before else health.allowed
+            if failing[target.key] >= health.allowed:
                 failing[target.key] = REPORTED
                 address = transport.parse_url(target.url, "url").address
                 findings.append(
                     found(
-                        "heartbeat.missing", target.name, one.trouble, {"address": address}, (target.kind, target.name)
+                        "heartbeat.missing",
+                        target.name,
+                        health.trouble,
+                        {"address": address},
+                        (target.kind, target.name),
                     )
                 )
-    return failing, Scan(findings, [one.blind for one in results.values() if one.blind])
+    return failing, Scan(findings, [health.blind for health in results.values() if health.blind])
 
 
-def _refused(memory: Memory, delivered: Mapping[str, Any]) -> list[str]:
+def _list_refusals(memory: Memory, delivery_report: Mapping[str, Any]) -> list[str]:
     """Return the permanent refusals by destinations, which no other alert reports.
 
     They are returned in the run of the refusal, and in each run during an outage. Afterwards nothing is left to
     deliver.
     """
-    if not delivered.get("rejected") and not delivered.get("dropped") and not memory.active():
+    if not delivery_report.get("rejected") and not delivery_report.get("dropped") and not memory.active():
         return []
-    return [one.summary for one in spool.problems(memory.delivery)]
+    return [problem.summary for problem in spool.problems(memory.delivery)]
 
 
 def run(
@@ -247,12 +251,12 @@ def run(
 
     Raises BusyError if another run is in progress, ConfigError and FileError if the run could not start.
     """
-    began = time.monotonic()
+    start_time = time.monotonic()
     with locked(settings.state_directory, "watchdog run"):
         memory, now = Memory.load(settings.memory), clock()
         results = {target: check(target, settings, now, fetch) for target in settings.targets}
-        last = memory.last_run
-        failing, scan = judge(last.get("failing", {}), now - last.get("looked", now), results)
+        last_run = memory.last_run
+        failing, scan = judge(last_run.get("failing", {}), now - last_run.get("looked", now), results)
         memory.update({"heartbeat": scan}, now, os.uname().nodename, settings.reminder)
         report: dict[str, Any] = {
             "version": version,
@@ -280,8 +284,8 @@ def run(
                 memory.pending, "unconfigured", memory.delivery, settings.delivery, save, clock, post=post
             )
         memory.pending = []
-        problems += _refused(memory, report["delivery"])
-        report["duration"] = time.monotonic() - began
+        problems += _list_refusals(memory, report["delivery"])
+        report["duration"] = time.monotonic() - start_time
         report["problem"] = " ".join(problems) or None
         try:
             save()

@@ -5,7 +5,7 @@
 
 lab_arrived:
   webhook: second
-  holds: [{status: firing, labels: {alertname: PrometheusDown}}]    # as Receiver.wait takes it
+  holds: [{status: firing, labels: {alertname: PrometheusDown}}]    # passed to Receiver.wait
   since: 1767225600.0           # seconds since 1970; 0 if not given
   within: 60                    # seconds since then, or from now on without `since`
 """
@@ -29,11 +29,13 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         args = self._task.args
         webhook, within = args["webhook"], float(args["within"])
         since = float(args.get("since", 0))
-        until = (since or time.time()) + within
-        wanted = {"holds": args["holds"], "since": since, "seconds": max(until - time.time(), 0)}
-        answer = control((task_vars or {})["lab_control"], "POST", webhook, wanted)
-        if answer["missing"] or answer["time"] > until:
-            late = f"the last one arrived {answer['time'] - until:.1f} s too late" if not answer["missing"] else ""
-            return {"failed": True, "msg": f"{webhook}, within {within:g} s: {answer['missing'] or late}"}
-        seconds = round(answer["time"] - since, 1) if since else None
+        deadline = (since or time.time()) + within
+        query = {"holds": args["holds"], "since": since, "seconds": max(deadline - time.time(), 0)}
+        response = control((task_vars or {})["lab_control"], "POST", webhook, query)
+        if response["missing"] or response["time"] > deadline:
+            late_message = (
+                f"the last one arrived {response['time'] - deadline:.1f} s too late" if not response["missing"] else ""
+            )
+            return {"failed": True, "msg": f"{webhook}, within {within:g} s: {response['missing'] or late_message}"}
+        seconds = round(response["time"] - since, 1) if since else None
         return {"changed": False, "seconds": seconds, "msg": f"{webhook} had everything after {seconds} s"}

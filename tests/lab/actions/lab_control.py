@@ -4,10 +4,10 @@
 """A task that sets how the lab's webhooks answer, and switches the lab's servers.
 
     lab_control:
-      first: {status: 500}          # as Receiver.answer takes it
+      first: {status: 500}          # passed to Receiver.answer
       switch/loki: {state: down}
 
-It is an action plugin, which runs in the process of the controller: the module uri would start a Python for each
+It is an action plugin, which runs in the process of the controller: the module uri would start Python for each
 request.
 """
 

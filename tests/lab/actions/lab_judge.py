@@ -33,19 +33,21 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def run(self, tmp: Any = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Return an unchanged result. Fail with one sentence for each problem."""
         super().run(tmp, task_vars)
-        args, known = self._task.args, task_vars or {}
-        scans = args.get("scan", True)
-        done = self._low_level_execute_command(f"{_SCAN} && {_READ}" if scans else _READ)
-        if done["rc"] != 0:
-            return {"failed": True, "msg": f"Cannot scan the host: {done['stderr'] or done['stdout']}"}
+        args, variables = self._task.args, task_vars or {}
+        should_scan = args.get("scan", True)
+        result = self._low_level_execute_command(f"{_SCAN} && {_READ}" if should_scan else _READ)
+        if result["rc"] != 0:
+            return {"failed": True, "msg": f"Cannot scan the host: {result['stderr'] or result['stdout']}"}
         case = {
-            "host": known["inventory_hostname"],
-            "log": done["stdout"],
-            "webhooks": {name: control(known["lab_control"], "GET", name) for name in known["lab_webhook_names"]},
+            "host": variables["inventory_hostname"],
+            "log": result["stdout"],
+            "webhooks": {
+                name: control(variables["lab_control"], "GET", name) for name in variables["lab_webhook_names"]
+            },
             "expected": args.get("expected", []),
             "state": args.get("state", "new"),
             "also": args.get("also", ["infrastructure.*", "delivery.rejected"]),
             "delivered": args.get("delivered", "once"),
         }
-        wrong = judge_since(Path(known["lab_folder"]), case)
-        return {"failed": bool(wrong), "msg": "\n".join(wrong), "changed": False}
+        errors = judge_since(Path(variables["lab_folder"]), case)
+        return {"failed": bool(errors), "msg": "\n".join(errors), "changed": False}

@@ -68,9 +68,9 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
 
 def _step(task: Any) -> str | None:
     """Return the name of the outermost import or include of a role around the task, or None."""
-    found, parent = None, task
+    name, parent = None, task
     while parent is not None:
         if isinstance(parent, IncludeRole):
-            found = parent.get_name()
+            name = parent.get_name()
         parent = parent._parent
-    return found
+    return name

@@ -48,7 +48,7 @@ extends_documentation_fragment:
 """
 
 
-def _builtin() -> Any:
+def _load_builtin_connection() -> Any:
     """Return the class `Connection` of `ansible.builtin.local`, which this file replaces under the same name."""
     path = Path(connection.__file__).with_name("local.py")
     spec: Any = importlib.util.spec_from_file_location("builtin_local", path)
@@ -57,7 +57,7 @@ def _builtin() -> Any:
     return module.Connection
 
 
-_Local: Any = _builtin()
+_Local: Any = _load_builtin_connection()
 
 
 class Connection(_Local):  # type: ignore[misc]
@@ -65,8 +65,8 @@ class Connection(_Local):  # type: ignore[misc]
 
     def exec_command(self, cmd: str, in_data: bytes | None = None, sudoable: bool = True) -> tuple[int, bytes, bytes]:
         """Run a command; return its exit code, stdout and stderr."""
-        piped = re.fullmatch(r"/bin/sh -c '(\S+) && sleep 0'", cmd)
-        if not in_data or self.become or not piped or piped[1] != sys.executable:
+        match = re.fullmatch(r"/bin/sh -c '(\S+) && sleep 0'", cmd)
+        if not in_data or self.become or not match or match[1] != sys.executable:
             result: tuple[int, bytes, bytes] = super().exec_command(cmd, in_data=in_data, sudoable=sudoable)
             return result
         Display().vvv(f"FORK {cmd}", host=self._play_context.remote_addr)
@@ -78,14 +78,14 @@ def run_forked(script: bytes) -> tuple[int, bytes, bytes]:
     with tempfile.TemporaryFile() as stdout, tempfile.TemporaryFile() as stderr:
         pid = os.fork()
         if pid == 0:
-            _become(script, stdout.fileno(), stderr.fileno())
+            _run_in_child(script, stdout.fileno(), stderr.fileno())
         _pid, status = os.waitpid(pid, 0)
         stdout.seek(0)
         stderr.seek(0)
         return os.waitstatus_to_exitcode(status), stdout.read(), stderr.read()
 
 
-def _become(script: bytes, stdout: int, stderr: int) -> NoReturn:
+def _run_in_child(script: bytes, stdout: int, stderr: int) -> NoReturn:
     """Make the fork look like a new process that runs the script."""
     code = 1
     try:

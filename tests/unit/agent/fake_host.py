@@ -64,8 +64,8 @@ class FakeHost:
         self.calls.append(line)
         if self.kill_at is not None and self.kill_at in line:
             raise Killed(line)
-        for start, text in self.refuses.items():
-            if start in line:
+        for fragment, text in self.refuses.items():
+            if fragment in line:
                 return 1, "", text
         if "--check-config" in line:
             self.seen["config"] = Path(command[-1]).read_text()
@@ -130,15 +130,15 @@ class FakeHost:
         return self.file(f"/etc/systemd/system/{name}")
 
     def _shown(self, name: str) -> str:
-        there = self._unit(name).exists()
-        text = self._unit(name).read_text() if there else ""
+        exists = self._unit(name).exists()
+        text = self._unit(name).read_text() if exists else ""
         stale = name in self.loaded and self.loaded[name] != text
         active = self.active if name == TIMER else False
         properties = {
             "Id": name,
-            "LoadState": "loaded" if there or name in self.loaded else "not-found",
+            "LoadState": "loaded" if exists or name in self.loaded else "not-found",
             "ActiveState": "activating" if name == SERVICE and self.activating else "active" if active else "inactive",
-            "UnitFileState": "enabled" if name == TIMER and self.enabled and there else "",
+            "UnitFileState": "enabled" if name == TIMER and self.enabled and exists else "",
             "NeedDaemonReload": "yes" if stale else "no",
             "Result": self.result if name == SERVICE else "success",
         }

@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job 
 SNAPSHOT = {"name": "prod-20261124T020000Z.snap", "size": 4096, "index": 77, "key_counts": {"logical": 5, "sys": 3}}
 
 
-def leg(label: str, **changed: Any) -> dict[str, Any]:
+def make_upload(label: str, **overrides: Any) -> dict[str, Any]:
     defaults = {
         "verified": True,
         "proof": "checksum",
@@ -30,7 +30,7 @@ def leg(label: str, **changed: Any) -> dict[str, Any]:
         "pruned": ["old"],
         "prune_problem": None,
     }
-    return {"label": label, "required": True, **defaults, **changed}
+    return {"label": label, "required": True, **defaults, **overrides}
 
 
 class Agent:
@@ -69,7 +69,10 @@ def agent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Agent:
 
 def test_success_is_printed_in_a_few_lines(agent: Agent) -> None:
     agent.report.snapshot, agent.report.duration = SNAPSHOT, 3.14
-    agent.report.destinations = [leg("/var/backups/vault"), leg("s3://b/p", verified=False, kept=None, pruned=[])]
+    agent.report.destinations = [
+        make_upload("/var/backups/vault"),
+        make_upload("s3://b/p", verified=False, kept=None, pruned=[]),
+    ]
     agent.report.warnings = ["s3://b/p, which is optional, failed"]
     code, out, err = agent("--once")
     assert (code, err) == (0, "")
@@ -101,11 +104,11 @@ def test_flagged_snapshot_is_accepted_only_on_request(agent: Agent) -> None:
 
 def test_runs_as_the_owner_of_its_folder(agent: Agent, monkeypatch: pytest.MonkeyPatch) -> None:
     """Root would follow links that the owner created, and leave files that the next run cannot write."""
-    became: list[tuple[str, int]] = []
-    owner = f"{cli.__name__.rpartition('.')[0]}.snapshot.become_owner"
-    monkeypatch.setattr(owner, lambda folder: became.append((folder, len(agent.given))))
+    calls: list[tuple[str, int]] = []
+    target = f"{cli.__name__.rpartition('.')[0]}.snapshot.become_owner"
+    monkeypatch.setattr(target, lambda folder: calls.append((folder, len(agent.given))))
     agent("--once")
-    assert became == [(str(agent.file.with_name("state")), 0)]
+    assert calls == [(str(agent.file.with_name("state")), 0)]
 
 
 def test_configuration_is_validated_without_a_run(agent: Agent) -> None:
@@ -126,14 +129,14 @@ def test_python_without_hvac_is_reported(agent: Agent, monkeypatch: pytest.Monke
 
 @pytest.mark.parametrize("argv", [[], ["snapshot"], ["snapshot", "--once", "--check-config"], ["unknown"]])
 def test_usage_errors(argv: list[str]) -> None:
-    with pytest.raises(SystemExit) as ended:
+    with pytest.raises(SystemExit) as caught:
         cli.main(argv, {})
-    assert ended.value.code == 2
+    assert caught.value.code == 2
 
 
 def test_sigterm_ends_the_run_with_an_exception(agent: Agent, monkeypatch: pytest.MonkeyPatch) -> None:
     """`run_job` records the exception."""
-    monkeypatch.setattr(job, "run_job", lambda *_given: os.kill(os.getpid(), signal.SIGTERM))
+    monkeypatch.setattr(job, "run_job", lambda *_args: os.kill(os.getpid(), signal.SIGTERM))
     before = signal.getsignal(signal.SIGTERM)
     try:
         with pytest.raises(SystemExit, match="stopped by SIGTERM"):

@@ -28,7 +28,7 @@ def credentials(tmp_path: Path) -> Path:
     return folder
 
 
-def written(folder: Path, value: Any, mode: int = 0o640) -> str:
+def write_config(folder: Path, value: Any, mode: int = 0o640) -> str:
     file = folder / "snapshot.json"
     file.write_text(value if isinstance(value, str) else json.dumps(value))
     file.chmod(mode)
@@ -36,7 +36,7 @@ def written(folder: Path, value: Any, mode: int = 0o640) -> str:
 
 
 def test_named_credential_replaces_its_option(tmp_path: Path, credentials: Path) -> None:
-    path = written(
+    path = write_config(
         tmp_path,
         {
             "vault": {"url": "https://vault-1:8200", "secret_id_credential": "vault-secret-id"},
@@ -54,19 +54,19 @@ def test_named_credential_replaces_its_option(tmp_path: Path, credentials: Path)
 
 def test_manual_run_uses_the_folder_next_to_the_file(tmp_path: Path, credentials: Path) -> None:
     credentials.rename(tmp_path / "credentials")
-    path = written(tmp_path, {"vault": {"token_credential": "vault-secret-id"}})
+    path = write_config(tmp_path, {"vault": {"token_credential": "vault-secret-id"}})
     assert read_config(path, {})["vault"] == {"token": SECRET}
 
 
 @pytest.mark.parametrize("name", sorted(config.SECRETS))
 @pytest.mark.parametrize("where", ["vault", "destinations"])
 def test_file_with_a_secret_must_not_be_world_readable(tmp_path: Path, name: str, where: str) -> None:
-    held: Any = {name: SECRET}
-    value = {where: [held] if where == "destinations" else held}
-    with pytest.raises(ConfigError, match=f"is world-readable. Use {name}_credential") as refused:
-        read_config(written(tmp_path, value, 0o644), {})
-    assert SECRET not in str(refused.value)
-    assert read_config(written(tmp_path, value, 0o640), {}) == value
+    section: Any = {name: SECRET}
+    value = {where: [section] if where == "destinations" else section}
+    with pytest.raises(ConfigError, match=f"is world-readable. Use {name}_credential") as caught:
+        read_config(write_config(tmp_path, value, 0o644), {})
+    assert SECRET not in str(caught.value)
+    assert read_config(write_config(tmp_path, value, 0o640), {}) == value
 
 
 @pytest.mark.parametrize(
@@ -87,7 +87,7 @@ def test_error_identifies_the_invalid_configuration(
 ) -> None:
     (credentials / "empty").write_text(" \n")
     (credentials / "binary").write_bytes(b"\xff\xfe")
-    path = written(tmp_path, content) if content is not None else str(tmp_path / "snapshot.json")
+    path = write_config(tmp_path, content) if content is not None else str(tmp_path / "snapshot.json")
     with pytest.raises(ConfigError, match=message):
         read_config(path, {"CREDENTIALS_DIRECTORY": str(credentials)})
 
@@ -96,16 +96,18 @@ class TestBecomeOwner:
     @pytest.fixture
     def calls(self, monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, ...]]:
         """Simulate root and record the system calls that switch the user."""
-        made: list[tuple[str, ...]] = []
+        recorded_calls: list[tuple[str, ...]] = []
         monkeypatch.setattr(config.os, "geteuid", lambda: 0)
         for name in ("initgroups", "setgid", "setuid"):
-            monkeypatch.setattr(config.os, name, lambda *args, name=name: made.append((name, *map(str, args))))
-        return made
+            monkeypatch.setattr(
+                config.os, name, lambda *args, name=name: recorded_calls.append((name, *map(str, args)))
+            )
+        return recorded_calls
 
     def owned(self, monkeypatch: pytest.MonkeyPatch, uid: int) -> None:
         real = os.stat
         monkeypatch.setattr(
-            config.os, "stat", lambda path, **more: SimpleNamespace(st_uid=uid, st_mode=real(path, **more).st_mode)
+            config.os, "stat", lambda path, **kwargs: SimpleNamespace(st_uid=uid, st_mode=real(path, **kwargs).st_mode)
         )
 
     def test_root_sets_the_groups_before_switching_to_the_owner(

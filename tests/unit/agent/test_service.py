@@ -28,45 +28,45 @@ def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeHost:
     return FakeHost(tmp_path)
 
 
-def make(host: FakeHost, *, check: bool = False, **changed: Any) -> service.Service:
-    given: dict[str, Any] = {
+def make_service(host: FakeHost, *, check: bool = False, **overrides: Any) -> service.Service:
+    options: dict[str, Any] = {
         "command": "detect",
         "path": AGENT,
         "interpreter": None,
         "config": CONFIG,
         "credentials": CREDENTIALS,
         "units": UNITS,
-        **changed,
+        **overrides,
     }
-    return service.Service(wanted.Wanted(**given), host.run, str(host.root), check=check)
+    return service.Service(wanted.Wanted(**options), host.run, str(host.root), check=check)
 
 
 class TestPresent:
     def test_install_is_idempotent_and_matches_check_mode(self, host: FakeHost) -> None:
         before = host.tree()
-        foretold = make(host, check=True).present()
+        preview = make_service(host, check=True).present()
         assert host.tree() == before
         assert not any(call.startswith("systemctl") and "show" not in call for call in host.calls)
-        done = make(host).present()
+        result = make_service(host).present()
         after = host.tree()
-        assert foretold.changes == done.changes
-        assert foretold.diff == done.diff
-        assert (foretold.report, foretold.ran, done.ran) == (None, False, True)
-        assert [change for change in done.changes if not change.startswith("folder ")] == [
+        assert preview.changes == result.changes
+        assert preview.diff == result.diff
+        assert (preview.report, preview.ran, result.ran) == (None, False, True)
+        assert [change for change in result.changes if not change.startswith("folder ")] == [
             *CHANGES,
             "timer enabled",
             "timer started",
         ]
         for check in (True, False):
             host.calls.clear()
-            again = make(host, check=check).present()
-            assert (again.changes, again.diff, again.ran) == ([], [], False)
-            assert again.report == done.report
-            assert len(host.calls) == 2, "one question to systemd and one to the agent"
+            rerun = make_service(host, check=check).present()
+            assert (rerun.changes, rerun.diff, rerun.ran) == ([], [], False)
+            assert rerun.report == result.report
+            assert len(host.calls) == 2, "one call to systemd and one to the agent"
         assert host.tree() == after
 
     def test_installed_files_and_states(self, host: FakeHost) -> None:
-        make(host).present()
+        make_service(host).present()
         for path, mode in ((AGENT, 0o755), (CONFIG_FILE, 0o600), (SECRET, 0o600)):
             assert host.file(path).stat().st_mode & 0o7777 == mode
         assert host.file(f"/etc/systemd/system/{TIMER}").stat().st_mode & 0o7777 == 0o644
@@ -77,10 +77,10 @@ class TestPresent:
         assert json.loads(host.file(CONFIG_FILE).read_text()) == CONFIG
         assert host.file(AGENT).read_text().startswith("#!/usr/bin/python3 -IS\n")
         assert (host.active, host.enabled) == (True, True)
-        assert list(host.file("/run").iterdir()) == [host.file("/run/systemd")], "nothing of the rehearsal is left"
+        assert list(host.file("/run").iterdir()) == [host.file("/run/systemd")], "validation leaves no temporary files"
 
     def test_validation_comes_first_and_covers_everything(self, host: FakeHost) -> None:
-        make(host).present()
+        make_service(host).present()
         order = [
             next(n for n, call in enumerate(host.calls) if part in call) for part in ("--check", "verify", "enable")
         ]
@@ -89,7 +89,7 @@ class TestPresent:
         assert host.seen["credentials"] == "chat-url"
         # Before the first installation systemd would not find the agent.
         assert "ExecStart=/usr/bin/python3 detect" in host.seen["service"]
-        make(host, units={**UNITS, SERVICE: UNITS[SERVICE] + "Nice=1\n"}).present()
+        make_service(host, units={**UNITS, SERVICE: UNITS[SERVICE] + "Nice=1\n"}).present()
         assert f"ExecStart={AGENT} detect" in host.seen["service"]
 
     def test_no_secret_in_results_or_calls(self, host: FakeHost) -> None:
@@ -97,8 +97,8 @@ class TestPresent:
             **CONFIG,
             "delivery": {"destinations": [{"name": "a", "url": "https://x/s3cr3t", "token": "s3cr3t2"}]},
         }
-        done = make(host, config=config).present()
-        output = json.dumps([done.diff, done.changes, host.calls])
+        result = make_service(host, config=config).present()
+        output = json.dumps([result.diff, result.changes, host.calls])
         assert "s3cr3t" not in output
         assert wanted.MASK in output
         assert set(wanted.inline_secrets(config)) == {"https://x/s3cr3t", "s3cr3t2"}
@@ -108,63 +108,66 @@ class TestPresent:
     def test_existing_folders_keep_their_mode(self, host: FakeHost) -> None:
         host.file("/var/log/security").mkdir(parents=True)
         host.file("/var/log/security").chmod(0o750)
-        make(host).present()
+        make_service(host).present()
         assert host.file("/var/log/security").stat().st_mode & 0o7777 == 0o750
 
     def test_interpreter_of_an_installed_agent_is_kept(self, host: FakeHost) -> None:
         host.file(AGENT).parent.mkdir(parents=True)
         host.file(AGENT).write_text("#!/opt/custodes/venv/bin/python -IS\nolder agent")
-        make(host).present()
+        make_service(host).present()
         assert host.file(AGENT).read_text().startswith("#!/opt/custodes/venv/bin/python -IS\n")
-        done = make(host, interpreter="/usr/bin/python3.11").present()
-        assert done.changes == ["agent"]
+        result = make_service(host, interpreter="/usr/bin/python3.11").present()
+        assert result.changes == ["agent"]
         assert host.file(AGENT).read_text().startswith("#!/usr/bin/python3.11 -IS\n")
 
     def test_changed_mode_is_corrected(self, host: FakeHost) -> None:
-        make(host).present()
+        make_service(host).present()
         host.file(SECRET).chmod(0o644)
-        assert make(host).present().changes == ["credential chat-url"]
+        assert make_service(host).present().changes == ["credential chat-url"]
         assert host.file(SECRET).stat().st_mode & 0o7777 == 0o600
 
     def test_link_is_replaced_and_not_followed(self, host: FakeHost) -> None:
-        make(host).present()
+        make_service(host).present()
         elsewhere = host.file("/elsewhere")
         elsewhere.write_bytes(host.file(CONFIG_FILE).read_bytes())
         elsewhere.chmod(0o600)
         host.file(CONFIG_FILE).unlink()
         host.file(CONFIG_FILE).symlink_to(elsewhere)
-        assert make(host).present().changes == ["configuration"]
+        assert make_service(host).present().changes == ["configuration"]
         assert not host.file(CONFIG_FILE).is_symlink()
 
     def test_unused_credential_is_removed_unless_another_command_needs_it(self, host: FakeHost) -> None:
-        make(host).present()
+        make_service(host).present()
         host.file("/etc/custodes/snapshot.json").write_text(json.dumps({"vault": {"secret_id_credential": "chat-url"}}))
-        without = {"config": {**CONFIG, "delivery": {}}, "credentials": {}}
-        assert make(host, **without).present().changes == ["configuration"]
+        no_credentials = {"config": {**CONFIG, "delivery": {}}, "credentials": {}}
+        assert make_service(host, **no_credentials).present().changes == ["configuration"]
         host.file("/etc/custodes/snapshot.json").unlink()
-        make(host).present()
-        assert make(host, **without).present().changes == ["configuration", "credential chat-url removed"]
+        make_service(host).present()
+        assert make_service(host, **no_credentials).present().changes == [
+            "configuration",
+            "credential chat-url removed",
+        ]
         assert not host.file(SECRET).exists()
 
     def test_credential_from_another_source_is_used(self, host: FakeHost) -> None:
         host.file(SECRET).parent.mkdir(parents=True)
         host.file(SECRET).write_text("by hand")
-        make(host, credentials={}).present()
+        make_service(host, credentials={}).present()
         assert host.seen["credentials"] == "chat-url"
         assert host.file(SECRET).read_text() == "by hand"
 
     def test_stopped_or_changed_timer_is_restored(self, host: FakeHost) -> None:
-        make(host).present()
+        make_service(host).present()
         host.active = host.enabled = False
-        assert make(host).present().changes == ["timer enabled", "timer started"]
-        done = make(host, units={**UNITS, TIMER: "[Timer]\nOnCalendar=hourly\n"}).present()
-        assert done.changes == [f"unit {TIMER}", "timer restarted"]
+        assert make_service(host).present().changes == ["timer enabled", "timer started"]
+        result = make_service(host, units={**UNITS, TIMER: "[Timer]\nOnCalendar=hourly\n"}).present()
+        assert result.changes == [f"unit {TIMER}", "timer restarted"]
         assert host.loaded[TIMER] == "[Timer]\nOnCalendar=hourly\n"
 
     def test_systemd_output_about_units_becomes_a_warning(self, host: FakeHost) -> None:
         line = f"{host.root}/run/custodes-detect.new/units/{TIMER}:3: Unknown key name 'X', ignoring."
         host.says["systemd-analyze"] = f"{line}\n/lib/systemd/system/other.service:1: what is this\n"
-        assert make(host).present().warnings == [f"{TIMER}:3: Unknown key name 'X', ignoring."]
+        assert make_service(host).present().warnings == [f"{TIMER}:3: Unknown key name 'X', ignoring."]
 
 
 class TestVerify:
@@ -173,52 +176,52 @@ class TestVerify:
         with pytest.raises(
             ServiceError, match=r"first run failed: Cannot write.*\nEnd of the journal:\nline of the journal"
         ) as caught:
-            make(host).present()
+            make_service(host).present()
         assert f"systemctl start {SERVICE}" in str(caught.value)
         assert (host.active, host.enabled) == (True, True)
 
     def test_failed_last_run_is_repeated(self, host: FakeHost) -> None:
         host.problem = "x"
         with pytest.raises(ServiceError):
-            make(host).present()
+            make_service(host).present()
         with pytest.raises(ServiceError):
-            make(host).present()
+            make_service(host).present()
         host.problem = None
-        done = make(host).present()
-        assert (done.changes, done.ran) == ([], True)
-        assert make(host).present().ran is False
+        result = make_service(host).present()
+        assert (result.changes, result.ran) == ([], True)
+        assert make_service(host).present().ran is False
 
     def test_killed_last_run_is_repeated(self, host: FakeHost) -> None:
-        make(host).present()
+        make_service(host).present()
         host.result = "timeout"
-        assert make(host).present().ran is True
+        assert make_service(host).present().ran is True
 
     def test_run_from_before_the_last_change_is_repeated(self, host: FakeHost) -> None:
-        make(host).present()
+        make_service(host).present()
         assert host.report is not None
         host.report["started"] = "2026-01-01T00:00:00Z"
-        assert make(host).present().ran is True
+        assert make_service(host).present().ran is True
         os.utime(host.file(CONFIG_FILE), (4e9, 4e9))
-        assert make(host).present().ran is True
+        assert make_service(host).present().ran is True
         age(host, 60)
         os.utime(host.file(CONFIG_FILE), (1e9, 1e9))
-        assert make(host).present().ran is False
+        assert make_service(host).present().ran is False
 
     def test_waits_for_a_run_in_progress(self, host: FakeHost) -> None:
         host.activating = True
-        make(host).present()
+        make_service(host).present()
         assert host.calls.count(f"systemctl start {SERVICE}") == 2
 
     def test_no_run_without_verify(self, host: FakeHost) -> None:
         host.problem = "x"
-        done = make(host).present(verify=False)
-        assert (done.report, done.ran) == (None, False)
+        result = make_service(host).present(verify=False)
+        assert (result.report, result.ran) == (None, False)
         assert f"systemctl start {SERVICE}" not in host.calls
 
     def test_missing_report_is_a_failure(self, host: FakeHost) -> None:
         host.refuses["--last"] = "no run yet"
         with pytest.raises(ServiceError, match="The run wrote no report"):
-            make(host).present()
+            make_service(host).present()
 
 
 class TestRefusals:
@@ -226,7 +229,7 @@ class TestRefusals:
         before = host.tree()
         for check in (True, False):
             with pytest.raises(ServiceError, match=match):
-                make(host, check=check, **options).present()
+                make_service(host, check=check, **options).present()
             assert host.tree() == before
 
     def test_host_without_systemd(self, host: FakeHost) -> None:
@@ -272,10 +275,10 @@ class TestRefusals:
         self.unchanged(host, match, **options)
 
     def test_simultaneous_runs(self, host: FakeHost) -> None:
-        first = make(host)
+        first = make_service(host)
         with first._scratch(), pytest.raises(ServiceError, match="Another run"):
-            make(host).present()
-        make(host).present()
+            make_service(host).present()
+        make_service(host).present()
 
     def test_credential_name_outside_the_folder(self, host: FakeHost) -> None:
         assert wanted.credential_names({"x_credential": "../../shadow", "y_credential": "good"}) == {"good"}
@@ -284,20 +287,20 @@ class TestRefusals:
 class TestAbsent:
     def absent(self, host: FakeHost, *, purge: bool = False) -> list[str]:
         before = host.tree()
-        foretold = make(host, check=True).absent(purge=purge)
+        preview = make_service(host, check=True).absent(purge=purge)
         assert host.tree() == before
-        done = make(host).absent(purge=purge)
-        assert (foretold.changes, foretold.diff) == (done.changes, done.diff)
+        result = make_service(host).absent(purge=purge)
+        assert (preview.changes, preview.diff) == (result.changes, result.diff)
         after = host.tree()
         for check in (True, False):
-            assert make(host, check=check).absent(purge=purge).changes == []
+            assert make_service(host, check=check).absent(purge=purge).changes == []
         assert host.tree() == after
         assert (host.active, host.enabled, host.loaded) == (False, False, {})
         return sorted(after)
 
     @pytest.fixture
     def used(self, host: FakeHost) -> FakeHost:
-        make(host).present()
+        make_service(host).present()
         for path in ("lib/custodes/detection/baseline.json", "lib/metrics/host_detection.prom"):
             host.file(f"/var/{path}").write_text("x")
         for name in ("alerts.log", "alerts.log.1", "degraded-mode.log", "of-others.log"):
@@ -321,25 +324,27 @@ class TestAbsent:
     def test_agent_and_credential_are_kept_if_another_command_uses_them(self, used: FakeHost) -> None:
         other = used.file("/etc/custodes/snapshot.json")
         other.write_text(json.dumps({"vault": {"secret_id_credential": "chat-url"}}))
-        left = self.absent(used)
-        assert {"usr/local/bin/custodes", SECRET[1:], "etc/custodes/snapshot.json"} <= set(left)
+        remaining_files = self.absent(used)
+        assert {"usr/local/bin/custodes", SECRET[1:], "etc/custodes/snapshot.json"} <= set(remaining_files)
 
     def test_removal_changes_nothing_if_not_installed(self, host: FakeHost) -> None:
-        assert make(host).absent(purge=True).changes == []
+        assert make_service(host).absent(purge=True).changes == []
 
     def test_unrelated_files_are_kept(self, used: FakeHost) -> None:
         for name in ("notes", "baseline.json.d/file"):
             used.file(f"/var/lib/custodes/detection/{name}").parent.mkdir(exist_ok=True)
             used.file(f"/var/lib/custodes/detection/{name}").write_text("x")
-        left = self.absent(used, purge=True)
-        assert {"var/lib/custodes/detection/notes", "var/lib/custodes/detection/baseline.json.d/file"} <= set(left)
+        remaining_files = self.absent(used, purge=True)
+        assert {"var/lib/custodes/detection/notes", "var/lib/custodes/detection/baseline.json.d/file"} <= set(
+            remaining_files
+        )
 
     def test_folders_come_from_the_existing_configuration(self, used: FakeHost) -> None:
         config = json.loads(used.file(CONFIG_FILE).read_text())
         used.file(CONFIG_FILE).write_text(json.dumps({**config, "state_directory": "/srv/state"}))
         used.file("/srv/state").mkdir(parents=True)
         used.file("/srv/state/state.json").write_text("x")
-        make(used).absent(purge=True)
+        make_service(used).absent(purge=True)
         assert not used.file("/srv/state").exists()
 
 
@@ -351,21 +356,21 @@ class Killer:
         for owner, name in ((FakeHost, "run"), (wanted.Host, "write"), (service.Service, "_remove")):
             monkeypatch.setattr(owner, name, self._counting(getattr(owner, name)))
 
-    def _counting(self, act: Any) -> Any:
-        def acts(*arguments: Any) -> Any:
-            result = act(*arguments)
+    def _counting(self, action: Any) -> Any:
+        def wrapper(*arguments: Any) -> Any:
+            result = action(*arguments)
             if self.left is not None:
                 self.left -= 1
                 if self.left == 0:
                     raise Killed
             return result
 
-        return acts
+        return wrapper
 
-    def survives(self, after: int, act: Callable[..., Any], **options: Any) -> bool:
-        self.left = after
+    def survives(self, kill_after: int, action: Callable[..., Any], **options: Any) -> bool:
+        self.left = kill_after
         try:
-            act(**options)
+            action(**options)
         except Killed:
             return False
         finally:
@@ -376,64 +381,66 @@ class Killer:
 def test_run_after_a_kill_at_any_point_completes_the_installation(
     host: FakeHost, tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    make(host).present()
+    make_service(host).present()
     killer = Killer(monkeypatch)
-    for after in range(1, 60):
-        fresh = FakeHost(tmp_path_factory.mktemp("killed"))
-        if killer.survives(after, make(fresh).present):
+    for kill_after in range(1, 60):
+        new_host = FakeHost(tmp_path_factory.mktemp("killed"))
+        if killer.survives(kill_after, make_service(new_host).present):
             break
-        done = make(fresh).present()
-        assert fresh.tree() == host.tree()
-        assert (fresh.active, fresh.enabled, fresh.loaded) == (True, True, UNITS)
-        assert done.report is not None
-    assert 12 < after < 59
+        result = make_service(new_host).present()
+        assert new_host.tree() == host.tree()
+        assert (new_host.active, new_host.enabled, new_host.loaded) == (True, True, UNITS)
+        assert result.report is not None
+    assert 12 < kill_after < 59
 
 
 def test_killed_upgrade_is_completed(
     tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch, host: FakeHost
 ) -> None:
-    newer = {name: f"{content}# newer\n" for name, content in UNITS.items()}
+    new_units = {name: f"{content}# newer\n" for name, content in UNITS.items()}
     killer = Killer(monkeypatch)
-    for after in range(1, 60):
-        fresh = FakeHost(tmp_path_factory.mktemp("killed"))
-        make(fresh).present()
-        if killer.survives(after, make(fresh, units=newer).present):
+    for kill_after in range(1, 60):
+        new_host = FakeHost(tmp_path_factory.mktemp("killed"))
+        make_service(new_host).present()
+        if killer.survives(kill_after, make_service(new_host, units=new_units).present):
             break
-        fresh.calls.clear()
-        make(fresh, units=newer).present()
-        assert (fresh.active, fresh.loaded) == (True, newer), f"killed after {after}"
-    assert 5 < after < 59
+        new_host.calls.clear()
+        make_service(new_host, units=new_units).present()
+        assert (new_host.active, new_host.loaded) == (True, new_units), f"killed after {kill_after}"
+    assert 5 < kill_after < 59
 
 
 def test_units_that_systemd_has_not_loaded_yet(host: FakeHost) -> None:
-    make(host).present()
+    make_service(host).present()
     host.loaded = dict.fromkeys(UNITS, "older")
-    assert make(host, check=True).present().changes == ["systemd reloaded", "timer restarted"]
-    assert make(host).present().changes == ["systemd reloaded", "timer restarted"]
+    assert make_service(host, check=True).present().changes == ["systemd reloaded", "timer restarted"]
+    assert make_service(host).present().changes == ["systemd reloaded", "timer restarted"]
     assert host.loaded == UNITS
-    assert make(host).present().changes == []
+    assert make_service(host).present().changes == []
 
 
 def test_killed_removal_is_completed(
     tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch, host: FakeHost
 ) -> None:
     killer = Killer(monkeypatch)
-    for after in range(1, 60):
-        fresh = FakeHost(tmp_path_factory.mktemp("killed"))
-        make(fresh).present()
-        fresh.file("/var/lib/metrics/host_detection.prom").write_text("x")
+    for kill_after in range(1, 60):
+        new_host = FakeHost(tmp_path_factory.mktemp("killed"))
+        make_service(new_host).present()
+        new_host.file("/var/lib/metrics/host_detection.prom").write_text("x")
         # Removal gets fewer options than installation, so the existing files determine what to remove.
-        if killer.survives(after, make(fresh, config={}, credentials={}).absent, purge=True):
+        if killer.survives(kill_after, make_service(new_host, config={}, credentials={}).absent, purge=True):
             break
-        make(fresh, config={}, credentials={}).absent(purge=True)
-        assert fresh.tree() == {}
-        assert (fresh.active, fresh.loaded) == (False, {})
-    assert 8 < after < 59
+        make_service(new_host, config={}, credentials={}).absent(purge=True)
+        assert new_host.tree() == {}
+        assert (new_host.active, new_host.loaded) == (False, {})
+    assert 8 < kill_after < 59
 
 
 def test_rollout_result_is_short() -> None:
-    findings = [{"rule": "r", "severity": one, "evidence": "much"} for one in ("low", "critical", "info", "high")] * 5
+    findings = [
+        {"rule": "r", "severity": severity, "evidence": "much"} for severity in ("low", "critical", "info", "high")
+    ] * 5
     summary = service.summarize({"version": "1", "findings": findings, "blind": ["x"] * 30, "counts": {"low": 5}})
-    assert [one["severity"] for one in summary["findings"]] == ["critical"] * 5 + ["high"] * 5
+    assert [finding["severity"] for finding in summary["findings"]] == ["critical"] * 5 + ["high"] * 5
     assert "evidence" not in summary["findings"][0]
     assert (len(summary["blind"]), summary["baseline"], service.summarize(None)["version"]) == (10, None, None)

@@ -33,7 +33,7 @@ def build_once() -> Build:
     return functools.cache(zipapp.build)
 
 
-def names(content: bytes) -> list[str]:
+def list_archive(content: bytes) -> list[str]:
     with zipfile.ZipFile(io.BytesIO(content)) as archive:
         return archive.namelist()
 
@@ -46,8 +46,8 @@ def test_build_is_reproducible(content: bytes) -> None:
 
 
 def test_contains_the_imports_of_the_command_line_and_their_packages(content: bytes) -> None:
-    held = names(content)
-    assert held == sorted(held)
+    members = list_archive(content)
+    assert members == sorted(members)
     assert {
         "__main__.py",
         "custodes/__init__.py",
@@ -60,7 +60,7 @@ def test_contains_the_imports_of_the_command_line_and_their_packages(content: by
         "custodes/snapshot/stores/__init__.py",
         "custodes/snapshot/stores/filesystem.py",
         "custodes/vault/client.py",
-    } <= set(held)
+    } <= set(members)
 
 
 def test_bytecode_is_used_and_other_python_versions_fall_back_to_source(content: bytes, tmp_path: Path) -> None:
@@ -83,19 +83,19 @@ def test_bytecode_is_used_and_other_python_versions_fall_back_to_source(content:
 
 
 def test_contains_only_sources_if_the_interpreter_is_missing() -> None:
-    held = names(zipapp.build("/nonexistent/python3"))
-    assert "custodes/agent/cli.py" in held
-    assert not [name for name in held if name.endswith("c")]
-    assert held == names(zipapp.build(sys.executable, compiled=False))
+    members = list_archive(zipapp.build("/nonexistent/python3"))
+    assert "custodes/agent/cli.py" in members
+    assert not [name for name in members if name.endswith("c")]
+    assert members == list_archive(zipapp.build(sys.executable, compiled=False))
 
 
 def test_contains_no_ansible_code(content: bytes) -> None:
-    held = names(content)
+    members = list_archive(content)
     assert not [
-        name for name in held if name in ("custodes/module.py", "custodes/agent/zipapp.py") or "recovery" in name
+        name for name in members if name in ("custodes/module.py", "custodes/agent/zipapp.py") or "recovery" in name
     ]
     with zipfile.ZipFile(io.BytesIO(content)) as archive:
-        assert not [name for name in held if b"import ansible" in archive.read(name)]
+        assert not [name for name in members if b"import ansible" in archive.read(name)]
 
 
 def test_imports_in_functions_are_included_and_non_modules_are_ignored() -> None:
@@ -115,9 +115,9 @@ def test_imports_in_functions_are_included_and_non_modules_are_ignored() -> None
         except KeyError:
             raise OSError(path) from None
 
-    found = zipapp.sources(read)
-    assert set(found) == (set(files) - {"unused.py"}) | {"__init__.py", "agent/__init__.py", "deep/__init__.py"}
-    assert found["deep/er/__init__.py"] == b"# real\n"
+    sources = zipapp.sources(read)
+    assert set(sources) == (set(files) - {"unused.py"}) | {"__init__.py", "agent/__init__.py", "deep/__init__.py"}
+    assert sources["deep/er/__init__.py"] == b"# real\n"
 
 
 def test_runs_isolated_from_an_empty_folder(content: bytes, tmp_path: Path) -> None:
@@ -132,13 +132,13 @@ def test_runs_isolated_from_an_empty_folder(content: bytes, tmp_path: Path) -> N
             [str(agent), *args], cwd=tmp_path / "empty", env={}, capture_output=True, text=True, check=False
         )
 
-    helped = run("--help")
-    assert helped.returncode == 0, helped.stderr
-    assert "snapshot" in helped.stdout
-    nothing = run("snapshot", "--once", "--config", "missing.json")
-    assert nothing.returncode == 2
+    help_result = run("--help")
+    assert help_result.returncode == 0, help_result.stderr
+    assert "snapshot" in help_result.stdout
+    missing_config_result = run("snapshot", "--once", "--config", "missing.json")
+    assert missing_config_result.returncode == 2
     assert (
-        nothing.stderr
+        missing_config_result.stderr
         == "custodes snapshot: missing.json does not exist. Set the path of the configuration with --config.\n"
     )
     assert run("snapshot").returncode == 2
@@ -181,5 +181,5 @@ class TestModule:
         assert agent.stat().st_mode & 0o7777 == 0o755
 
     def test_missing_folder(self, install: Runner, tmp_path: Path) -> None:
-        failed: dict[str, Any] = install.fails(path=str(tmp_path / "missing" / "custodes"))
-        assert "Create the folder" in failed["msg"]
+        result: dict[str, Any] = install.fails(path=str(tmp_path / "missing" / "custodes"))
+        assert "Create the folder" in result["msg"]

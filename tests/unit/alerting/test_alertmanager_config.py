@@ -36,23 +36,23 @@ RULES = ROOT / "roles/monitoring_rules/files/monitoring-health.rules.yml"
 GUIDE = ROOT / "docs/guides/alert-routes.md"
 
 
-def build(secrets: Secrets | None = None, **changed: Any) -> dict[str, Any]:
+def build(secrets: Secrets | None = None, **overrides: Any) -> dict[str, Any]:
     options = {"receivers": RECEIVERS, "default": ["chat"], "critical": ["pager", "jira"], "watchdog": ["beat"]}
-    return configuration({**options, **changed}, secrets or Secrets(SECRETS, "/secrets"))
+    return configuration({**options, **overrides}, secrets or Secrets(SECRETS, "/secrets"))
 
 
-def with_receiver(**given: Any) -> dict[str, Any]:
-    return {"receivers": {**RECEIVERS, "x": given}}
+def with_receiver(**options: Any) -> dict[str, Any]:
+    return {"receivers": {**RECEIVERS, "x": options}}
 
 
-def seconds(text: str) -> int:
+def parse_seconds(text: str) -> int:
     return int(text[:-1]) * {"s": 1, "m": 60, "h": 3600}[text[-1]]
 
 
-def receivers(config: dict[str, Any]) -> dict[str, Any]:
+def index_receivers(config: dict[str, Any]) -> dict[str, Any]:
     return {
-        one["name"]: next((value[0] for key, value in one.items() if key != "name"), None)
-        for one in config["receivers"]
+        receiver["name"]: next((value[0] for key, value in receiver.items() if key != "name"), None)
+        for receiver in config["receivers"]
     }
 
 
@@ -67,13 +67,15 @@ def test_watchdog_goes_to_the_heartbeat_receiver_only() -> None:
     assert (first["receiver"], first["group_interval"], first["continue"]) == ("beat", "1m", True)
     assert second == {"matchers": ['alertname="Watchdog"'], "receiver": "null"}
     assert all("Watchdog" not in json.dumps(route) for route in others)
-    assert receivers(build())["beat"] == {"url": "https://hc.example.com/ping", "send_resolved": False}
+    assert index_receivers(build())["beat"] == {"url": "https://hc.example.com/ping", "send_resolved": False}
 
 
 def test_each_prometheus_can_have_its_own_heartbeat() -> None:
     """With a shared URL, the heartbeat of one server hides that the other one stopped."""
-    beats = {name: {**RECEIVERS["beat"], "prometheus": name} for name in ("mon-1", 'mon"2')}
-    first, second, null, *_others = build(receivers={**RECEIVERS, **beats}, watchdog=[*beats])["route"]["routes"]
+    heartbeats = {name: {**RECEIVERS["beat"], "prometheus": name} for name in ("mon-1", 'mon"2')}
+    first, second, null, *_others = build(receivers={**RECEIVERS, **heartbeats}, watchdog=[*heartbeats])["route"][
+        "routes"
+    ]
     assert (first["receiver"], first["matchers"]) == ("mon-1", ['alertname="Watchdog"', 'prometheus="mon-1"'])
     assert second["matchers"] == ['alertname="Watchdog"', r'prometheus="mon\"2"']
     assert null["matchers"] == ['alertname="Watchdog"']
@@ -82,14 +84,14 @@ def test_each_prometheus_can_have_its_own_heartbeat() -> None:
 def test_a_heartbeat_is_repeated_at_every_group_interval() -> None:
     """If repeat_interval equals group_interval, Alertmanager sends only every second heartbeat."""
     route = build()["route"]["routes"][0]
-    assert seconds(route["repeat_interval"]) < seconds(route["group_interval"]) == 60
+    assert parse_seconds(route["repeat_interval"]) < parse_seconds(route["group_interval"]) == 60
 
 
 def test_only_secrets_that_a_receiver_uses_become_files() -> None:
     secrets = Secrets({**SECRETS, "mail": "m", "unused": "u"}, "/secrets")
     smtp = {"smarthost": "mail.example.com:587", "from": "a@example.com", "auth_password_secret": "mail"}
     config = build(secrets, smtp=smtp)
-    by_name = receivers(config)
+    by_name = index_receivers(config)
     assert by_name["pager"]["routing_key_file"] == "/secrets/pd"
     assert (by_name["jira"]["api_key_file"], by_name["jira"]["api_url"]) == ("/secrets/jsm", JSM)
     assert by_name["chat"]["api_url_file"] == "/secrets/slack"
@@ -101,14 +103,14 @@ def test_only_secrets_that_a_receiver_uses_become_files() -> None:
 def test_a_trailing_line_break_is_removed_from_a_secret() -> None:
     secrets = Secrets({**SECRETS, "ping": SECRETS["ping"] + "\n", "token": "quo\"te'\n"}, "/secrets")
     hook = {"type": "heartbeat", "url_secret": "ping", "token_secret": "token"}
-    assert receivers(build(secrets, receivers={**RECEIVERS, "beat": hook}))["beat"]["url"] == SECRETS["ping"]
+    assert index_receivers(build(secrets, receivers={**RECEIVERS, "beat": hook}))["beat"]["url"] == SECRETS["ping"]
 
 
 def test_a_webhook_supports_token_types_and_secret_urls() -> None:
     """Opsgenie's heartbeats need a token of the type GenieKey. The URL of healthchecks.io is itself the secret."""
     secrets = Secrets(SECRETS, "/secrets")
     options = {"url_secret": "ping", "token_secret": "jsm", "token_type": "GenieKey", "ca_cert": "/etc/ssl/own.pem"}
-    hook = receivers(build(secrets, receivers={**RECEIVERS, "beat": {"type": "heartbeat", **options}}))["beat"]
+    hook = index_receivers(build(secrets, receivers={**RECEIVERS, "beat": {"type": "heartbeat", **options}}))["beat"]
     assert hook["url"] == SECRETS["ping"]
     assert hook["http_config"] == {
         "authorization": {"type": "GenieKey", "credentials_file": "/secrets/jsm"},
@@ -117,7 +119,7 @@ def test_a_webhook_supports_token_types_and_secret_urls() -> None:
     assert "ping" not in secrets.used, "the URL is in the configuration itself"
 
 
-class Anything(dict[str, str]):
+class AllSecrets(dict[str, str]):
     """Contains every secret. Each value is a URL, because some secrets must be URLs."""
 
     def __contains__(self, name: object) -> bool:
@@ -131,22 +133,25 @@ def test_examples_in_the_guide_are_valid() -> None:
     text = GUIDE.read_text()
     (block,) = re.findall(r"^```yaml\n(.*?)^```", text, re.MULTILINE | re.DOTALL)
     (play,) = yaml.safe_load(block)
-    given = {name.removeprefix("alertmanager_routes_"): value for name, value in play["roles"][0]["vars"].items()}
-    shown = re.findall(r"^\|[^|]+\| `(\{type: .*?\})`", text, re.MULTILINE)
-    assert len(shown) == 2
-    more = {f"shown-{number}": yaml.safe_load(one) for number, one in enumerate(shown)}
-    named = {**given.pop("receivers"), **more}
-    assert given.pop("secrets").startswith("{{")
-    config = build(Secrets(Anything(), "/s"), **{**given, "receivers": named, "watchdog": [*given["watchdog"], *more]})
-    assert len(config["receivers"]) == len(named) + 1
+    options = {name.removeprefix("alertmanager_routes_"): value for name, value in play["roles"][0]["vars"].items()}
+    examples = re.findall(r"^\|[^|]+\| `(\{type: .*?\})`", text, re.MULTILINE)
+    assert len(examples) == 2
+    example_receivers = {f"shown-{number}": yaml.safe_load(example) for number, example in enumerate(examples)}
+    all_receivers = {**options.pop("receivers"), **example_receivers}
+    assert options.pop("secrets").startswith("{{")
+    config = build(
+        Secrets(AllSecrets(), "/s"),
+        **{**options, "receivers": all_receivers, "watchdog": [*options["watchdog"], *example_receivers]},
+    )
+    assert len(config["receivers"]) == len(all_receivers) + 1
 
 
 def test_inhibit_rules_name_existing_alerts() -> None:
     alerts = set(re.findall(r"alert: (\w+)", RULES.read_text()))
     for rule in build()["inhibit_rules"]:
         for matcher in (*rule["source_matchers"], *rule["target_matchers"]):
-            named = set(re.fullmatch(r'alertname=~?"(.+)"', matcher)[1].split("|"))  # type: ignore[index]
-            assert named <= alerts
+            alert_names = set(re.fullmatch(r'alertname=~?"(.+)"', matcher)[1].split("|"))  # type: ignore[index]
+            assert alert_names <= alerts
 
 
 @pytest.mark.parametrize(

@@ -107,7 +107,7 @@ def test_a_symlinked_secrets_directory_is_not_followed(site: Site, tmp_path: Pat
 def test_the_mode_of_a_readable_secret_is_corrected(site: Site) -> None:
     site.run(pd="key")
     (site.secrets / "pd").chmod(0o644)
-    assert [one.path for one in site.run(pd="key")] == [str(site.secrets / "pd")]
+    assert [change.path for change in site.run(pd="key")] == [str(site.secrets / "pd")]
     assert stat.S_IMODE((site.secrets / "pd").stat().st_mode) == 0o640
 
 
@@ -189,18 +189,18 @@ def test_removal_fails_without_a_previous_configuration(site: Site) -> None:
 
 
 def test_a_diff_shows_no_secrets() -> None:
-    def content(data: bytes) -> Content:
+    def make_content(data: bytes) -> Content:
         return Content(data, 0o640, 0, 0)
 
     hook = {"name": "x", "webhook_configs": [{"url": "https://u:pw@hc.example.com:8443/token?key=token"}]}
-    text = shown(content(text_of({"receivers": [hook]})))
+    text = shown(make_content(text_of({"receivers": [hook]})))
     assert "https://hc.example.com:8443/(not shown)" in text
     assert "token" not in text
     assert "pw" not in text
     hook = {"name": "x", "webhook_configs": [{"url": "https://u:pw@[2001:db8::1]:8443/token"}]}
-    assert '"https://[2001:db8::1]:8443/(not shown)"' in shown(content(text_of({"receivers": [hook]})))
+    assert '"https://[2001:db8::1]:8443/(not shown)"' in shown(make_content(text_of({"receivers": [hook]})))
     for data in (b"theirs: token", text_of({"receivers": "token"}), text_of({})[:-3] + b" token"):
-        assert "token" not in shown(content(data))
+        assert "token" not in shown(make_content(data))
 
 
 def test_a_missing_directory_or_group_is_refused(tmp_path: Path) -> None:
@@ -212,13 +212,13 @@ def test_a_missing_directory_or_group_is_refused(tmp_path: Path) -> None:
 
 def test_the_module_waits_for_alertmanager_to_start_and_reports_if_it_is_down() -> None:
     now = [0.0]
-    slept: list[float] = []
+    delays: list[float] = []
 
     def sleep(time: float) -> None:
-        slept.append(time)
+        delays.append(time)
         now[0] += time
 
     server = Running("http://127.0.0.1:1", patience=2.0, sleep=sleep, monotonic=lambda: now[0])
     with pytest.raises(AlertingError, match=r"Alertmanager is not responding at http://127.0.0.1:1: .*refused"):
         server.config_hash()
-    assert sum(slept) == 2.0
+    assert sum(delays) == 2.0

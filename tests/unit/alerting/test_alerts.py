@@ -29,14 +29,14 @@ class Server:
         return self.answer
 
 
-def alert(**labels: str) -> dict[str, Any]:
+def make_alert(**labels: str) -> dict[str, Any]:
     return {"labels": labels, "annotations": {}, "startsAt": "2026-11-27T09:00:00.000Z", "status": {"state": "active"}}
 
 
 def test_active_alerts_are_listed() -> None:
-    server = Server([alert(alertname="VaultDown", severity="critical")])
-    (found,) = Alertmanager(server, URL).active()
-    assert found == {
+    server = Server([make_alert(alertname="VaultDown", severity="critical")])
+    (alert_info,) = Alertmanager(server, URL).active()
+    assert alert_info == {
         "labels": {"alertname": "VaultDown", "severity": "critical"},
         "annotations": {},
         "startsAt": "2026-11-27T09:00:00.000Z",
@@ -74,9 +74,9 @@ def test_an_alert_is_posted() -> None:
 
 
 def test_alerts_are_filtered_by_labels() -> None:
-    given = [alert(alertname="A", severity="critical"), alert(alertname="B")]
-    assert alerts.matching(given, {"severity": "critical"}) == [given[0]]
-    assert alerts.matching(given, {}) == given
+    all_alerts = [make_alert(alertname="A", severity="critical"), make_alert(alertname="B")]
+    assert alerts.matching(all_alerts, {"severity": "critical"}) == [all_alerts[0]]
+    assert alerts.matching(all_alerts, {}) == all_alerts
 
 
 @pytest.mark.parametrize(
@@ -90,8 +90,8 @@ def test_alerts_are_filtered_by_labels() -> None:
     ],
 )
 def test_a_delivered_alert_is_found(kind: str, body: Any, acknowledged: bool | None) -> None:
-    found = Receiver(kind, Server(body), URL).arrived(MARKER, 0)
-    assert found == {"id": MARKER if kind == "webhook" else "Q2", "acknowledged": acknowledged}
+    alert_info = Receiver(kind, Server(body), URL).arrived(MARKER, 0)
+    assert alert_info == {"id": MARKER if kind == "webhook" else "Q2", "acknowledged": acknowledged}
 
 
 @pytest.mark.parametrize(
@@ -125,7 +125,7 @@ def test_wait_for_polls_until_there_is_a_result() -> None:
 def test_a_timeout_returns_the_last_problem() -> None:
     clock = iter(range(100))
 
-    def look() -> None:
+    def poll() -> None:
         raise AlertingError("no answer")
 
-    assert alerts.wait_for(look, 2, lambda _seconds: None, lambda: next(clock)) == (None, 2, "no answer")
+    assert alerts.wait_for(poll, 2, lambda _seconds: None, lambda: next(clock)) == (None, 2, "no answer")

@@ -17,8 +17,8 @@ from jsonschema import Draft202012Validator
 ROLES = Path(__file__).resolve().parents[3] / "roles"
 DASHBOARD = json.loads((ROLES / "monitoring_rules" / "files" / "security-infrastructure.json").read_text())
 PANELS: list[dict[str, Any]] = DASHBOARD["panels"]
-SHOWING = [panel for panel in PANELS if panel["type"] != "row"]
-EXPRESSIONS = [target["expr"] for panel in SHOWING for target in panel["targets"]]
+DATA_PANELS = [panel for panel in PANELS if panel["type"] != "row"]
+EXPRESSIONS = [target["expr"] for panel in DATA_PANELS for target in panel["targets"]]
 RULES = "".join(path.read_text() for path in sorted(ROLES.glob("*/files/*.rules.yml")))
 
 DATA_SOURCE = {"const": {"type": "prometheus", "uid": "${datasource}"}}
@@ -117,25 +117,25 @@ SCHEMA = {
 }
 
 
-def problems(dashboard: Any) -> list[str]:
+def find_schema_errors(dashboard: Any) -> list[str]:
     Draft202012Validator.check_schema(SCHEMA)
     return [error.message for error in Draft202012Validator(SCHEMA).iter_errors(dashboard)]
 
 
 def test_the_dashboard_matches_the_schema() -> None:
-    assert problems(DASHBOARD) == []
+    assert find_schema_errors(DASHBOARD) == []
 
 
 @pytest.mark.parametrize("key", ["title", "gridPos", "targets", "datasource"])
 def test_the_schema_refuses_a_panel_without_a_required_key(key: str) -> None:
-    broken = {name: value for name, value in SHOWING[0].items() if name != key}
-    assert problems({**DASHBOARD, "panels": [broken]})
+    invalid_panel = {name: value for name, value in DATA_PANELS[0].items() if name != key}
+    assert find_schema_errors({**DASHBOARD, "panels": [invalid_panel]})
 
 
 def test_ids_are_unique() -> None:
     ids = [panel["id"] for panel in PANELS]
     assert sorted(ids) == sorted(set(ids))
-    for panel in SHOWING:
+    for panel in DATA_PANELS:
         names = [target["refId"] for target in panel["targets"]]
         assert sorted(names) == sorted(set(names)), panel["title"]
 
@@ -143,11 +143,11 @@ def test_ids_are_unique() -> None:
 def test_panels_do_not_overlap_and_fit_the_grid() -> None:
     for panel in PANELS:
         assert panel["gridPos"]["x"] + panel["gridPos"]["w"] <= 24, panel["title"]
-    for one, other in combinations(PANELS, 2):
-        a, b = one["gridPos"], other["gridPos"]
-        beside = a["x"] + a["w"] <= b["x"] or b["x"] + b["w"] <= a["x"]
-        below = a["y"] + a["h"] <= b["y"] or b["y"] + b["h"] <= a["y"]
-        assert beside or below, (one["title"], other["title"])
+    for first, second in combinations(PANELS, 2):
+        a, b = first["gridPos"], second["gridPos"]
+        side_by_side = a["x"] + a["w"] <= b["x"] or b["x"] + b["w"] <= a["x"]
+        stacked = a["y"] + a["h"] <= b["y"] or b["y"] + b["h"] <= a["y"]
+        assert side_by_side or stacked, (first["title"], second["title"])
 
 
 def test_each_variable_exists_and_is_used() -> None:
@@ -157,7 +157,7 @@ def test_each_variable_exists_and_is_used() -> None:
 
 @pytest.mark.parametrize("expression", EXPRESSIONS)
 def test_each_metric_is_used_by_an_alert(expression: str) -> None:
-    bare = re.sub(r"\{[^}]*\}|\[[^]]*\]|\b(by|on) \([^)]*\)", "", expression)
-    metrics = set(re.findall(r"\b[a-z]\w*_\w+|\bup\b|\bALERTS\b", bare)) - {"ALERTS"}
+    bare_expression = re.sub(r"\{[^}]*\}|\[[^]]*\]|\b(by|on) \([^)]*\)", "", expression)
+    metrics = set(re.findall(r"\b[a-z]\w*_\w+|\bup\b|\bALERTS\b", bare_expression)) - {"ALERTS"}
     assert all(re.search(rf"\b{metric}\b", RULES) for metric in metrics), metrics
-    assert metrics or "ALERTS" in bare
+    assert metrics or "ALERTS" in bare_expression

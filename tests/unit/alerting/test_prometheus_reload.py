@@ -44,7 +44,7 @@ class Clock:
         self.now += seconds
 
 
-def settle(server: Server, expected: dict[str, list[str]], wait: float = 5.0) -> Clock:
+def wait_for_reload(server: Server, expected: dict[str, list[str]], wait: float = 5.0) -> Clock:
     clock = Clock()
     Reload(server, expected, 0).settle(lambda: None, clock, clock.sleep, wait)
     return clock
@@ -67,7 +67,7 @@ def test_when_a_reload_is_needed(loaded: Loaded, needed: bool) -> None:
 
 def test_it_waits_until_the_rules_are_loaded() -> None:
     before, reading, done = Loaded(900, True), Loaded(1000, True), Loaded(1000, True, {PATH: ["A"]})
-    assert settle(Server(before, before, reading, done), {PATH: ["A"]}).now == 1001.5
+    assert wait_for_reload(Server(before, before, reading, done), {PATH: ["A"]}).now == 1001.5
 
 
 def test_a_rejected_configuration_is_reported_immediately() -> None:
@@ -80,14 +80,14 @@ def test_a_rejected_configuration_is_reported_immediately() -> None:
 
 def test_a_reload_without_effect_is_reported() -> None:
     with pytest.raises(AlertingError, match="has not reloaded within 5 s"):
-        settle(Server(Loaded(900, True)), {})
+        wait_for_reload(Server(Loaded(900, True)), {})
 
 
 def test_a_missing_rule_file_is_reported_with_the_line_to_add() -> None:
     with pytest.raises(AlertingError, match=r"rule_files: /etc/prometheus/rules/\*\.yml"):
-        settle(Server(Loaded(1000, True)), {PATH: ["A"]})
+        wait_for_reload(Server(Loaded(1000, True)), {PATH: ["A"]})
     with pytest.raises(AlertingError, match=r"still has the rules from .*, which was removed"):
-        settle(Server(Loaded(1000, True, {PATH: ["A"]})), {PATH: []})
+        wait_for_reload(Server(Loaded(1000, True, {PATH: ["A"]})), {PATH: []})
 
 
 def test_the_alert_names_of_a_rule_file(tmp_path: Path) -> None:
@@ -104,7 +104,7 @@ def test_the_alert_names_of_a_rule_file(tmp_path: Path) -> None:
         alerts_in(str(file))
 
 
-def prometheus(**answers: Any) -> Prometheus:
+def make_prometheus(**answers: Any) -> Prometheus:
     data = {name.replace("_", "-"): value for name, value in answers.items()}
 
     def http(method: str, path: str) -> tuple[int, str]:
@@ -117,13 +117,13 @@ def prometheus(**answers: Any) -> Prometheus:
 def test_the_loaded_state() -> None:
     groups = [{"file": PATH, "rules": [{"name": "A"}]}, {"file": PATH, "rules": [{"name": "B"}]}]
     info = {"lastConfigTime": "2026-01-01T00:00:00Z", "reloadConfigSuccess": True}
-    assert prometheus(runtimeinfo=info, rules={"groups": groups}).loaded() == Loaded(
+    assert make_prometheus(runtimeinfo=info, rules={"groups": groups}).loaded() == Loaded(
         1767225600.0, True, {PATH: ["A", "B"]}
     )
     info["lastConfigTime"] = "2026-01-01T01:00:00.123456789+01:00"
-    assert prometheus(runtimeinfo=info, rules={"groups": None}).loaded() == Loaded(1767225600.0, True, {})
+    assert make_prometheus(runtimeinfo=info, rules={"groups": None}).loaded() == Loaded(1767225600.0, True, {})
     info["lastConfigTime"] = "soon"
-    assert prometheus(runtimeinfo=info, rules={"groups": []}).loaded().at is None
+    assert make_prometheus(runtimeinfo=info, rules={"groups": []}).loaded().at is None
 
 
 def test_targets_with_a_long_scrape_interval() -> None:
@@ -132,7 +132,7 @@ def test_targets_with_a_long_scrape_interval() -> None:
         {"labels": {"job": "loki"}, "scrapeInterval": "10s"},
         {"labels": {"job": "old"}},
     ]
-    assert prometheus(targets={"activeTargets": targets}).slow_scrapes(10) == {"vault": 60}
+    assert make_prometheus(targets={"activeTargets": targets}).slow_scrapes(10) == {"vault": 60}
 
 
 @pytest.mark.parametrize(
@@ -147,7 +147,7 @@ def test_targets_with_a_long_scrape_interval() -> None:
 )
 def test_a_failed_http_reload(answer: tuple[int, str], message: str) -> None:
     with pytest.raises(AlertingError, match=message):
-        prometheus(reload=answer).reload()
+        make_prometheus(reload=answer).reload()
 
 
 @pytest.mark.parametrize("answer", [(401, ""), (200, "<html>"), (200, "[]"), (404, "not found")])
@@ -155,7 +155,7 @@ def test_another_service_on_the_prometheus_port_is_reported(answer: tuple[int, s
     with pytest.raises(
         AlertingError, match=f"/api/v1/status/flags returned HTTP {answer[0]}, which is not a Prometheus API"
     ):
-        prometheus(flags=answer).lifecycle()
+        make_prometheus(flags=answer).lifecycle()
 
 
 def test_invalid_addresses_and_ca_certificates(tmp_path: Path) -> None:

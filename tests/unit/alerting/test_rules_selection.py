@@ -18,43 +18,45 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.rule
 
 ROLE = Path(__file__).resolve().parents[3] / "roles" / "monitoring_rules"
 SOURCE: dict[str, Any] = yaml.safe_load((ROLE / "files" / "monitoring-health.rules.yml").read_text())
-ALL = components(SOURCE) - {"prometheus"}
+ALL_COMPONENTS = components(SOURCE) - {"prometheus"}
 
 
-def alerts(rules: dict[str, Any]) -> dict[str, dict[str, Any]]:
+def index_alerts(rules: dict[str, Any]) -> dict[str, dict[str, Any]]:
     return {rule["alert"]: rule for group in rules["groups"] for rule in group["rules"] if "alert" in rule}
 
 
 def test_selecting_all_components_only_adds_the_heartbeat_label() -> None:
     before = copy.deepcopy(SOURCE)
-    made = select(SOURCE, ALL, {}, "primary", {})
+    rules = select(SOURCE, ALL_COMPONENTS, {}, "primary", {})
     assert before == SOURCE
-    watchdog = alerts(made)["Watchdog"]
+    watchdog = index_alerts(rules)["Watchdog"]
     assert watchdog["labels"].pop("prometheus") == "primary"
-    assert made == SOURCE
+    assert rules == SOURCE
 
 
 def test_fewer_components_select_fewer_rules_but_keep_the_prometheus_rules() -> None:
-    assert set(alerts(select(SOURCE, [], {}, "b", {}))) < set(alerts(select(SOURCE, ["alertmanager"], {}, "b", {})))
-    least = alerts(select(SOURCE, [], {}, "b", {}))
-    assert {"Watchdog", "PrometheusDown", "MonitoringTargetVanished"} <= set(least)
-    assert {rule["labels"]["component"] for rule in least.values()} == {"prometheus"}
+    assert set(index_alerts(select(SOURCE, [], {}, "b", {}))) < set(
+        index_alerts(select(SOURCE, ["alertmanager"], {}, "b", {}))
+    )
+    minimal_alerts = index_alerts(select(SOURCE, [], {}, "b", {}))
+    assert {"Watchdog", "PrometheusDown", "MonitoringTargetVanished"} <= set(minimal_alerts)
+    assert {rule["labels"]["component"] for rule in minimal_alerts.values()} == {"prometheus"}
 
 
 def test_jobs_are_renamed_in_every_matcher() -> None:
-    made = alerts(select(SOURCE, ALL, {"vault": "vault.prod", "node": "nodes"}, "a", {}))
-    assert 'up{job="vault.prod"} == 0' in made["VaultDown"]["expr"]
-    assert 'absent(up{job=~"vault[.]prod|vault-health"})' in made["VaultDown"]["expr"]
-    assert made["MonitoringTargetDown"]["expr"].startswith('up{job=~"nodes|vault-health')
-    assert "vault" not in jobs({"groups": [{"rules": list(made.values())}]})
+    alerts_by_name = index_alerts(select(SOURCE, ALL_COMPONENTS, {"vault": "vault.prod", "node": "nodes"}, "a", {}))
+    assert 'up{job="vault.prod"} == 0' in alerts_by_name["VaultDown"]["expr"]
+    assert 'absent(up{job=~"vault[.]prod|vault-health"})' in alerts_by_name["VaultDown"]["expr"]
+    assert alerts_by_name["MonitoringTargetDown"]["expr"].startswith('up{job=~"nodes|vault-health')
+    assert "vault" not in jobs({"groups": [{"rules": list(alerts_by_name.values())}]})
 
 
 def test_labels_are_added_to_alerts_but_not_to_recorded_series() -> None:
-    made = select(SOURCE, ALL, {}, "a", {"team": "security"})
-    assert all(rule["labels"]["team"] == "security" for rule in alerts(made).values())
-    recorded = [rule for rule in made["groups"][0]["rules"] if "record" in rule]
-    assert recorded
-    assert all("team" not in rule["labels"] for rule in recorded)
+    rules = select(SOURCE, ALL_COMPONENTS, {}, "a", {"team": "security"})
+    assert all(rule["labels"]["team"] == "security" for rule in index_alerts(rules).values())
+    recording_rules = [rule for rule in rules["groups"][0]["rules"] if "record" in rule]
+    assert recording_rules
+    assert all("team" not in rule["labels"] for rule in recording_rules)
 
 
 @pytest.mark.parametrize(
@@ -79,23 +81,23 @@ def test_labels_are_added_to_alerts_but_not_to_recorded_series() -> None:
     ],
 )
 def test_invalid_options_are_refused(given: dict[str, Any], message: str) -> None:
-    options: dict[str, Any] = {"wanted": ALL, "renamed": {}, "prometheus": "a", "labels": {}}
+    options: dict[str, Any] = {"wanted": ALL_COMPONENTS, "renamed": {}, "prometheus": "a", "labels": {}}
     with pytest.raises(AlertingError, match=message):
         select(SOURCE, **{**options, **given})
 
 
 def test_the_filter_gives_the_same_rules_and_messages() -> None:
-    made = FilterModule().filters()["monitoring_rules"]
-    assert made(SOURCE, ["loki"], "a") == select(SOURCE, ["loki"], {}, "a", {})
+    rules_filter = FilterModule().filters()["monitoring_rules"]
+    assert rules_filter(SOURCE, ["loki"], "a") == select(SOURCE, ["loki"], {}, "a", {})
     with pytest.raises(AnsibleFilterError, match="Unknown component 'x'"):
-        made(SOURCE, ["x"], "a")
+        rules_filter(SOURCE, ["x"], "a")
 
 
 def test_components_of_the_role_match_the_source() -> None:
     defaults = yaml.safe_load((ROLE / "defaults" / "main.yml").read_text())
-    inner = yaml.safe_load((ROLE / "vars" / "main.yml").read_text())
-    given = set(defaults["monitoring_rules_components"])
-    assert given - set(inner["__monitoring_rules_elsewhere"]) == ALL
+    role_vars = yaml.safe_load((ROLE / "vars" / "main.yml").read_text())
+    default_components = set(defaults["monitoring_rules_components"])
+    assert default_components - set(role_vars["__monitoring_rules_elsewhere"]) == ALL_COMPONENTS
     specs = yaml.safe_load((ROLE / "meta" / "argument_specs.yml").read_text())
     choices = specs["argument_specs"]["main"]["options"]["monitoring_rules_components"]["choices"]
-    assert set(choices) == given
+    assert set(choices) == default_components

@@ -18,7 +18,7 @@ from lab.pki import Authority
 
 
 @functools.cache
-def root_certificate():
+def make_root_certificate():
     """Return a PEM root certificate that is valid for 60 days."""
     with tempfile.TemporaryDirectory() as folder:
         return Authority(Path(folder)).ca_file.read_text()
@@ -42,7 +42,7 @@ class Mount:
         return {
             "issuer_id": key,
             "issuer_name": name,
-            "certificate": root_certificate(),
+            "certificate": make_root_certificate(),
             "key_id": key_id,
             "revoked": False,
         }
@@ -137,12 +137,12 @@ def test_states_of_issuers():
     mount = Mount()
     for key, change in (("a", {}), ("b", {"key_id": ""}), ("c", {"revoked": True}), ("id-old", {})):
         mount.issuers[key] = {**mount.row(key, key), **change}
-    states = {one["name"]: one["state"] for one in VaultPki(mount).describe_issuers()}
+    states = {issuer["name"]: issuer["state"] for issuer in VaultPki(mount).describe_issuers()}
     assert states == {"id-old": "active", "a": "standby", "b": "trusted", "c": "retired"}
 
 
 def test_seconds():
-    assert [seconds(one) for one in ("90", "90s", "2m", "1h", "1d")] == [90, 90, 120, 3600, 86400]
+    assert [seconds(duration) for duration in ("90", "90s", "2m", "1h", "1d")] == [90, 90, 120, 3600, 86400]
 
 
 def test_dry_run_changes_nothing():

@@ -25,7 +25,7 @@ from hypothesis import strategies as st
 from lab.step_ca import provisioner_key
 
 
-def changed(jwe: str, **header: object) -> str:
+def replace_header(jwe: str, **header: object) -> str:
     """Return the JWE with a changed protected header."""
     first, rest = jwe.split(".", 1)
     fields = json.loads(base64url_decode(first))
@@ -40,23 +40,23 @@ def changed(jwe: str, **header: object) -> str:
 @pytest.mark.parametrize("content", ["A128GCM", "A192GCM", "A256GCM"])
 def test_decrypt_key(content: str) -> None:
     public, encrypted = provisioner_key("open sesame", content)
-    opened = decrypt_key(encrypted, "open sesame")
-    assert set(opened) - set(public) == {"d"}
-    assert {name: opened[name] for name in public} == public
+    private_jwk = decrypt_key(encrypted, "open sesame")
+    assert set(private_jwk) - set(public) == {"d"}
+    assert {name: private_jwk[name] for name in public} == public
 
 
 def test_wrong_password_or_damaged_key_fails() -> None:
     _public, encrypted = provisioner_key("open sesame")
     protected, wrapped, nonce, text, tag = encrypted.split(".")
     other = provisioner_key("open sesame")[1].split(".")
-    for bad in (
+    for arguments in (
         (encrypted, "another-password"),
         (f"{protected}.{wrapped}.{nonce}.{text}.{other[4]}", "open sesame"),
         (f"{protected}.{other[1]}.{nonce}.{text}.{tag}", "open sesame"),
-        (changed(encrypted, extra="x"), "open sesame"),
+        (replace_header(encrypted, extra="x"), "open sesame"),
     ):
         with pytest.raises(CaError, match="cannot be decrypted with this password") as caught:
-            decrypt_key(*bad)
+            decrypt_key(*arguments)
         assert "another-password" not in str(caught.value)
 
 
@@ -74,14 +74,14 @@ def test_wrong_password_or_damaged_key_fails() -> None:
 )
 def test_unsupported_header_fails(header: dict[str, object], words: str) -> None:
     with pytest.raises(CaError, match=words):
-        decrypt_key(changed(provisioner_key("x")[1], **header), "x")
+        decrypt_key(replace_header(provisioner_key("x")[1], **header), "x")
 
 
 @given(st.text(alphabet=st.characters(codec="ascii"), max_size=60))
 def test_arbitrary_text_raises_only_ca_error(text: str) -> None:
-    for one in (text, f"{text}....", f"{base64url_encode(text.encode())}.a.b.c.d"):
+    for jwe in (text, f"{text}....", f"{base64url_encode(text.encode())}.a.b.c.d"):
         with pytest.raises(CaError):
-            decrypt_key(one, "x")
+            decrypt_key(jwe, "x")
 
 
 @given(st.dictionaries(st.text(max_size=9), st.text(max_size=9), max_size=4))

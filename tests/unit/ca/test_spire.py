@@ -40,7 +40,7 @@ class Server:
 
     def __call__(self, command: Sequence[str]) -> tuple[int, str, str]:
         assert command[0] == "spire-server"
-        words = [one for one in command[1:] if one not in ("-output", "json", "-socketPath", "/s")]
+        words = [word for word in command[1:] if word not in ("-output", "json", "-socketPath", "/s")]
         text = " ".join(words)
         self.commands.append(text)
         if text == "bundle show":
@@ -69,35 +69,35 @@ def server(tmp_path: Path) -> Server:
     return Server(tmp_path)
 
 
-def changes(server: Server) -> list[str]:
-    return [one.split()[2] for one in server.commands if not one.endswith("show")]
+def list_changes(server: Server) -> list[str]:
+    return [command.split()[2] for command in server.commands if not command.endswith("show")]
 
 
 def test_rotation_is_idempotent(server: Server) -> None:
     spire = Spire(server, socket="/s")
     first = server.slots["active"]["authority_id"]
     assert spire.prepare(dry=True) == (None, True)
-    second, new = spire.prepare()
+    second, created = spire.prepare()
     assert second is not None
-    assert new
+    assert created
     assert spire.prepare() == (second, False)
-    assert [one["state"] for one in spire.describe_issuers()] == ["active", "standby"]
+    assert [issuer["state"] for issuer in spire.describe_issuers()] == ["active", "standby"]
     assert [spire.activate(second, dry=True), spire.activate(second), spire.activate(second)] == [True, True, False]
-    assert [one["state"] for one in spire.describe_issuers()] == ["active", "old"]
+    assert [issuer["state"] for issuer in spire.describe_issuers()] == ["active", "old"]
     assert [spire.retire(first, dry=True), spire.retire(first), spire.retire(first)] == [True, True, False]
-    assert changes(server) == ["prepare", "activate", "taint", "revoke"]
+    assert list_changes(server) == ["prepare", "activate", "taint", "revoke"]
     issuers = spire.describe_issuers()
-    assert [(one["id"], one["subject"]) for one in issuers] == [(second, "CN=second"), (first, None)]
+    assert [(issuer["id"], issuer["subject"]) for issuer in issuers] == [(second, "CN=second"), (first, None)]
 
 
 def test_interrupted_between_taint_and_revoke(server: Server) -> None:
     spire = Spire(server)
     first = server.slots["active"]["authority_id"]
-    second, _new = spire.prepare()
+    second, _created = spire.prepare()
     spire.activate(str(second))
     server.roots[first]["tainted"] = True
     assert spire.retire(first)
-    assert changes(server)[2:] == ["revoke"]
+    assert list_changes(server)[2:] == ["revoke"]
 
 
 def test_invalid_state_changes_fail(server: Server) -> None:
@@ -107,14 +107,14 @@ def test_invalid_state_changes_fail(server: Server) -> None:
         spire.retire(first)
     with pytest.raises(CaError, match="is not the prepared one"):
         spire.activate("other")
-    second, _new = spire.prepare()
+    second, _created = spire.prepare()
     with pytest.raises(CaError, match="is the prepared one, so it was not revoked"):
         spire.retire(str(second))
     spire.activate(str(second))
     server.slots["old"]["upstream_authority_subject_key_id"] = "up"
     with pytest.raises(CaError, match="spire-server upstreamauthority"):
         spire.retire(first)
-    assert changes(server) == ["prepare", "activate"]
+    assert list_changes(server) == ["prepare", "activate"]
 
 
 def test_change_without_effect_fails(server: Server) -> None:

@@ -52,26 +52,26 @@ class Session:
             return self._body
 
 
-def step(session: Session) -> StepCa:
+def make_client(session: Session) -> StepCa:
     return StepCa(f"{URL}/", "/root.pem", session=session, clock=lambda: 1000.0)
 
 
-def provisioners(*found: Any, cursor: str = "") -> dict[str, Any]:
-    return {"provisioners": list(found), "nextCursor": cursor}
+def make_provisioner_page(*entries: Any, cursor: str = "") -> dict[str, Any]:
+    return {"provisioners": list(entries), "nextCursor": cursor}
 
 
 def test_signing_request() -> None:
     session = Session(
-        **{"provisioners?limit=100": provisioners(DRILL), "1.0/sign": (201, {"certChain": ["leaf", "middle"]})}
+        **{"provisioners?limit=100": make_provisioner_page(DRILL), "1.0/sign": (201, {"certChain": ["leaf", "middle"]})}
     )
-    assert step(session).sign("a.example.com", "CSR", "drill", "open sesame", "5m") == ["leaf", "middle"]
+    assert make_client(session).sign("a.example.com", "CSR", "drill", "open sesame", "5m") == ["leaf", "middle"]
     body = session.asked[-1][2]
     assert (body["csr"], body["notAfter"]) == ("CSR", "5m")
     claims = json.loads(base64url_decode(body["ott"].split(".")[1]))
     assert len(claims.pop("jti")) == 64
     times = {"iat": 1000, "nbf": 1000, "exp": 1300}
-    who = {"aud": f"{URL}/1.0/sign", "iss": "drill", "sub": "a.example.com", "sans": ["a.example.com"]}
-    assert claims == {**times, **who}
+    identity = {"aud": f"{URL}/1.0/sign", "iss": "drill", "sub": "a.example.com", "sans": ["a.example.com"]}
+    assert claims == {**times, **identity}
     assert json.loads(base64url_decode(body["ott"].split(".")[0]))["kid"] == PUBLIC["kid"]
     assert (session.options["verify"], session.options["allow_redirects"]) == ("/root.pem", False)
     assert session.trust_env is False
@@ -80,13 +80,13 @@ def test_signing_request() -> None:
 def test_pagination_ends_even_if_a_cursor_repeats() -> None:
     session = Session(
         **{
-            "provisioners?limit=100": provisioners({"type": "ACME", "name": "acme"}, cursor="c1"),
-            "provisioners?limit=100&cursor=c1": provisioners(DRILL),
+            "provisioners?limit=100": make_provisioner_page({"type": "ACME", "name": "acme"}, cursor="c1"),
+            "provisioners?limit=100&cursor=c1": make_provisioner_page(DRILL),
         }
     )
-    assert [one["name"] for one in step(session).provisioners()] == ["acme", "drill"]
-    session.answers["provisioners?limit=100&cursor=c1"] = provisioners(DRILL, cursor="c1")
-    assert len(step(session).provisioners()) == 100
+    assert [provisioner["name"] for provisioner in make_client(session).provisioners()] == ["acme", "drill"]
+    session.answers["provisioners?limit=100&cursor=c1"] = make_provisioner_page(DRILL, cursor="c1")
+    assert len(make_client(session).provisioners()) == 100
 
 
 @pytest.mark.parametrize(
@@ -99,18 +99,21 @@ def test_pagination_ends_even_if_a_cursor_repeats() -> None:
         ({"1.0/sign": (201, None)}, "not JSON"),
         ({"1.0/sign": requests.ConnectionError("refused")}, "Check that step-ca is running"),
         ({"1.0/sign": requests.exceptions.SSLError("CERTIFICATE_VERIFY_FAILED")}, "Check that ca_cert is its root"),
-        ({"provisioners?limit=100": provisioners()}, "Available provisioners: none"),
+        ({"provisioners?limit=100": make_provisioner_page()}, "Available provisioners: none"),
         (
-            {"provisioners?limit=100": provisioners({**DRILL, "type": "ACME"})},
+            {"provisioners?limit=100": make_provisioner_page({**DRILL, "type": "ACME"})},
             r"Available provisioners: drill \(ACME\)",
         ),
-        ({"provisioners?limit=100": provisioners({**DRILL, "encryptedKey": ""})}, "does not publish its encrypted key"),
+        (
+            {"provisioners?limit=100": make_provisioner_page({**DRILL, "encryptedKey": ""})},
+            "does not publish its encrypted key",
+        ),
     ],
 )
 def test_rejected_requests(answers: dict[str, Any], words: str) -> None:
-    session = Session(**{"provisioners?limit=100": provisioners(DRILL), **answers})
+    session = Session(**{"provisioners?limit=100": make_provisioner_page(DRILL), **answers})
     with pytest.raises(CaError, match=words) as caught:
-        step(session).sign("a.example.com", "CSR", "drill", "open sesame")
+        make_client(session).sign("a.example.com", "CSR", "drill", "open sesame")
     assert "eyJ" not in str(caught.value)
     assert "sesame" not in str(caught.value)
 
@@ -118,7 +121,7 @@ def test_rejected_requests(answers: dict[str, Any], words: str) -> None:
 @pytest.mark.parametrize("answer", [{"status": "bad"}, {}, (503, {"message": "x"}), (200, []), (302, None)])
 def test_unhealthy_step_ca_fails(answer: Any) -> None:
     with pytest.raises(CaError):
-        step(Session(health=answer)).health()
+        make_client(Session(health=answer)).health()
 
 
 @pytest.mark.parametrize("url", ["http://ca.example.com", "ca.example.com", ""])
@@ -129,14 +132,14 @@ def test_only_https_urls_are_valid(url: str) -> None:
 
 def test_describe_issuers(tmp_path: Path) -> None:
     pem = Authority(tmp_path).ca_file.read_text()
-    issuers = step(Session(roots={"crts": [pem]}, intermediates={"crts": [pem]})).describe_issuers()
-    assert [one["state"] for one in issuers] == ["trusted", "active"]
+    issuers = make_client(Session(roots={"crts": [pem]}, intermediates={"crts": [pem]})).describe_issuers()
+    assert [issuer["state"] for issuer in issuers] == ["trusted", "active"]
     # Older versions of step-ca do not list their intermediates.
-    assert [one["state"] for one in step(Session(roots={"crts": [pem]})).describe_issuers()] == ["trusted"]
+    assert [issuer["state"] for issuer in make_client(Session(roots={"crts": [pem]})).describe_issuers()] == ["trusted"]
     with pytest.raises(CaError, match="returned no certificates"):
-        step(Session(roots={"crts": None})).roots()
+        make_client(Session(roots={"crts": None})).roots()
     with pytest.raises(CaError, match=r"https://ca.example.com returned"):
-        step(Session(roots={"crts": ["no PEM"]})).describe_issuers()
+        make_client(Session(roots={"crts": ["no PEM"]})).describe_issuers()
 
 
 def test_each_request_has_a_new_key() -> None:

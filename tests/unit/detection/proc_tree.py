@@ -60,7 +60,7 @@ class Tree:
         (folder / "comm").write_bytes(raw + b"\n")
         if exe is not None:
             (folder / "exe").symlink_to(exe)
-        (folder / "cmdline").write_bytes(b"".join(os.fsencode(one) + b"\0" for one in command))
+        (folder / "cmdline").write_bytes(b"".join(os.fsencode(argument) + b"\0" for argument in command))
         number = str(pid).encode().partition(b"/")[0]
         zeros = b"0 " * 12
         line = b"%b (%b) S %d 1 1 0 -1 %d %b500 0 0\n" % (number, raw, ppid, flags, zeros)
@@ -107,6 +107,6 @@ def hexadecimal(address: str, port: int) -> str:
     import ipaddress
 
     packed = ipaddress.ip_address(address).packed
-    words = [packed[at : at + 4] for at in range(0, len(packed), 4)]
+    words = [packed[offset : offset + 4] for offset in range(0, len(packed), 4)]
     text = "".join((word[::-1] if sys.byteorder == "little" else word).hex() for word in words)
     return f"{text.upper()}:{port:04X}"

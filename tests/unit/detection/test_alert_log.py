@@ -24,18 +24,18 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 NOW = 1_767_225_600
-LARGE = 10_000_000
+LARGE_MAX_BYTES = 10_000_000
 
 
-def events(*numbers: int) -> list[dict[str, Any]]:
+def make_events(*numbers: int) -> list[dict[str, Any]]:
     return [{"id": f"{number:032x}", "state": "new", "subject": f"s{number}"} for number in numbers]
 
 
-def append(path: Path, *numbers: int, max_bytes: int = LARGE, keep: int = 3) -> dict[str, Any]:
-    return alerts.append(str(path), events(*numbers), max_bytes, keep)
+def append(path: Path, *numbers: int, max_bytes: int = LARGE_MAX_BYTES, keep: int = 3) -> dict[str, Any]:
+    return alerts.append(str(path), make_events(*numbers), max_bytes, keep)
 
 
-def logged(path: Path) -> list[int]:
+def read_event_numbers(path: Path) -> list[int]:
     """Return the event numbers in the log and the rotated files, oldest first. Skip incomplete lines."""
     found_numbers = []
     for file in sorted(path.parent.glob(f"{path.name}*"), key=lambda file: -int(file.suffix[1:].replace("log", "0"))):
@@ -71,20 +71,20 @@ class TestAppend:
     def test_events_already_in_the_log_are_skipped(self, path: Path) -> None:
         append(path, 1, 2)
         append(path, 1, 2, 3)
-        assert logged(path) == [1, 2, 3]
+        assert read_event_numbers(path) == [1, 2, 3]
 
     def test_events_in_the_rotated_log_are_skipped(self, path: Path) -> None:
         append(path, 1, 2)
         path.rename(path.with_name("alerts.log.1"))
         append(path, 1, 2, 3)
-        assert logged(path) == [1, 2, 3]
+        assert read_event_numbers(path) == [1, 2, 3]
 
     def test_incomplete_line_is_terminated_and_its_event_rewritten(self, path: Path) -> None:
         append(path, 1, 2)
         with path.open("r+b") as file:
             file.truncate(path.stat().st_size - 20)
         append(path, 2, 3)
-        assert logged(path) == [1, 2, 3]
+        assert read_event_numbers(path) == [1, 2, 3]
         assert path.read_bytes().count(b"\n") == 4
 
     def test_line_that_only_lacks_its_newline_is_complete(self, path: Path) -> None:
@@ -96,9 +96,11 @@ class TestAppend:
 
     def test_event_is_logged_even_if_another_event_contains_its_id(self, path: Path) -> None:
         line = f'"id":"{2:032x}"'
-        alerts.append(str(path), [{**events(1)[0], "evidence": {"id": f"{2:032x}", "name": line}}], LARGE, 3)
+        alerts.append(
+            str(path), [{**make_events(1)[0], "evidence": {"id": f"{2:032x}", "name": line}}], LARGE_MAX_BYTES, 3
+        )
         append(path, 2)
-        assert logged(path) == [1, 2]
+        assert read_event_numbers(path) == [1, 2]
 
     def test_syncs_the_file_and_a_new_folder(self, path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         synced: list[str] = []
@@ -139,7 +141,7 @@ class TestRefusals:
             with pytest.raises(DetectionError, match=r"Cannot write .*alerts\.log: No space left on device"):
                 append(path, 1, 2, 3)
         append(path, 1, 2, 3)
-        assert logged(path) == [1, 2, 3]
+        assert read_event_numbers(path) == [1, 2, 3]
 
     def test_folder_writable_by_others(self, path: Path) -> None:
         path.parent.mkdir()
@@ -206,7 +208,7 @@ class TestRotation:
             "alerts.log.2",
             "alerts.log.3",
         ]
-        assert logged(path) == [3, 4, 5, 6]
+        assert read_event_numbers(path) == [3, 4, 5, 6]
         append(path, 7, max_bytes=100)
         assert path.with_name("alerts.log.1").stat().st_ino == inode
 
@@ -226,14 +228,14 @@ class TestRotation:
         path.with_name("alerts.log.3").unlink()
         path.with_name("alerts.log.2").rename(path.with_name("alerts.log.3"))
         append(path, 5, max_bytes=100)
-        assert logged(path) == [2, 3, 4, 5]
+        assert read_event_numbers(path) == [2, 3, 4, 5]
 
 
 class TestNote:
     def test_note_is_one_timestamped_line(self, path: Path) -> None:
         log = path.with_name("degraded-mode.log")
-        alerts.note(str(log), "clean\n\x1b[31mred", NOW, LARGE, 3)
-        alerts.note(str(log), "again", NOW + 300, LARGE, 3)
+        alerts.note(str(log), "clean\n\x1b[31mred", NOW, LARGE_MAX_BYTES, 3)
+        alerts.note(str(log), "again", NOW + 300, LARGE_MAX_BYTES, 3)
         assert log.read_text() == "2026-01-01T00:00:00Z clean\\x0a\\x1b[31mred\n2026-01-01T00:05:00Z again\n"
         assert stat.S_IMODE(log.stat().st_mode) == 0o600
 
@@ -270,12 +272,12 @@ class TestTampered:
     def test_removed_with_or_without_its_folder(self, path: Path) -> None:
         mark = append(path, 1)
         path.unlink()
-        gone = alerts.tampered(str(path), mark)
-        assert [finding.rule for finding in gone] == ["log.tampered"]
-        assert gone[0].severity == "high"
-        assert "is missing" in gone[0].summary
+        findings = alerts.tampered(str(path), mark)
+        assert [finding.rule for finding in findings] == ["log.tampered"]
+        assert findings[0].severity == "high"
+        assert "is missing" in findings[0].summary
         path.parent.rmdir()
-        assert alerts.tampered(str(path), mark) == gone
+        assert alerts.tampered(str(path), mark) == findings
 
     def test_truncated(self, path: Path) -> None:
         mark = append(path, 1, 2)
@@ -289,12 +291,12 @@ class TestTampered:
         assert alerts.tampered(str(path), mark)
 
     def test_each_change_is_a_separate_finding(self, path: Path) -> None:
-        prints = set()
-        for _each in range(2):
-            mark = append(path, *range(_each + 1))
+        fingerprints = set()
+        for index in range(2):
+            mark = append(path, *range(index + 1))
             path.unlink()
-            prints.add(alerts.tampered(str(path), mark)[0].fingerprint)
-        assert len(prints) == 2
+            fingerprints.add(alerts.tampered(str(path), mark)[0].fingerprint)
+        assert len(fingerprints) == 2
 
 
 TEXT = st.text(st.characters(min_codepoint=0, max_codepoint=0x10FFFF, categories=None), max_size=60)
@@ -310,15 +312,15 @@ VALUES = st.recursive(
 @example("x" * 100_000, {})
 def test_event_with_any_content_is_one_line(name: str, value: Any) -> None:
     finding = found("process.miner_name", name, name, {"name": value}, [name])
-    safe = Memory().update({"processes": Scan([finding], [])}, NOW, name, 60)
-    raw = [{"id": "1", "subject": name, "value": value}]
+    sanitized_events = Memory().update({"processes": Scan([finding], [])}, NOW, name, 60)
+    raw_events = [{"id": "1", "subject": name, "value": value}]
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, "security", "alerts.log")
-        alerts.append(str(path), [*safe, *raw], LARGE, 3)
+        alerts.append(str(path), [*sanitized_events, *raw_events], LARGE_MAX_BYTES, 3)
         lines = path.read_bytes().split(b"\n")
     assert len(lines) == 3
     assert lines[2] == b""
-    for line, event in zip(lines, [*safe, *raw]):
+    for line, event in zip(lines, [*sanitized_events, *raw_events]):
         assert line.isascii()
         assert line.decode().isprintable()
         # Two adjacent surrogates that form a character are decoded as that character: compare the text in the log.
@@ -335,12 +337,12 @@ class Killed(BaseException):
 @contextmanager
 def killed_at(number: int) -> Iterator[list[str]]:
     """Kill the process at the given disk operation. A write in progress stays incomplete."""
-    done: list[str] = []
+    operations: list[str] = []
 
-    def wrapped(name: str, real: Callable[..., Any]) -> Callable[..., Any]:
+    def wrap(name: str, real: Callable[..., Any]) -> Callable[..., Any]:
         def call(*args: Any, **options: Any) -> Any:
-            done.append(name)
-            if len(done) == number:
+            operations.append(name)
+            if len(operations) == number:
                 if name == "write":
                     real(args[0], args[1][: len(args[1]) // 2])
                 raise Killed
@@ -351,8 +353,8 @@ def killed_at(number: int) -> Iterator[list[str]]:
 
     with pytest.MonkeyPatch.context() as patch:
         for name in ("write", "open", "fsync", "rename", "replace", "mkdir"):
-            patch.setattr(os, name, wrapped(name, getattr(os, name)))
-        yield done
+            patch.setattr(os, name, wrap(name, getattr(os, name)))
+        yield operations
 
 
 SCANS = ["ab", "bc", "abcd", "d", ""]
@@ -380,37 +382,39 @@ def check_killed(kills: list[int], max_bytes: int) -> None:
         assert memory.pending == []
         files = sorted(log.parent.iterdir(), key=lambda file: -int(file.suffix[1:].replace("log", "0")))
         lines = b"".join(file.read_bytes() for file in files).split(b"\n")
-    written = []
+    logged_events = []
     for line in lines:
         with suppress(ValueError):
-            written.append(json.loads(line))
-    assert len({event["id"] for event in written}) == len(written)
-    under_way: set[str] = set()
-    for event in written:
+            logged_events.append(json.loads(line))
+    assert len({event["id"] for event in logged_events}) == len(logged_events)
+    open_fingerprints: set[str] = set()
+    for event in logged_events:
         assert event["rule"] == "process.miner_name"
         if event["state"] == "new":
-            assert event["fingerprint"] not in under_way
-            under_way.add(event["fingerprint"])
+            assert event["fingerprint"] not in open_fingerprints
+            open_fingerprints.add(event["fingerprint"])
         else:
-            assert event["fingerprint"] in under_way
+            assert event["fingerprint"] in open_fingerprints
             if event["state"] == "resolved":
-                under_way.remove(event["fingerprint"])
-    assert under_way == set(memory.known)
+                open_fingerprints.remove(event["fingerprint"])
+    assert open_fingerprints == set(memory.known)
 
 
-@pytest.mark.parametrize("max_bytes", [LARGE, 700])
+@pytest.mark.parametrize("max_bytes", [LARGE_MAX_BYTES, 700])
 def test_every_event_is_logged_once_after_a_kill_at_any_point(max_bytes: int) -> None:
     steps: list[int] = []
-    with tempfile.TemporaryDirectory() as name, killed_at(0) as done:
+    with tempfile.TemporaryDirectory() as name, killed_at(0) as operations:
         for scan in range(len(SCANS)):
             run(Path(name), scan, max_bytes)
-            steps.append(len(done) - sum(steps))
-    assert set(done) == {"write", "open", "fsync", "mkdir", "replace"} | ({"rename"} if max_bytes == 700 else set())
+            steps.append(len(operations) - sum(steps))
+    assert set(operations) == {"write", "open", "fsync", "mkdir", "replace"} | (
+        {"rename"} if max_bytes == 700 else set()
+    )
     for scan, number in enumerate(steps[:-1]):
         for kill in range(1, number + 1):
             check_killed([0] * scan + [kill], max_bytes)
 
 
-@given(st.lists(st.integers(0, 25), max_size=len(SCANS) - 1), st.sampled_from([LARGE, 700, 1500]))
+@given(st.lists(st.integers(0, 25), max_size=len(SCANS) - 1), st.sampled_from([LARGE_MAX_BYTES, 700, 1500]))
 def test_every_event_is_logged_once_after_repeated_kills(kills: list[int], max_bytes: int) -> None:
     check_killed(kills, max_bytes)

@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.errors import
 TODAY = "2026-07-01"
 
 
-def finding(rule: str = "process.miner_name", subject: str = "/opt/xmrig") -> Finding:
+def make_finding(rule: str = "process.miner_name", subject: str = "/opt/xmrig") -> Finding:
     return found(rule, subject, "It is.", {}, [subject])
 
 
@@ -33,26 +33,26 @@ def finding(rule: str = "process.miner_name", subject: str = "/opt/xmrig") -> Fi
     ],
 )
 def test_general_allowlist(entry: dict[str, str], left: bool) -> None:
-    live, expired = allowlist.general([{**entry, "reason": "We mine."}], TODAY)
+    active_entries, expired = allowlist.general([{**entry, "reason": "We mine."}], TODAY)
     assert expired == []
-    assert allowlist.apply([finding()], live) == ([finding()] if left else [])
+    assert allowlist.apply([make_finding()], active_entries) == ([make_finding()] if left else [])
 
 
 def test_host_entry_does_not_allow_a_finding_in_a_container() -> None:
-    live, _expired = allowlist.general([{"rule": "*", "subject": "/opt/*", "reason": "Ours."}], TODAY)
-    assert allowlist.apply([finding(subject="container: /opt/xmrig")], live)
+    active_entries, _expired = allowlist.general([{"rule": "*", "subject": "/opt/*", "reason": "Ours."}], TODAY)
+    assert allowlist.apply([make_finding(subject="container: /opt/xmrig")], active_entries)
 
 
 def test_entry_applies_until_the_end_of_its_last_day() -> None:
     entry = {"rule": "process.*", "subject": "/opt/x*", "reason": "Until the move.", "expires": TODAY}
     assert allowlist.general([entry], TODAY)[1] == []
-    live, expired = allowlist.general([entry], "2026-07-02")
-    assert live == []
+    active_entries, expired = allowlist.general([entry], "2026-07-02")
+    assert active_entries == []
     assert (expired[0].rule, expired[0].severity) == ("allowlist.expired", "low")
     assert expired[0].subject == "allow: rule process.*, subject /opt/x*"
     assert "Until the move." in expired[0].summary
-    later = allowlist.general([{**entry, "reason": "Still.", "expires": "2026-06-01"}], TODAY)[1]
-    assert later[0].fingerprint == expired[0].fingerprint
+    edited_entry_findings = allowlist.general([{**entry, "reason": "Still.", "expires": "2026-06-01"}], TODAY)[1]
+    assert edited_entry_findings[0].fingerprint == expired[0].fingerprint
 
 
 @pytest.mark.parametrize(
@@ -80,4 +80,4 @@ def test_error_identifies_the_invalid_entry(entries: Any, message: str) -> None:
 
 def test_missing_list_is_empty() -> None:
     assert allowlist.general(None, TODAY) == ([], [])
-    assert allowlist.apply([finding()], []) == [finding()]
+    assert allowlist.apply([make_finding()], []) == [make_finding()]

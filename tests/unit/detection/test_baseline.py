@@ -76,24 +76,24 @@ def test_any_content_is_loaded_as_written(
 
 def test_any_changed_added_or_missing_byte_is_detected(path: Path) -> None:
     write(path, ITEMS, NOW, "web1")
-    whole = path.read_bytes()
-    for position in range(len(whole)):
-        for changed in (
-            whole[:position] + bytes([whole[position] ^ 1]) + whole[position + 1 :],
-            whole[:position] + bytes([whole[position] ^ 0x20]) + whole[position + 1 :],
-            whole[:position] + whole[position + 1 :],
-            whole[:position] + b" " + whole[position:],
-            whole[:position],
+    original = path.read_bytes()
+    for position in range(len(original)):
+        for corrupted in (
+            original[:position] + bytes([original[position] ^ 1]) + original[position + 1 :],
+            original[:position] + bytes([original[position] ^ 0x20]) + original[position + 1 :],
+            original[:position] + original[position + 1 :],
+            original[:position] + b" " + original[position:],
+            original[:position],
         ):
-            path.write_bytes(changed)
+            path.write_bytes(corrupted)
             with pytest.raises(BaselineDamaged, match="rebaseline"):
                 load(path)
-    path.write_bytes(whole + b"\n")
+    path.write_bytes(original + b"\n")
     with pytest.raises(BaselineDamaged, match="checksum"):
         load(path)
 
 
-def signed(path: Path, content: Any) -> None:
+def write_with_checksum(path: Path, content: Any) -> None:
     text = json.dumps(content).encode() if not isinstance(content, bytes) else content
     path.write_bytes(b'{"sha256":"%s","baseline":%s}\n' % (hashlib.sha256(text).hexdigest().encode(), text))
     path.chmod(0o600)
@@ -115,13 +115,13 @@ def signed(path: Path, content: Any) -> None:
     ],
 )
 def test_invalid_content_is_damaged_even_with_a_valid_checksum(path: Path, content: Any) -> None:
-    signed(path, content)
+    write_with_checksum(path, content)
     with pytest.raises(BaselineDamaged, match="rebaseline"):
         load(path)
 
 
 def test_unsupported_format_version_is_reported(path: Path) -> None:
-    signed(path, {"version": 99})
+    write_with_checksum(path, {"version": 99})
     with pytest.raises(BaselineDamaged, match="has format version 99; this agent needs 1"):
         load(path)
 
@@ -141,12 +141,12 @@ def test_baseline_that_others_could_have_written_is_rejected(path: Path, monkeyp
     load(path)
     real = os.fstat
 
-    def foreign(handle: int) -> os.stat_result:
+    def fstat_with_other_owner(handle: int) -> os.stat_result:
         values = list(real(handle))
         values[4] = 12345
         return os.stat_result(values)
 
-    monkeypatch.setattr(os, "fstat", foreign)
+    monkeypatch.setattr(os, "fstat", fstat_with_other_owner)
     with pytest.raises(BaselineDamaged, match="belongs to user 12345"):
         load(path)
 
@@ -169,10 +169,10 @@ def test_link_fifo_or_folder_counts_as_a_damaged_baseline(path: Path, tmp_path: 
 def test_failed_write_keeps_the_old_baseline(path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     old = write(path, ITEMS, NOW)
 
-    def full(_handle: int) -> None:
+    def raise_disk_full(_handle: int) -> None:
         raise OSError(errno.ENOSPC, "No space left")
 
-    monkeypatch.setattr(os, "fsync", full)
+    monkeypatch.setattr(os, "fsync", raise_disk_full)
     with pytest.raises(FileError, match="No space left"):
         write(path, {}, NOW)
     assert load(path) == old
@@ -181,7 +181,7 @@ def test_failed_write_keeps_the_old_baseline(path: Path, monkeypatch: pytest.Mon
 
 def test_changes_list_the_differences() -> None:
     link = ITEM._replace(kind="link", note="/a")
-    for before, after, what in [
+    for before, after, expected in [
         (None, ITEM, ("added",)),
         (ITEM, None, ("deleted",)),
         (ITEM, ITEM._replace(sha256=""), ("content",)),
@@ -194,7 +194,7 @@ def test_changes_list_the_differences() -> None:
         (ITEM, ITEM, None),
     ]:
         differences = changes({"/x": before} if before else {}, {"/x": after} if after else {})
-        assert [change.what for change in differences] == ([what] if what else [])
+        assert [change.what for change in differences] == ([expected] if expected else [])
 
 
 class Host:
@@ -244,16 +244,16 @@ def test_each_job_change_is_a_separate_finding_with_old_and_new_state(host: Host
     assert first.evidence["before"]["sha256"] != first.evidence["after"]["sha256"]
     assert first.evidence["before"]["mode"] == "0644"
     assert host.one().fingerprint == first.fingerprint
-    prints = {first.fingerprint}
+    fingerprints = {first.fingerprint}
     host.tree.file("/etc/cron.d/old", "* * * * * root newer\n", 0o666)
-    prints.add(host.one().fingerprint)
+    fingerprints.add(host.one().fingerprint)
     host.tree.at("/etc/cron.d/old").chmod(0o600)
-    prints.add(host.one().fingerprint)
+    fingerprints.add(host.one().fingerprint)
     host.tree.at("/etc/cron.d/old").unlink()
-    prints.add(host.one().fingerprint)
+    fingerprints.add(host.one().fingerprint)
     host.tree.link("/etc/cron.d/old", "/a")
-    prints.add(host.one().fingerprint)
-    assert len(prints) == 5
+    fingerprints.add(host.one().fingerprint)
+    assert len(fingerprints) == 5
 
 
 def test_deleted_job_is_reported_with_its_former_state(host: Host) -> None:
@@ -301,12 +301,12 @@ def test_enabling_a_unit_is_a_change(host: Host) -> None:
 
 def test_unreadable_item_does_not_count_as_deleted(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     refuse(monkeypatch, "scandir", host.tree.at("/etc/cron.d"), errno.EACCES)
-    seen = host.tree.everything()
-    assert seen.blind
-    assert host.findings(seen=seen) == []
-    kept = renewed(host.old, seen)
-    assert kept["/etc/cron.d/old"] == host.old.items["/etc/cron.d/old"]
-    assert "/etc/cron.d/old" not in renewed(None, seen)
+    inventory = host.tree.everything()
+    assert inventory.blind
+    assert host.findings(seen=inventory) == []
+    renewed_items = renewed(host.old, inventory)
+    assert renewed_items["/etc/cron.d/old"] == host.old.items["/etc/cron.d/old"]
+    assert "/etc/cron.d/old" not in renewed(None, inventory)
     monkeypatch.undo()
     host.tree.at("/etc/cron.d/old").unlink()
     assert "/etc/cron.d/old" not in renewed(host.old, host.tree.everything())
@@ -363,9 +363,9 @@ def test_change_by_a_package_is_accepted_in_every_run_if_configured(host: Host) 
 def test_names_that_print_identically_are_separate_findings(host: Host) -> None:
     for name in ("a\nb", "a\\x0ab"):
         host.tree.file(f"/etc/cron.d/{name}")
-    one, other = host.findings()
-    assert one.subject == other.subject == "/etc/cron.d/a\\x0ab"
-    assert one.fingerprint != other.fingerprint
+    first, second = host.findings()
+    assert first.subject == second.subject == "/etc/cron.d/a\\x0ab"
+    assert first.fingerprint != second.fingerprint
 
 
 def test_hostile_name_and_content_cannot_inject_lines(host: Host) -> None:
@@ -377,15 +377,15 @@ def test_hostile_name_and_content_cannot_inject_lines(host: Host) -> None:
 
 def test_file_that_vanishes_before_the_excerpt_has_no_lines(host: Host) -> None:
     path = host.tree.file("/etc/cron.d/x", "line")
-    seen = host.tree.everything()
+    inventory = host.tree.everything()
     path.unlink()
-    (finding,) = host.findings(seen=seen)
+    (finding,) = host.findings(seen=inventory)
     assert "lines" not in finding.evidence
 
 
 KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGTLoCHdKO+RSnnmE3BBYj5FGJPUfnKz6xAO1ErD2TQ6"
 FINGERPRINT = "SHA256:EvlzG1m1XqObiCgOX8DhgW31ege/QNVcvWtVkxyqOBY"
-AT = """#!/bin/sh
+AT_JOB_HEADER = """#!/bin/sh
 # atrun uid=0 gid=0
 TOKEN=secret; export TOKEN
 cd /root || {
@@ -410,10 +410,10 @@ cd /root || {
         ),
         ("schedule.timer", "ExecStart=/x --token=secret\n", ["ExecStart=/x --token=***"]),
         ("schedule.cron", "x\n" * 12, ["x"] * 10 + ["… 2 more lines"]),
-        ("schedule.at", f"{AT}evil\n", ["evil"]),
+        ("schedule.at", f"{AT_JOB_HEADER}evil\n", ["evil"]),
         (
             "schedule.at",
-            f"{AT}${{SHELL:-/bin/sh}} << 'marcinDELIMITER1'\nevil\nmarcinDELIMITER1\n",
+            f"{AT_JOB_HEADER}${{SHELL:-/bin/sh}} << 'marcinDELIMITER1'\nevil\nmarcinDELIMITER1\n",
             ["evil", "marcinDELIMITER1"],
         ),
         ("schedule.at", "TOKEN=secret\nwhatever\n", []),

@@ -16,7 +16,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.child import Child
 
 
-def gone(pid: int) -> bool:
+def has_exited(pid: int) -> bool:
     try:
         os.kill(pid, 0)
     except ProcessLookupError:
@@ -29,7 +29,7 @@ def test_result_is_returned_even_if_it_is_long() -> None:
         pid = child._pid
         assert child.result() == {"a": [1, "é" * 200_000]}
     assert pid is not None
-    assert gone(pid)
+    assert has_exited(pid)
 
 
 def test_runs_in_parallel_with_its_parent() -> None:
@@ -60,9 +60,9 @@ def test_child_is_killed_at_its_deadline() -> None:
     with Child(lambda: time.sleep(60), 0.2) as child:
         pid = child._pid
         assert child.result() is None
-    assert time.monotonic() - started < 30, "it slept to its end"
+    assert time.monotonic() - started < 30, "the child was not killed"
     assert pid is not None
-    assert gone(pid)
+    assert has_exited(pid)
 
 
 def test_child_is_stopped_when_the_block_raises() -> None:
@@ -75,7 +75,7 @@ def test_child_is_stopped_when_the_block_raises() -> None:
 
     with pytest.raises(SystemExit):
         block()
-    assert gone(children[0] or 0)
+    assert has_exited(children[0] or 0)
 
 
 def test_orphan_exits_on_its_own() -> None:
@@ -86,16 +86,16 @@ def test_orphan_exits_on_its_own() -> None:
     child.stop()
 
 
-def at_work(started: Path) -> Child:
+def start_busy_child(marker_file: Path) -> Child:
     """Return a child that has finished its setup and is running its function."""
 
     def work() -> None:
-        started.touch()
+        marker_file.touch()
         time.sleep(60)
 
     child = Child(work, 30)
     deadline = time.monotonic() + 30
-    while not started.exists() and time.monotonic() < deadline:
+    while not marker_file.exists() and time.monotonic() < deadline:
         time.sleep(0.01)
     return child
 
@@ -106,7 +106,7 @@ def test_signal_handler_of_the_parent_does_not_run_in_the_child(tmp_path: Path) 
 
     before = signal.signal(signal.SIGTERM, cleanup)
     try:
-        with at_work(tmp_path / "started") as child:
+        with start_busy_child(tmp_path / "started") as child:
             assert child._pid is not None
             os.kill(child._pid, signal.SIGTERM)
             assert child.result() is None
@@ -118,7 +118,7 @@ def test_signal_handler_of_the_parent_does_not_run_in_the_child(tmp_path: Path) 
 def test_child_holds_no_lock_of_its_parent(tmp_path: Path) -> None:
     with (tmp_path / "lock").open("w") as file:
         fcntl.flock(file, fcntl.LOCK_EX)
-        with at_work(tmp_path / "started"):
+        with start_busy_child(tmp_path / "started"):
             file.close()
             with (tmp_path / "lock").open("w") as other:
                 fcntl.flock(other, fcntl.LOCK_EX | fcntl.LOCK_NB)

@@ -14,11 +14,13 @@ PAGE = Path(__file__).resolve().parents[3] / "docs" / "guides" / "host-detection
 
 
 def test_built_in_ports_are_documented() -> None:
-    words = " ".join(PAGE.read_text().split())
-    listed = re.search(r"removes the built-in entries: TCP ([0-9, ]+); UDP ([0-9, ]+)\.", words)
-    assert listed
-    for protocol, ports in zip(("tcp", "udp"), listed.groups()):
-        assert [int(port) for port in ports.split(",")] == [port for one, port, _why in DEFAULTS if one == protocol]
+    text = " ".join(PAGE.read_text().split())
+    match = re.search(r"removes the built-in entries: TCP ([0-9, ]+); UDP ([0-9, ]+)\.", text)
+    assert match
+    for protocol, ports in zip(("tcp", "udp"), match.groups()):
+        assert [int(port) for port in ports.split(",")] == [
+            port for entry_protocol, port, _reason in DEFAULTS if entry_protocol == protocol
+        ]
 
 
 def test_every_internal_link_has_a_target() -> None:

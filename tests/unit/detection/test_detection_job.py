@@ -74,7 +74,7 @@ def host(tmp_path: Path) -> Host:
     return Host(tmp_path)
 
 
-def rules(report: dict[str, Any]) -> set[str]:
+def get_rules(report: dict[str, Any]) -> set[str]:
     return {finding["rule"] for finding in report["findings"]}
 
 
@@ -110,9 +110,9 @@ def test_allowed_finding_is_reported_when_the_entry_expires(tmp_path: Path) -> N
     host = Host(tmp_path, allow=[entry])
     host.run()
     (host.root / "etc/cron.d/x").write_text("* * * * * root x\n")
-    assert rules(host.run()) == {"baseline.written"}
+    assert get_rules(host.run()) == {"baseline.written"}
     host.now += 86400
-    assert rules(host.run()) == {"baseline.written", "schedule.cron", "allowlist.expired"}
+    assert get_rules(host.run()) == {"baseline.written", "schedule.cron", "allowlist.expired"}
 
 
 @pytest.mark.parametrize(("damage", "rule"), [("missing", "baseline.missing"), ("damaged", "baseline.damaged")])
@@ -125,7 +125,7 @@ def test_missing_or_modified_baseline_is_a_finding_and_is_not_replaced(host: Hos
         path.chmod(0o600)
     reports = [host.run(), host.run()]
     assert [report["baseline"]["state"] for report in reports] == [damage, damage]
-    assert rule in rules(reports[1])
+    assert rule in get_rules(reports[1])
     assert ("new", rule) in host.reported()
     assert not path.exists() or path.read_text() == "{}"
 
@@ -134,13 +134,13 @@ def test_earlier_findings_stay_open_without_a_baseline(host: Host) -> None:
     host.run()
     (host.root / "etc/cron.d/x").write_text("* * * * * root x\n")
     host.run()
-    kept = host.baseline.read_bytes()
+    saved_baseline = host.baseline.read_bytes()
     host.baseline.unlink()
     (host.root / "etc/ld.so.preload").write_text("/tmp/x.so\n")
-    assert {"schedule.cron", "baseline.missing", "persistence.ld_preload"} <= rules(host.run())
-    host.baseline.write_bytes(kept)
+    assert {"schedule.cron", "baseline.missing", "persistence.ld_preload"} <= get_rules(host.run())
+    host.baseline.write_bytes(saved_baseline)
     host.baseline.chmod(0o600)
-    assert "baseline.missing" not in rules(host.run())
+    assert "baseline.missing" not in get_rules(host.run())
     assert ("resolved", "schedule.cron") not in host.reported()
     assert host.reported().count(("new", "persistence.ld_preload")) == 1
 
@@ -151,19 +151,19 @@ def test_missing_state_with_an_existing_baseline_is_not_a_first_run(host: Host) 
     host.memory.unlink()
     report = host.run()
     assert report["baseline"]["state"] == "compared"
-    assert "schedule.cron" in rules(report)
+    assert "schedule.cron" in get_rules(report)
 
 
 def test_failed_scanner_is_a_blind_spot_and_the_others_continue(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     host.run()
     (host.root / "etc/cron.d/x").write_text("* * * * * root x\n")
 
-    def broken(*_arguments: object) -> None:
+    def raise_index_error(*_arguments: object) -> None:
         raise IndexError("list index out of range")
 
-    monkeypatch.setattr(processes, "scan", broken)
+    monkeypatch.setattr(processes, "scan", raise_index_error)
     report = host.run()
-    assert {"scan.blind", "schedule.cron"} <= rules(report)
+    assert {"scan.blind", "schedule.cron"} <= get_rules(report)
     assert "IndexError" in report["blind"][0]
 
 
@@ -194,14 +194,14 @@ def test_unwritable_state_does_not_prevent_sending(tmp_path: Path, monkeypatch: 
     host.run()
     (host.root / "etc/cron.d/x").write_text("* * * * * root x\n")
 
-    def full(*_given: Any, **_options: Any) -> None:
+    def raise_disk_full(*_args: Any, **_options: Any) -> None:
         raise FileError("Cannot write state.json: No space left on device.")
 
     with monkeypatch.context() as patched:
-        patched.setattr(Memory, "save", full)
+        patched.setattr(Memory, "save", raise_disk_full)
         report = host.run()
     assert report["problem"] == "Cannot write state.json: No space left on device."
-    assert "schedule.cron" in rules(report)
+    assert "schedule.cron" in get_rules(report)
     assert "schedule.cron" in "".join(bodies)
     assert ("new", "schedule.cron") not in host.reported()  # the next run would log a duplicate
     assert "host_detection_last_run_success 0" in host.metrics.read_text()
@@ -228,7 +228,7 @@ def test_run_in_progress_is_not_a_failure_in_the_metrics(host: Host) -> None:
 def test_truncated_alert_log_is_a_finding(host: Host) -> None:
     host.run()
     (host.log / "alerts.log").write_text("")
-    assert "log.tampered" in rules(host.run())
+    assert "log.tampered" in get_rules(host.run())
 
 
 def test_manual_scan_changes_nothing(host: Host) -> None:
@@ -236,7 +236,7 @@ def test_manual_scan_changes_nothing(host: Host) -> None:
     (host.root / "etc/cron.d/x").write_text("* * * * * root x\n")
     before = {path: path.read_bytes() for path in host.state.iterdir()}
     report = job.preview(host.settings, "1.2.3", lambda: host.now, str(host.root))
-    assert "schedule.cron" in rules(report)
+    assert "schedule.cron" in get_rules(report)
     assert before == {path: path.read_bytes() for path in host.state.iterdir()}
     assert len(host.reported()) == 1
 
@@ -276,19 +276,19 @@ def test_new_baseline_lists_every_change_and_needs_confirmation(host: Host) -> N
     host.run()
     (host.root / "etc/cron.d/x").write_text("* * * * * root x\n")
     (host.root / "etc/cron.d/backup").unlink()
-    shown: list[str] = []
+    shown_lines: list[str] = []
     before = host.baseline.read_bytes()
-    refused = job.rebaseline(host.settings, host.now, lambda lines: bool(shown.extend(lines)), str(host.root))
-    assert refused is None
-    assert [line.split(":")[0] for line in shown] == ["A cron job was deleted", "A cron job was added"]
+    result = job.rebaseline(host.settings, host.now, lambda lines: bool(shown_lines.extend(lines)), str(host.root))
+    assert result is None
+    assert [line.split(":")[0] for line in shown_lines] == ["A cron job was deleted", "A cron job was added"]
     assert host.baseline.read_bytes() == before
     assert job.rebaseline(host.settings, host.now + 60, lambda _lines: True, str(host.root)) is not None
     assert set(baseline.load(host.baseline).items) >= {"/etc/cron.d/x"}
-    assert rules(host.run()) == {"baseline.written"}
+    assert get_rules(host.run()) == {"baseline.written"}
     assert host.reported() == [("new", "baseline.written"), ("new", "baseline.written")]
 
 
-def command(host: Host, *arguments: str) -> tuple[int, str, str]:
+def run_command(host: Host, *arguments: str) -> tuple[int, str, str]:
     path = host.root / "detect.json"
     path.write_text(json.dumps(host.config))
     out, err = io.StringIO(), io.StringIO()
@@ -297,9 +297,9 @@ def command(host: Host, *arguments: str) -> tuple[int, str, str]:
 
 
 def test_command_validates_a_configuration(host: Host) -> None:
-    assert command(host, "--check-config")[0] == 0
+    assert run_command(host, "--check-config")[0] == 0
     host.config["listeners"] = {"alowed": []}
-    code, _out, err = command(host, "--check-config")
+    code, _out, err = run_command(host, "--check-config")
     assert code == 2
     assert "has no option alowed" in err
 
@@ -312,7 +312,7 @@ def test_empty_string_disables_the_metrics(host: Host) -> None:
 
 def test_command_needs_root(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os, "geteuid", lambda: 1000)
-    code, _out, err = command(host)
+    code, _out, err = run_command(host)
     assert code == 2
     assert "as root" in err
 
@@ -331,7 +331,7 @@ def test_manual_scan_exits_with_1_for_severe_findings(
 ) -> None:
     monkeypatch.setattr(os, "geteuid", lambda: 0)
     monkeypatch.setattr(job, "preview", lambda *_arguments, **_options: report)
-    assert command(host, "--json")[0] == code
+    assert run_command(host, "--json")[0] == code
 
 
 def test_scans_of_a_failed_child_run_in_this_process(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -339,28 +339,28 @@ def test_scans_of_a_failed_child_run_in_this_process(host: Host, monkeypatch: py
     host.run()
     (host.root / "proc/1/comm").write_text("xmrig\n")
 
-    def none(*_arguments: object) -> None:
+    def fail_to_fork(*_arguments: object) -> None:
         raise OSError(errno.EAGAIN, "Resource temporarily unavailable")
 
     with monkeypatch.context() as patch:
-        patch.setattr(programs, "Child", none)
-        assert "process.miner_name" in rules(host.run())
+        patch.setattr(programs, "Child", fail_to_fork)
+        assert "process.miner_name" in get_rules(host.run())
     parent, scan = os.getpid(), listeners.scan
 
-    def scan_here(*given: Any) -> Any:
+    def scan_only_in_parent(*args: Any) -> Any:
         if os.getpid() != parent:
             os.kill(os.getpid(), signal.SIGKILL)
-        return scan(*given)
+        return scan(*args)
 
-    monkeypatch.setattr(listeners, "scan", scan_here)
+    monkeypatch.setattr(listeners, "scan", scan_only_in_parent)
     assert {finding["state"] for finding in host.run()["findings"] if "miner" in finding["rule"]} == {"ongoing"}
 
 
 def test_service_argument_parsing_matches_argparse() -> None:
     line = ["detect", "--run", "--config", "/etc/x.json"]
-    quick = detect.Detect.of_service(line)
-    assert quick is not None
-    assert vars(quick) == vars(cli._parsed(line))
+    service_args = detect.Detect.of_service(line)
+    assert service_args is not None
+    assert vars(service_args) == vars(cli._parsed(line))
     for other in (["detect"], ["detect", "--run"], [*line, "--json"], ["detect", "--last", "--config", "x"]):
         assert detect.Detect.of_service(other) is None
 

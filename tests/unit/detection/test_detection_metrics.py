@@ -25,7 +25,7 @@ REPORT: dict[str, Any] = {
 }
 
 
-def samples(report: dict[str, Any]) -> dict[str, float]:
+def render_samples(report: dict[str, Any]) -> dict[str, float]:
     lines = [line for line in render(report, 1_767_225_900.0).splitlines() if not line.startswith("#")]
     return {
         name.removeprefix("host_detection_"): float(value) for name, value in (line.rsplit(" ", 1) for line in lines)
@@ -33,7 +33,7 @@ def samples(report: dict[str, Any]) -> dict[str, float]:
 
 
 def test_complete_run() -> None:
-    assert samples(REPORT) == {
+    assert render_samples(REPORT) == {
         "last_run_timestamp_seconds": 1_767_225_900,
         "last_run_duration_seconds": 0.25,
         "last_run_success": 1,
@@ -55,7 +55,7 @@ def test_complete_run() -> None:
 
 
 def test_run_that_failed_early() -> None:
-    assert samples({"version": "1.2.3", "problem": "no configuration"}) == {
+    assert render_samples({"version": "1.2.3", "problem": "no configuration"}) == {
         "last_run_timestamp_seconds": 1_767_225_900,
         "last_run_success": 0,
         'agent_info{version="1.2.3"}': 1,
@@ -64,4 +64,4 @@ def test_run_that_failed_early() -> None:
 
 def test_unchecked_log_store_is_neither_ready_nor_unready() -> None:
     for state, value in (("ready", 1), ("unreachable", 0), ("unconfigured", None), ("blind", None), (None, None)):
-        assert samples({**REPORT, "log_store": state}).get("log_store_ready") == value
+        assert render_samples({**REPORT, "log_store": state}).get("log_store_ready") == value

@@ -17,10 +17,16 @@ from hypothesis import strategies as st
 NOW = 1_767_225_600
 
 
-def report(*findings: Any, **more: Any) -> dict[str, Any]:
+def make_report(*findings: Any, **kwargs: Any) -> dict[str, Any]:
     memory = Memory()
     memory.update({"x": Scan(list(findings), [])}, NOW, "web1", 60)
-    return {"host": "web1", "started": "2026-01-01T00:00:00Z", "duration": 0.0523, "findings": memory.active(), **more}
+    return {
+        "host": "web1",
+        "started": "2026-01-01T00:00:00Z",
+        "duration": 0.0523,
+        "findings": memory.active(),
+        **kwargs,
+    }
 
 
 def test_report_of_a_clean_host_has_three_lines() -> None:
@@ -29,7 +35,7 @@ def test_report_of_a_clean_host_has_three_lines() -> None:
         "log_store": "ready",
         "delivery": {"sent": 0, "waiting": 0, "rejected": 0, "dropped": 0},
     }
-    assert text(report(**state)) == (
+    assert text(make_report(**state)) == (
         "web1: nothing found. Scanned 2026-01-01 00:00 UTC in 0.05 s.\n"
         "\n"
         "Baseline of 2025-12-01 10:00 UTC, 412 items: compared.\n"
@@ -41,7 +47,7 @@ def test_report_of_a_clean_host_has_three_lines() -> None:
 def test_most_severe_finding_is_first_with_next_steps_and_blind_spots() -> None:
     low = found("listener.unexpected_loopback", "127.0.0.1:81", "A program listens.", {}, ["a"])
     miner = found("process.miner_name", "xmrig", "It is named like a miner.", {}, ["b"])
-    example = report(low, miner, blind=["/x: Permission denied"], delivery={"sent": 0, "waiting": 2})
+    example = make_report(low, miner, blind=["/x: Permission denied"], delivery={"sent": 0, "waiting": 2})
     example["findings"][0]["state"] = "ongoing"
     assert text(example) == (
         "web1: 1 critical, 1 low, 1 place not scanned. Scanned 2026-01-01 00:00 UTC in 0.05 s.\n"
@@ -70,17 +76,17 @@ def test_failed_run_is_reported_at_the_top() -> None:
 
 def test_many_findings_fit_and_all_are_counted() -> None:
     findings = [found(rule, f"s{number}", "y" * 999, {}, [str(number)]) for rule in RULES for number in range(30)]
-    lines = text(report(*findings, blind=["x"] * 100)).splitlines()
+    lines = text(make_report(*findings, blind=["x"] * 100)).splitlines()
     assert len(lines) < 60
     assert max(map(len, lines)) < 200
     assert "and 25 more: custodes detect --json" in lines[13]
-    shown = sum(line.startswith(("CRITICAL", "HIGH")) for line in lines)
-    assert f"{30 * (len(RULES) - shown)} more findings: custodes detect --json" in lines
+    shown_rule_count = sum(line.startswith(("CRITICAL", "HIGH")) for line in lines)
+    assert f"{30 * (len(RULES) - shown_rule_count)} more findings: custodes detect --json" in lines
 
 
 @given(st.text(st.characters(categories=None)))
 def test_control_characters_do_not_reach_the_terminal(name: str) -> None:
-    example = report(blind=[name], problem=name)
+    example = make_report(blind=[name], problem=name)
     example["findings"] = [{"severity": "low", "rule": "x", "subject": name, "summary": name, "advice": name}]
     assert all(line.isprintable() for line in text(example).split("\n"))
 

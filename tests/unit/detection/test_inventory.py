@@ -35,43 +35,43 @@ def tree(tmp_path: Path) -> Tree:
     return Tree(tmp_path)
 
 
-def sha(content: bytes) -> str:
+def hash_content(content: bytes) -> str:
     return hashlib.sha256(content).hexdigest()
 
 
-def look(tree: Tree, path: str, **options: Any) -> Item:
-    into = empty()
-    tree.reader().file(into, path, RULE, **options)
-    assert into.blind == []
-    (item,) = into.items.values()
+def scan_file(tree: Tree, path: str, **options: Any) -> Item:
+    result = empty()
+    tree.reader().file(result, path, RULE, **options)
+    assert result.blind == []
+    (item,) = result.items.values()
     return item
 
 
-def listed(tree: Tree, path: str) -> Inventory:
-    into = empty()
-    tree.reader().folder(into, path, RULE)
-    return into
+def scan_folder(tree: Tree, path: str) -> Inventory:
+    result = empty()
+    tree.reader().folder(result, path, RULE)
+    return result
 
 
 def refuse(monkeypatch: pytest.MonkeyPatch, name: str, path: Path, code: int) -> None:
     """Make a function of os fail for one path."""
     real: Callable[..., Any] = getattr(os, name)
 
-    def refusing(given: Any, *rest: Any, **more: Any) -> Any:
-        if given == str(path):
-            raise OSError(code, os.strerror(code), given)
-        return real(given, *rest, **more)
+    def fail_for_path(target: Any, *rest: Any, **kwargs: Any) -> Any:
+        if target == str(path):
+            raise OSError(code, os.strerror(code), target)
+        return real(target, *rest, **kwargs)
 
-    monkeypatch.setattr(os, name, refusing)
+    monkeypatch.setattr(os, name, fail_for_path)
 
 
-def swap_after_the_look(monkeypatch: pytest.MonkeyPatch, path: Path, make: Callable[[Path], None]) -> None:
+def swap_after_lstat(monkeypatch: pytest.MonkeyPatch, path: Path, make: Callable[[Path], None]) -> None:
     """Replace a file immediately after the lstat call for it."""
     real = os.lstat
 
-    def swap(given: Any, **more: Any) -> os.stat_result:
-        status = real(given, **more)
-        if given == str(path):
+    def swap(target: Any, **kwargs: Any) -> os.stat_result:
+        status = real(target, **kwargs)
+        if target == str(path):
             path.unlink()
             make(path)
         return status
@@ -82,34 +82,36 @@ def swap_after_the_look(monkeypatch: pytest.MonkeyPatch, path: Path, make: Calla
 @pytest.mark.parametrize("size", [0, 1, 5000, inventory._CHUNK - 1, inventory._CHUNK, inventory._CHUNK + 1, 300_000])
 def test_file_is_recorded_with_content_owner_and_mode(tree: Tree, size: int) -> None:
     tree.file("/etc/x", b"x" * size, 0o4750)
-    assert look(tree, "/etc/x") == Item(RULE, "file", sha(b"x" * size), os.getuid(), os.getgid(), 0o4750, "")
+    assert scan_file(tree, "/etc/x") == Item(
+        RULE, "file", hash_content(b"x" * size), os.getuid(), os.getgid(), 0o4750, ""
+    )
 
 
 def test_huge_file_is_recorded_with_a_prefix_hash_and_its_size(tree: Tree) -> None:
     with tree.file("/etc/x").open("r+b") as file:
         file.truncate(2**40)
-    item = look(tree, "/etc/x")
-    assert item.sha256 == sha(bytes(inventory.HASHED))
+    item = scan_file(tree, "/etc/x")
+    assert item.sha256 == hash_content(bytes(inventory.HASHED))
     assert item.note == f"{2**40} bytes, the first {inventory.HASHED} hashed"
     tree.file("/etc/y", bytes(inventory.HASHED))
-    assert look(tree, "/etc/y").note == ""
+    assert scan_file(tree, "/etc/y").note == ""
 
 
 def test_hashed_bytes_per_run_are_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(inventory, "MOST_HASHED", 1000)
     for name in "abcd":
         tree.file(f"/etc/cron.d/{name}", b"x" * 400)
-    seen = listed(tree, "/etc/cron.d")
-    assert seen.blind == ["There are more than 1000 bytes to hash; the rest was not scanned."]
-    files = {path for path, item in seen.items.items() if item.kind == "file"}
+    result = scan_folder(tree, "/etc/cron.d")
+    assert result.blind == ["There are more than 1000 bytes to hash; the rest was not scanned."]
+    files = {path for path, item in result.items.items() if item.kind == "file"}
     assert len(files) == 2
-    assert all(path in files or seen.is_unseen(path) for path in (f"/etc/cron.d/{name}" for name in "abcd"))
+    assert all(path in files or result.is_unseen(path) for path in (f"/etc/cron.d/{name}" for name in "abcd"))
 
 
 def test_growing_file_is_read_up_to_a_limit(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     tree.file("/etc/x", b"x")
     monkeypatch.setattr(os, "read", lambda _handle, size: b"y" * size)
-    assert look(tree, "/etc/x").sha256 == sha(b"y" * inventory.HASHED)
+    assert scan_file(tree, "/etc/x").sha256 == hash_content(b"y" * inventory.HASHED)
 
 
 def test_special_file_is_recorded_but_not_opened(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -121,8 +123,8 @@ def test_special_file_is_recorded_but_not_opened(tree: Tree, monkeypatch: pytest
     tree.link("/etc/cron.d/null", "/dev/null")
     tree.link("/etc/cron.d/tofifo", "fifo")
     monkeypatch.setattr(os, "open", lambda *_arguments: pytest.fail("opened"))
-    seen = {name.rpartition("/")[2]: item for name, item in listed(tree, "/etc/cron.d").items.items()}
-    assert {name: (item.kind, item.sha256) for name, item in seen.items()} == {
+    items = {name.rpartition("/")[2]: item for name, item in scan_folder(tree, "/etc/cron.d").items.items()}
+    assert {name: (item.kind, item.sha256) for name, item in items.items()} == {
         "cron.d": ("folder", ""),
         "fifo": ("fifo", ""),
         "socket": ("socket", ""),
@@ -133,32 +135,32 @@ def test_special_file_is_recorded_but_not_opened(tree: Tree, monkeypatch: pytest
 
 def test_file_replaced_by_a_fifo_does_not_block(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     path = tree.file("/etc/x", "text")
-    swap_after_the_look(monkeypatch, path, os.mkfifo)
-    item = look(tree, "/etc/x")
+    swap_after_lstat(monkeypatch, path, os.mkfifo)
+    item = scan_file(tree, "/etc/x")
     assert (item.kind, item.sha256) == ("fifo", "")
 
 
 def test_file_replaced_by_a_link_is_not_followed(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     path = tree.file("/etc/x", "text")
-    swap_after_the_look(monkeypatch, path, lambda path: path.symlink_to("passwd"))
-    into = empty()
-    tree.reader().file(into, "/etc/x", RULE)
-    assert into == empty()
+    swap_after_lstat(monkeypatch, path, lambda path: path.symlink_to("passwd"))
+    result = empty()
+    tree.reader().file(result, "/etc/x", RULE)
+    assert result == empty()
 
 
 def test_link_is_recorded_with_its_target_and_content(tree: Tree) -> None:
     tree.file("/opt/job", "evil", 0o700)
     tree.link("/etc/cron.d/x", "/opt/job")
-    item = look(tree, "/etc/cron.d/x")
-    assert (item.kind, item.sha256, item.mode, item.note) == ("link", sha(b"evil"), 0o700, "/opt/job")
-    item = look(tree, "/etc/cron.d/x", follow=False)
+    item = scan_file(tree, "/etc/cron.d/x")
+    assert (item.kind, item.sha256, item.mode, item.note) == ("link", hash_content(b"evil"), 0o700, "/opt/job")
+    item = scan_file(tree, "/etc/cron.d/x", follow=False)
     assert (item.kind, item.sha256, item.note) == ("link", "", "/opt/job")
 
 
 @pytest.mark.parametrize("target", ["self", "missing", "/etc/passwd/below", "../../../../..", "x/" * 2000])
 def test_broken_link_is_recorded(tree: Tree, target: str) -> None:
     tree.link("/etc/cron.d/self", target)
-    item = look(tree, "/etc/cron.d/self")
+    item = scan_file(tree, "/etc/cron.d/self")
     assert (item.kind, item.sha256, item.note) == ("link", "", target)
 
 
@@ -171,7 +173,7 @@ def test_links_are_resolved_within_the_root(tree: Tree) -> None:
     assert reader.real("/lib/here/x") == "/usr/lib/systemd/a.d/x"
     assert reader.real("/../..//lib/") == "/usr/lib"
     assert reader.real("/") == "/"
-    assert list(listed(tree, "/lib/here").items) == ["/usr/lib/systemd/a.d", "/usr/lib/systemd/a.d/x"]
+    assert list(scan_folder(tree, "/lib/here").items) == ["/usr/lib/systemd/a.d", "/usr/lib/systemd/a.d/x"]
 
 
 def test_symlink_loop_raises_an_error(tree: Tree) -> None:
@@ -179,57 +181,57 @@ def test_symlink_loop_raises_an_error(tree: Tree) -> None:
     tree.link("/b", "a")
     with pytest.raises(OSError, match="Too many levels of symbolic links"):
         tree.reader().real("/a/x")
-    assert listed(tree, "/a") == empty()
+    assert scan_folder(tree, "/a") == empty()
 
 
 def test_missing_file_is_neither_item_nor_blind_spot(tree: Tree) -> None:
-    assert listed(tree, "/etc/none") == empty()
-    assert listed(tree, "/etc/passwd") == empty()
+    assert scan_folder(tree, "/etc/none") == empty()
+    assert scan_folder(tree, "/etc/passwd") == empty()
 
 
 def test_file_that_vanishes_after_the_listing_is_treated_as_missing(tree: Tree) -> None:
     path = tree.file("/etc/cron.d/x")
-    reader, into = tree.reader(), empty()
-    place, (entry,) = reader.entries(into, "/etc/cron.d")
+    reader, result = tree.reader(), empty()
+    folder, (entry,) = reader.entries(result, "/etc/cron.d")
     path.unlink()
-    reader.entry(into, f"{place}/x", entry, RULE)
-    assert into == empty()
+    reader.entry(result, f"{folder}/x", entry, RULE)
+    assert result == empty()
 
 
 @pytest.mark.parametrize("code", [errno.EACCES, errno.EIO, errno.ESTALE])
 def test_unreadable_file_is_a_blind_spot(tree: Tree, monkeypatch: pytest.MonkeyPatch, code: int) -> None:
     path = tree.file("/etc/cron.d/x")
     refuse(monkeypatch, "open", path, code)
-    seen = listed(tree, "/etc/cron.d")
-    assert seen.blind == [f"/etc/cron.d/x cannot be read: {os.strerror(code)}."]
-    assert list(seen.items) == ["/etc/cron.d"]
-    assert seen.is_unseen("/etc/cron.d/x")
-    assert not seen.is_unseen("/etc/cron.d/y")
+    result = scan_folder(tree, "/etc/cron.d")
+    assert result.blind == [f"/etc/cron.d/x cannot be read: {os.strerror(code)}."]
+    assert list(result.items) == ["/etc/cron.d"]
+    assert result.is_unseen("/etc/cron.d/x")
+    assert not result.is_unseen("/etc/cron.d/y")
 
 
 def test_unreadable_folder_and_its_content_are_marked_unseen(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     refuse(monkeypatch, "scandir", tree.folder("/etc/cron.d"), errno.EACCES)
-    seen = listed(tree, "/etc/cron.d")
-    assert seen.blind == ["/etc/cron.d cannot be read: Permission denied."]
-    assert seen.is_unseen("/etc/cron.d/x/y")
-    assert not seen.is_unseen("/etc/cron.data")
+    result = scan_folder(tree, "/etc/cron.d")
+    assert result.blind == ["/etc/cron.d cannot be read: Permission denied."]
+    assert result.is_unseen("/etc/cron.d/x/y")
+    assert not result.is_unseen("/etc/cron.data")
 
 
 def test_entries_are_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     for number in range(5):
         tree.file(f"/etc/cron.d/{number}")
     monkeypatch.setattr(inventory, "MOST_ENTRIES", 3)
-    seen = listed(tree, "/etc/cron.d")
-    assert len(seen.items) == 1 + 3
-    assert seen.blind == ["/etc/cron.d contains more than 3 entries; the rest was not scanned."]
-    assert seen.is_unseen("/etc/cron.d/4")
+    result = scan_folder(tree, "/etc/cron.d")
+    assert len(result.items) == 1 + 3
+    assert result.blind == ["/etc/cron.d contains more than 3 entries; the rest was not scanned."]
+    assert result.is_unseen("/etc/cron.d/4")
     monkeypatch.setattr(inventory, "MOST_LISTED", 3)
     monkeypatch.setattr(inventory, "ROOT", -1)
-    reader, into = tree.reader(), empty()
-    reader.folder(into, "/etc/cron.d", RULE)
-    reader.folder(into, "/etc", RULE)
-    assert "There are more than 3 entries; the rest was not scanned." in into.blind
-    assert into.is_unseen("/etc/passwd")
+    reader, combined = tree.reader(), empty()
+    reader.folder(combined, "/etc/cron.d", RULE)
+    reader.folder(combined, "/etc", RULE)
+    assert "There are more than 3 entries; the rest was not scanned." in combined.blind
+    assert combined.is_unseen("/etc/passwd")
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root gives files away")
@@ -244,9 +246,9 @@ def test_user_cannot_prevent_the_scan_of_root_owned_files(
         os.chown(tree.file(f"/home/ada/.config/systemd/user/{number}.service.d/x.conf").parent, 1000, 1000)
     for path in ("/etc/ld.so.preload", "/etc/sudoers.d/x", "/root/.ssh/authorized_keys", "/usr/bin/su"):
         tree.file(path, b"x", 0o4755)
-    seen = tree.everything()
-    assert "the rest was not scanned" in seen.blind[0]
-    assert {"/etc/ld.so.preload", "/etc/sudoers.d/x", "/root/.ssh/authorized_keys", "/usr/bin/su"} <= set(seen.items)
+    result = tree.everything()
+    assert "the rest was not scanned" in result.blind[0]
+    assert {"/etc/ld.so.preload", "/etc/sudoers.d/x", "/root/.ssh/authorized_keys", "/usr/bin/su"} <= set(result.items)
 
 
 MOUNTS = """\
@@ -266,10 +268,10 @@ def mounted(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> Tree:
     for name in ("lstat", "open", "scandir", "readlink"):
         real = getattr(os, name)
 
-        def hang(path: Any, *rest: Any, real: Any = real, **more: Any) -> Any:
+        def hang(path: Any, *rest: Any, real: Any = real, **kwargs: Any) -> Any:
             if str(path).startswith((str(tree.at("/home")), str(tree.at("/mnt/a b")), str(tree.at("/root/.ssh")))):
                 pytest.fail(f"would hang at {path}")
-            return real(path, *rest, **more)
+            return real(path, *rest, **kwargs)
 
         monkeypatch.setattr(os, name, hang)
     return tree
@@ -278,21 +280,21 @@ def mounted(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> Tree:
 def test_network_file_systems_are_not_touched_and_reported_once(mounted: Tree) -> None:
     mounted.link("/etc/cron.d/x", "/mnt/a b/y")
     mounted.link("/etc/cron.d/z", "../../home/ada/z")
-    seen = mounted.everything()
-    assert sorted(seen.blind) == [
+    result = mounted.everything()
+    assert sorted(result.blind) == [
         "/home was not scanned: it is a network or FUSE file system (nfs4).",
         "/mnt/a b was not scanned: it is a network or FUSE file system (cifs).",
         "/root/.ssh was not scanned: it is a network or FUSE file system (fuse.sshfs).",
     ]
     for path in ("/home/ada/.bashrc", "/etc/cron.d/x", "/etc/cron.d/z", "/root/.ssh/authorized_keys"):
-        assert seen.is_unseen(path)
-    assert "/etc/cron.d" in seen.items
+        assert result.is_unseen(path)
+    assert "/etc/cron.d" in result.items
 
 
 def test_skipped_folder_is_unseen_but_not_a_blind_spot(mounted: Tree) -> None:
-    seen = mounted.persistence(skip=("/home/", "/root/.ssh"))
-    assert seen.blind == []
-    assert seen.is_unseen("/home/ada/.bashrc")
+    result = mounted.persistence(skip=("/home/", "/root/.ssh"))
+    assert result.blind == []
+    assert result.is_unseen("/home/ada/.bashrc")
 
 
 def test_names_with_arbitrary_bytes_are_kept_and_blind_spots_stay_on_one_line(
@@ -300,20 +302,22 @@ def test_names_with_arbitrary_bytes_are_kept_and_blind_spots_stay_on_one_line(
 ) -> None:
     name = os.fsdecode(b"a\xff\n\x1b[31m")
     path = tree.file(f"/etc/cron.d/{name}")
-    assert f"/etc/cron.d/{name}" in listed(tree, "/etc/cron.d").items
+    assert f"/etc/cron.d/{name}" in scan_folder(tree, "/etc/cron.d").items
     refuse(monkeypatch, "open", path, errno.EACCES)
-    assert listed(tree, "/etc/cron.d").blind == ["/etc/cron.d/a\\xff\\x0a\\x1b[31m cannot be read: Permission denied."]
+    assert scan_folder(tree, "/etc/cron.d").blind == [
+        "/etc/cron.d/a\\xff\\x0a\\x1b[31m cannot be read: Permission denied."
+    ]
 
 
 def test_merge_uses_the_first_item_of_a_path() -> None:
-    one, other = empty(), empty()
-    one.items["/a"] = Item("schedule.cron", "file", "1", 0, 0, 0)
-    other.items.update({"/a": one.items["/a"]._replace(rule="persistence.setuid"), "/b": one.items["/a"]})
-    one.add_blind("/x", "same")
-    other.add_blind("/y", "same")
-    whole = merge(one, other)
-    assert (whole.items["/a"].rule, set(whole.items)) == ("schedule.cron", {"/a", "/b"})
-    assert (whole.blind, whole.unseen) == (["same"], {"/x", "/y"})
+    first, second = empty(), empty()
+    first.items["/a"] = Item("schedule.cron", "file", "1", 0, 0, 0)
+    second.items.update({"/a": first.items["/a"]._replace(rule="persistence.setuid"), "/b": first.items["/a"]})
+    first.add_blind("/x", "same")
+    second.add_blind("/y", "same")
+    merged = merge(first, second)
+    assert (merged.items["/a"].rule, set(merged.items)) == ("schedule.cron", {"/a", "/b"})
+    assert (merged.blind, merged.unseen) == (["same"], {"/x", "/y"})
 
 
 def test_once_method_caches_its_result_per_reader(tree: Tree) -> None:
@@ -334,5 +338,5 @@ def test_resolved_path_has_no_links_and_is_within_the_root(
         tree.link("/etc/self", ".")
         tree.link("/etc/up", "../../../../etc")
     with suppress(OSError):
-        found = tree.reader().real("/" + "/".join(names))
-        assert os.path.realpath(tree.at(found)) == str(tree.at(found)).rstrip("/")
+        resolved_path = tree.reader().real("/" + "/".join(names))
+        assert os.path.realpath(tree.at(resolved_path)) == str(tree.at(resolved_path)).rstrip("/")

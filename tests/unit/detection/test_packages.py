@@ -50,133 +50,138 @@ def sums(tree: Tree, package: str, files: dict[str, str]) -> None:
     tree.file(f"{packages.INFO}/{package}.list", "/.\n" + "".join(f"{path}\n" for path in files))
 
 
-def seen(tree: Tree, *paths: str) -> dict[str, Item]:
+def scan_items(tree: Tree, *paths: str) -> dict[str, Item]:
     """Return these items as if root owned them, whichever user runs the test."""
     items = tree.everything().items
     return {path: items[path]._replace(uid=0, gid=0) for path in paths}
 
 
-def added(tree: Tree, *paths: str) -> list[Change]:
-    return changes({}, seen(tree, *paths))
+def list_additions(tree: Tree, *paths: str) -> list[Change]:
+    return changes({}, scan_items(tree, *paths))
 
 
-def explained(tree: Tree, differences: Iterable[Change]) -> dict[str, str]:
+def explain(tree: Tree, differences: Iterable[Change]) -> dict[str, str]:
     return packages.explain(tree.reader(), list(differences))
 
 
 def test_files_of_a_package_are_explained(tree: Tree) -> None:
-    differences = added(tree, UNIT, CRON, WANTS)
-    assert explained(tree, differences) == {UNIT: "cron", CRON: "e2fsprogs"}
+    differences = list_additions(tree, UNIT, CRON, WANTS)
+    assert explain(tree, differences) == {UNIT: "cron", CRON: "e2fsprogs"}
     tree.file(f"{packages.ENABLED['/etc/systemd/system/']}multi-user.target.wants/cron.service")
-    assert explained(tree, differences) == {UNIT: "cron", CRON: "e2fsprogs", WANTS: "cron"}
+    assert explain(tree, differences) == {UNIT: "cron", CRON: "e2fsprogs", WANTS: "cron"}
 
 
 def test_package_link_is_explained_if_it_points_to_the_package_file(tree: Tree) -> None:
     link = "/usr/lib/systemd/system/crond.service"
     tree.link(link, "cron.service")
-    differences = added(tree, link)
-    assert explained(tree, differences) == {}
+    differences = list_additions(tree, link)
+    assert explain(tree, differences) == {}
     tree.file(f"{packages.INFO}/cron.list", "/lib/systemd/system/crond.service\n")
-    assert explained(tree, differences) == {link: "cron"}
+    assert explain(tree, differences) == {link: "cron"}
     tree.at(link).unlink()
     tree.link(link, "/opt/evil.service")
     tree.file("/opt/evil.service", "evil")
-    assert explained(tree, added(tree, link)) == {}
+    assert explain(tree, list_additions(tree, link)) == {}
 
 
 def test_package_lists_from_before_usrmerge_are_used(tree: Tree) -> None:
     sums(tree, "cron", {UNIT[len("/usr") :]: "unit"})
-    assert explained(tree, added(tree, UNIT)) == {UNIT: "cron"}
+    assert explain(tree, list_additions(tree, UNIT)) == {UNIT: "cron"}
 
 
 def test_changed_content_is_explained_but_not_a_changed_owner_or_mode(tree: Tree) -> None:
-    now = seen(tree, UNIT)
-    before = {UNIT: now[UNIT]._replace(sha256="0" * 64)}
-    assert explained(tree, changes(before, now)) == {UNIT: "cron"}
-    was = before[UNIT]
-    for other in (was._replace(mode=0o600), was._replace(uid=5), was._replace(kind="link")):
-        assert explained(tree, changes({UNIT: other}, now)) == {}
+    current_items = scan_items(tree, UNIT)
+    before = {UNIT: current_items[UNIT]._replace(sha256="0" * 64)}
+    assert explain(tree, changes(before, current_items)) == {UNIT: "cron"}
+    old_item = before[UNIT]
+    for other in (old_item._replace(mode=0o600), old_item._replace(uid=5), old_item._replace(kind="link")):
+        assert explain(tree, changes({UNIT: other}, current_items)) == {}
 
 
 def test_program_of_a_package_that_becomes_setuid_is_not_explained(tree: Tree) -> None:
     tree.file("/usr/bin/bash", "shell", 0o4755)
     sums(tree, "bash", {"/usr/bin/bash": "shell"})
-    now = seen(tree, "/usr/bin/bash")
-    assert explained(tree, changes({}, now)) == {}
-    assert explained(tree, changes({"/usr/bin/bash": now["/usr/bin/bash"]._replace(sha256="0" * 64)}, now)) != {}
+    current_items = scan_items(tree, "/usr/bin/bash")
+    assert explain(tree, changes({}, current_items)) == {}
+    assert (
+        explain(
+            tree, changes({"/usr/bin/bash": current_items["/usr/bin/bash"]._replace(sha256="0" * 64)}, current_items)
+        )
+        != {}
+    )
 
 
 @pytest.mark.parametrize("wrong", [{"mode": 0o666}, {"mode": 0o4644}, {"uid": 1000}, {"gid": 5}])
 def test_added_file_with_another_owner_or_mode_is_not_explained(tree: Tree, wrong: dict[str, Any]) -> None:
-    (change,) = added(tree, UNIT)
+    (change,) = list_additions(tree, UNIT)
     assert change.after is not None
-    assert explained(tree, [change._replace(after=change.after._replace(**wrong))]) == {}
+    assert explain(tree, [change._replace(after=change.after._replace(**wrong))]) == {}
 
 
 @pytest.mark.parametrize("path", [UNIT, CRON])
 def test_other_content_is_not_explained(tree: Tree, path: str) -> None:
-    differences = added(tree, path)
+    differences = list_additions(tree, path)
     tree.file(path, "evil")
-    assert explained(tree, differences) == {}, "the file has changed since the scan"
-    assert explained(tree, added(tree, path)) == {}
+    assert explain(tree, differences) == {}, "the file has changed since the scan"
+    assert explain(tree, list_additions(tree, path)) == {}
 
 
 def test_content_that_changed_after_the_scan_is_not_explained(tree: Tree) -> None:
     tree.file(UNIT, "evil")
-    differences = added(tree, UNIT)
+    differences = list_additions(tree, UNIT)
     tree.file(UNIT, "unit")
-    assert explained(tree, differences) == {}
+    assert explain(tree, differences) == {}
 
 
 def test_deletion_is_not_explained(tree: Tree) -> None:
-    assert explained(tree, changes(seen(tree, UNIT, CRON), {})) == {}
+    assert explain(tree, changes(scan_items(tree, UNIT, CRON), {})) == {}
 
 
 def test_ld_so_preload_is_never_explained(tree: Tree) -> None:
     tree.file("/etc/ld.so.preload", "job")
     tree.file(packages.STATUS, f"\nPackage: x\nConffiles:\n /etc/ld.so.preload {md5('job')}\n")
-    assert explained(tree, added(tree, "/etc/ld.so.preload")) == {}
+    assert explain(tree, list_additions(tree, "/etc/ld.so.preload")) == {}
 
 
 def test_ucf_checksums_are_used(tree: Tree) -> None:
     tree.file("/etc/ssh/sshd_config", "config")
-    differences = added(tree, "/etc/ssh/sshd_config")
-    assert explained(tree, differences) == {}
+    differences = list_additions(tree, "/etc/ssh/sshd_config")
+    assert explain(tree, differences) == {}
     tree.file(packages.UCF, f"{md5('config')}  /etc/ssh/sshd_config\n")
-    assert explained(tree, differences) == {"/etc/ssh/sshd_config": "ucf"}
+    assert explain(tree, differences) == {"/etc/ssh/sshd_config": "ucf"}
 
 
 def test_partial_path_match_is_not_explained(tree: Tree) -> None:
     tree.file("/etc/cron.d/e2scrub", "job")
     tree.file("/etc/cron.d/all\n x", "job")
-    assert explained(tree, added(tree, "/etc/cron.d/e2scrub", "/etc/cron.d/all\n x")) == {}
+    assert explain(tree, list_additions(tree, "/etc/cron.d/e2scrub", "/etc/cron.d/all\n x")) == {}
 
 
 def test_locations_without_package_files_are_not_looked_up(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     tree.file("/root/.bashrc", "x")
     tree.file("/var/spool/cron/crontabs/ada", "x")
-    differences = added(tree, "/root/.bashrc", "/var/spool/cron/crontabs/ada")
+    differences = list_additions(tree, "/root/.bashrc", "/var/spool/cron/crontabs/ada")
     monkeypatch.setattr(packages, "_read", lambda *_arguments: pytest.fail("reads dpkg's files"))
-    assert explained(tree, differences) == {}
+    assert explain(tree, differences) == {}
 
 
 def test_newest_package_is_read_first(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     for age, name in enumerate(("cron", "other:amd64")):
         os.utime(tree.at(f"{packages.INFO}/{name}.md5sums"), (10**9 - age, 10**9 - age))
-    asked: list[str] = []
+    paths_read: list[str] = []
     real = packages._read
 
     def read(reader: Reader, path: str) -> bytes:
-        asked.append(path)
+        paths_read.append(path)
         return real(reader, path)
 
     monkeypatch.setattr(packages, "_read", read)
-    assert explained(tree, added(tree, UNIT)) == {UNIT: "cron"}
-    assert asked == [f"{packages.INFO}/cron.md5sums"]
+    assert explain(tree, list_additions(tree, UNIT)) == {UNIT: "cron"}
+    assert paths_read == [f"{packages.INFO}/cron.md5sums"]
 
 
 def test_without_dpkg_nothing_is_explained(tmp_path: Path) -> None:
     tree = Tree(tmp_path)
     tree.file(UNIT, "unit")
     tree.file(CRON, "job")
-    assert explained(tree, added(tree, UNIT, CRON)) == {}
+    assert explain(tree, list_additions(tree, UNIT, CRON)) == {}

@@ -164,16 +164,18 @@ def test_listeners_of_all_tables(tree: Tree) -> None:
     tree.socket("udp", ("0.0.0.0", 53), 5)
     tree.socket("udp", ("10.0.0.1", 5000), 6, peer=("10.0.0.2", 53))
     tree.socket("udp6", ("fe80::1", 546), 7)
-    found, problems = tree.proc().listening()
+    listeners, problems = tree.proc().listening()
     assert problems == []
-    assert [(one.protocol, sockets.with_port(one.address, one.port), one.uid, one.inode) for one in found] == [
+    assert [
+        (sock.protocol, sockets.with_port(sock.address, sock.port), sock.uid, sock.inode) for sock in listeners
+    ] == [
         ("tcp", "127.0.0.1:8125", 0, 1),
         ("tcp", "[::]:22", 33, 3),
         ("tcp", "127.0.0.1:9", 0, 4),
         ("udp", "0.0.0.0:53", 0, 5),
         ("udp", "[fe80::1]:546", 0, 7),
     ]
-    assert [one.loopback for one in found] == [True, False, True, False, False]
+    assert [sock.loopback for sock in listeners] == [True, False, True, False, False]
 
 
 def test_long_table_is_read_in_chunks(tree: Tree) -> None:
@@ -182,8 +184,8 @@ def test_long_table_is_read_in_chunks(tree: Tree) -> None:
     header, line = table.read_text().splitlines(keepends=True)
     lines = (line.replace(":03E8", f":{port:04X}").replace(" 1000 1 ", f" {port} 1 ") for port in range(1000, 4000))
     table.write_text(header + "".join(lines))
-    found, _problems = tree.proc().listening()
-    assert [one.port for one in found] == list(range(1000, 4000))
+    listeners, _problems = tree.proc().listening()
+    assert [sock.port for sock in listeners] == list(range(1000, 4000))
 
 
 def test_without_ports_reading_stops_after_the_listeners() -> None:
@@ -191,8 +193,8 @@ def test_without_ports_reading_stops_after_the_listeners() -> None:
         f" 0: {hexadecimal('10.0.0.1', 99)} {hexadecimal('0.0.0.0', 0)} {state} 0:0 0:0 0 0 0 {number}\n".encode()
         for number, state in enumerate(("0A", "01", "0A"))
     ]
-    found, connections = sockets.tcp([b"  sl  local_address rem_address   st tx_queue\n", *lines], frozenset())
-    assert [one.inode for one in found] == [0]
+    listeners, connections = sockets.tcp([b"  sl  local_address rem_address   st tx_queue\n", *lines], frozenset())
+    assert [sock.inode for sock in listeners] == [0]
     assert connections == []
 
 
@@ -207,11 +209,11 @@ def test_only_outgoing_connections_to_the_ports_are_returned(tree: Tree) -> None
     tree.socket("tcp6", ("::1", 41004), 8, peer=("2001:db8::1", 3333))
     tree.socket("tcp6", ("::ffff:10.0.0.1", 41005), 9, peer=("::ffff:198.51.100.1", 3333))
     proc = tree.proc()
-    found, problems = proc.connections(frozenset((3333,)))
-    assert ([one.inode for one in found], problems) == ([3, 4, 8, 9], [])
-    assert sockets.text_of(found[3].peer) == "198.51.100.1"
+    connections, problems = proc.connections(frozenset((3333,)))
+    assert ([sock.inode for sock in connections], problems) == ([3, 4, 8, 9], [])
+    assert sockets.text_of(connections[3].peer) == "198.51.100.1"
     (tree.root / "net" / "tcp").unlink()
-    assert [one.port for one in proc.listening()[0]] == [8080], "the same scan reads a table once"
+    assert [sock.port for sock in proc.listening()[0]] == [8080], "a scan reads each table only once"
 
 
 def test_missing_or_unknown_table(tree: Tree) -> None:
@@ -220,8 +222,8 @@ def test_missing_or_unknown_table(tree: Tree) -> None:
     assert tree.proc().listening() == ([], []), "a kernel without IPv6"
     (tree.root / "net" / "tcp").unlink()
     (tree.root / "net" / "udp").write_text("x\n 0: zz:0035 00000000:0000 07 0 0 0 0 0 1 1\n")
-    found, problems = tree.proc().listening()
-    assert found == []
+    listeners, problems = tree.proc().listening()
+    assert listeners == []
     assert ["No such file" in problems[0], "expected format" in problems[1]] == [True, True]
 
 
@@ -230,7 +232,7 @@ def test_table_that_the_kernel_counts_as_empty_is_not_read(tree: Tree) -> None:
     tree.socket("tcp6", ("::", 22), 2)
     (tree.root / "net" / "sockstat").write_text("sockets: used 9\nTCP: inuse 0 orphan 0\nUDP: inuse 0 mem 0\n")
     (tree.root / "net" / "sockstat6").write_text("TCP6: inuse 05\nUDP6: inuse 10\n")
-    assert [one.inode for one in tree.proc().listening()[0]] == [2]
+    assert [sock.inode for sock in tree.proc().listening()[0]] == [2]
 
 
 def test_byte_order_of_the_machine_determines_the_format_of_addresses() -> None:
@@ -254,10 +256,10 @@ def test_every_address_is_parsed(address: ipaddress.IPv4Address | ipaddress.IPv6
 def test_any_table_is_parsed_or_rejected(lines: list[bytes]) -> None:
     chunk = b"".join(line + b"\n" for line in [*lines, b" 0: zz:0 zz:0000 0A zz"])
     try:
-        found, connections = sockets.tcp([chunk], frozenset((3333,)))
+        listeners, connections = sockets.tcp([chunk], frozenset((3333,)))
     except ValueError:
         return
-    assert all(len(one.address) in (4, 16) for one in (*found, *connections))
+    assert all(len(sock.address) in (4, 16) for sock in (*listeners, *connections))
 
 
 @pytest.mark.parametrize(
@@ -309,22 +311,22 @@ def test_masking_is_fast_for_any_command_line(piece: bytes) -> None:
 
 @given(st.lists(st.binary(max_size=30).map(lambda text: text.replace(b"\0", b"")), min_size=2, max_size=8))
 def test_arguments_survive_a_join_and_split(given_ones: list[bytes]) -> None:
-    command = b"".join(one + b"\0" for one in given_ones)
+    command = b"".join(argument + b"\0" for argument in given_ones)
     while given_ones and not given_ones[-1]:
         given_ones.pop()
     if len(given_ones) > 1:
-        assert [os.fsencode(one) for one in commands.arguments(command)] == given_ones
+        assert [os.fsencode(sock) for sock in commands.arguments(command)] == given_ones
 
 
 def test_real_proc_contains_this_process() -> None:
-    proc, me = Proc(), str(os.getpid())
-    facts = proc.describe(me)
-    assert me in proc.pids()
-    assert {me, str(os.getppid())} <= proc.ancestry()
+    proc, pid = Proc(), str(os.getpid())
+    facts = proc.describe(pid)
+    assert pid in proc.pids()
+    assert {pid, str(os.getppid())} <= proc.ancestry()
     assert facts["ppid"] == os.getppid()
-    assert proc.uid(me) == os.geteuid()
-    assert Path(proc.link(f"{me}/exe")).name.startswith("python")
-    assert proc.command(me).split(b"\0")[1:] == [*map(os.fsencode, sys.orig_argv[1:]), b""]
+    assert proc.uid(pid) == os.geteuid()
+    assert Path(proc.link(f"{pid}/exe")).name.startswith("python")
+    assert proc.command(pid).split(b"\0")[1:] == [*map(os.fsencode, sys.orig_argv[1:]), b""]
 
 
 @pytest.mark.skipif(not Path("/proc/2/stat").exists(), reason="this machine shows no kernel threads")
@@ -343,10 +345,10 @@ def test_real_tables_contain_a_listener_and_a_connection(family: int) -> None:
         port, inode = server.getsockname()[1], os.fstat(server.fileno()).st_ino
         proc = Proc()
         connections, _problems = proc.connections(frozenset((port,)))
-        assert [one.inode for one in connections] == [os.fstat(client.fileno()).st_ino]
-        listener = next(one for one in proc.listening()[0] if one.inode == inode)
+        assert [sock.inode for sock in connections] == [os.fstat(client.fileno()).st_ino]
+        listener = next(sock for sock in proc.listening()[0] if sock.inode == inode)
         assert (listener.port, listener.loopback, listener.uid) == (port, True, os.geteuid())
-        assert listener in Proc().listening()[0], "also when only listeners are asked for"
+        assert listener in Proc().listening()[0], "also found when only listeners are requested"
         assert proc.owners([inode]).found == {inode: str(os.getpid())}
         assert proc.established("net")
 

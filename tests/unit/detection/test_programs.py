@@ -16,10 +16,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fin
 
 def test_blocked_child_does_not_block_this_process(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(programs, "LONGEST", 0.2)
-    here = os.getpid()
+    parent_pid = os.getpid()
 
     def work() -> dict[str, Scan]:
-        if os.getpid() == here:
+        if os.getpid() == parent_pid:
             pytest.fail("would hang")
         time.sleep(60)
         return {}
@@ -33,10 +33,10 @@ def test_blocked_child_does_not_block_this_process(monkeypatch: pytest.MonkeyPat
 
 
 def test_scans_of_a_dead_child_run_in_this_process() -> None:
-    here = os.getpid()
+    parent_pid = os.getpid()
 
     def work() -> dict[str, Scan]:
-        if os.getpid() != here:
+        if os.getpid() != parent_pid:
             os.kill(os.getpid(), signal.SIGKILL)
         return {"processes": Scan([], ["here"])}
 

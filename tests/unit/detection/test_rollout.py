@@ -18,38 +18,38 @@ from ansible_collections.custodes.security_dr.plugins.modules import host_detect
 from unit.modules.runner import accepted_options, documented_options, validated_spec
 
 NOW = datetime(2026, 3, 1, 10, 0, tzinfo=timezone.utc)
-EVERY = ["app-1", "app-2", "app-3", "app-4"]
+ALL_HOSTS = ["app-1", "app-2", "app-3", "app-4"]
 
 
-def good(high: int = 0, **more: Any) -> dict[str, Any]:
+def make_success(high: int = 0, **kwargs: Any) -> dict[str, Any]:
     counts = {"critical": 0, "high": high, "medium": 0, "low": 0, "info": 1}
-    return {"changed": True, "version": "0.2.0", "baseline": {"state": "written"}, "counts": counts, **more}
+    return {"changed": True, "version": "0.2.0", "baseline": {"state": "written"}, "counts": counts, **kwargs}
 
 
 RESULTS: dict[str, dict[str, Any]] = {
-    "app-1": good(),
+    "app-1": make_success(),
     "app-2": {"failed": True, "msg": "\nThe first run failed: no room\nEnd of the journal:"},
     "app-3": {"unreachable": True, "changed": False, "msg": "Failed to connect"},
-    "app-4": good(high=2, blind=["x"]),
+    "app-4": make_success(high=2, blind=["x"]),
 }
 
 
-def batch(*hosts: str) -> summary.Batch:
-    return summary.Batch(hosts, EVERY, {host: RESULTS[host] for host in hosts})
+def make_batch(*hosts: str) -> summary.Batch:
+    return summary.Batch(hosts, ALL_HOSTS, {host: RESULTS[host] for host in hosts})
 
 
-def names(folder: Path) -> list[str]:
+def read_unfinished_hosts(folder: Path) -> list[str]:
     return (folder / summary.UNFINISHED).read_text().split()
 
 
 def test_summary_of_several_batches(tmp_path: Path) -> None:
-    first = summary.add(tmp_path, batch("app-1"), NOW)
+    first = summary.add(tmp_path, make_batch("app-1"), NOW)
     assert first["reasons"] == {}
     assert "4 hosts: 1 done (1 changed), 0 failed, 0 unreachable, 3 not tried yet. Findings: 1 info." in first["table"]
-    assert names(tmp_path) == ["app-2", "app-3", "app-4"]
-    second = summary.add(tmp_path, batch("app-2", "app-3"), NOW)
+    assert read_unfinished_hosts(tmp_path) == ["app-2", "app-3", "app-4"]
+    second = summary.add(tmp_path, make_batch("app-2", "app-3"), NOW)
     assert second["reasons"] == {"app-2": "The first run failed: no room", "app-3": "Failed to connect"}
-    third = summary.add(tmp_path, batch("app-4"), NOW)
+    third = summary.add(tmp_path, make_batch("app-4"), NOW)
     assert third["table"] == [
         "HOST   STATE        VERSION  BASELINE  CRITICAL  HIGH  MEDIUM  LOW  INFO  BLIND",
         "app-2  failed       -        -         -         -     -       -    -     -  The first run failed: no room",
@@ -62,25 +62,25 @@ def test_summary_of_several_batches(tmp_path: Path) -> None:
         f"Full summary: {tmp_path / 'summary.json'}",
         f"To continue, add: --limit @{tmp_path / 'unfinished'}",
     ]
-    assert names(tmp_path) == ["app-2", "app-3"]
-    on_file = read_json(tmp_path / summary.SUMMARY)
-    assert on_file["updated"] == "2026-03-01T10:00:00Z"
-    assert {host: one["state"] for host, one in on_file["hosts"].items()} == {
+    assert read_unfinished_hosts(tmp_path) == ["app-2", "app-3"]
+    saved_summary = read_json(tmp_path / summary.SUMMARY)
+    assert saved_summary["updated"] == "2026-03-01T10:00:00Z"
+    assert {host: entry["state"] for host, entry in saved_summary["hosts"].items()} == {
         "app-1": "changed",
         "app-2": "failed",
         "app-3": "unreachable",
         "app-4": "changed",
     }
     # The following batch belongs to another roll-out, for the unfinished hosts.
-    rest = summary.Batch(["app-2"], ["app-2", "app-3"], {"app-2": good()})
-    summary.add(tmp_path, rest, NOW)
+    retry_batch = summary.Batch(["app-2"], ["app-2", "app-3"], {"app-2": make_success()})
+    summary.add(tmp_path, retry_batch, NOW)
     assert list(read_json(tmp_path / summary.SUMMARY)["hosts"]) == ["app-2"]
-    assert names(tmp_path) == ["app-3"]
+    assert read_unfinished_hosts(tmp_path) == ["app-3"]
 
 
 def test_table_of_a_large_fleet_shows_failed_hosts_first(tmp_path: Path) -> None:
     hosts = [f"h{number:04}" for number in range(1000)]
-    results = {host: good() for host in hosts[:-1]}
+    results = {host: make_success() for host in hosts[:-1]}
     results[hosts[-1]] = RESULTS["app-2"]
     lines = summary.add(tmp_path, summary.Batch(hosts, hosts, results), NOW)["table"]
     assert lines[1].startswith("h0999  failed")
@@ -95,23 +95,23 @@ def test_host_without_a_registered_result_counts_as_failed(tmp_path: Path) -> No
 
 def test_unwritable_folder_does_not_stop_the_roll_out(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
-    result = summary.add(tmp_path / "file" / "below", batch("app-1"), NOW)
+    result = summary.add(tmp_path / "file" / "below", make_batch("app-1"), NOW)
     assert result["reasons"] == {}
     assert result["table"][-1].startswith("The summary was not saved. Cannot create ")
 
 
 def test_damaged_file_does_not_stop_the_roll_out(tmp_path: Path) -> None:
     (tmp_path / summary.SUMMARY).write_text("{")
-    summary.add(tmp_path, batch("app-4"), NOW)
+    summary.add(tmp_path, make_batch("app-4"), NOW)
     assert list(read_json(tmp_path / summary.SUMMARY)["hosts"]) == ["app-4"]
 
 
-def task(check: bool = False, **options: Any) -> dict[str, Any]:
+def run_task(check: bool = False, **options: Any) -> dict[str, Any]:
     fake = SimpleNamespace(args=options, check_mode=check, async_val=0, diff=False)
     connection = SimpleNamespace(_shell=SimpleNamespace(tmpdir=None))
     variables = {
         "ansible_play_batch": ["app-1", "app-2"],
-        "ansible_play_hosts_all": EVERY,
+        "ansible_play_hosts_all": ALL_HOSTS,
         "hostvars": {host: {"__host_detection_result": result} for host, result in RESULTS.items()},
     }
     result: dict[str, Any] = plugin.ActionModule(fake, connection, None, None, None, None).run(task_vars=variables)
@@ -120,14 +120,14 @@ def task(check: bool = False, **options: Any) -> dict[str, Any]:
 
 @pytest.mark.parametrize("check", [True, False])
 def test_action_plugin(tmp_path: Path, check: bool) -> None:
-    result = task(check, directory=str(tmp_path / "rollout"))
+    result = run_task(check, directory=str(tmp_path / "rollout"))
     assert result["changed"] is False
-    assert "failed" not in result, "for Ansible that would be a task that failed"
+    assert "failed" not in result, "Ansible would treat the task as failed"
     assert result["reasons"] == {"app-2": "The first run failed: no room"}
     assert (tmp_path / "rollout").exists() is not check
 
 
 def test_options_match_the_documentation(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     validated = validated_spec(monkeypatch)
-    task(True, directory=str(tmp_path))
+    run_task(True, directory=str(tmp_path))
     assert documented_options(documented.DOCUMENTATION) == accepted_options(validated)

@@ -95,7 +95,7 @@ def test_rolled_back_by_the_timer(host: Host, tmp_path: Path) -> None:
         "2026-11-27T09:10:00.000Z",
         "timer",
     )
-    assert "systemctl start" in host.ran, "the rollback of the timer may have failed"
+    assert "systemctl start" in host.ran, "the timer's rollback may have failed"
 
 
 def test_service_healthy_before_the_rollback(host: Host, tmp_path: Path) -> None:

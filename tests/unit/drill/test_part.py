@@ -60,8 +60,8 @@ def test_failure_has_the_messages_of_failed_items_only() -> None:
     ],
 )
 def test_rollback_that_the_drill_did_not_do_fails_the_part(task: dict[str, Any], problem: str) -> None:
-    known = part.of_fault({"fault": FAULT, "host": "log1", "state": "injected"}, None)["fault"]
-    assert problem in part.of_fault({**task, "host": "log1", "state": "rolled_back"}, known)["failure_reason"]
+    injected_fault = part.of_fault({"fault": FAULT, "host": "log1", "state": "injected"}, None)["fault"]
+    assert problem in part.of_fault({**task, "host": "log1", "state": "rolled_back"}, injected_fault)["failure_reason"]
 
 
 def test_failed_part_aborts_the_drill_only_on_request() -> None:

@@ -32,7 +32,7 @@ FAULT = {
 }
 
 
-def details(**changed: Any) -> dict[str, Any]:
+def make_details(**overrides: Any) -> dict[str, Any]:
     defaults = {
         "mode": "drill",
         "scope": ["logs"],
@@ -40,10 +40,10 @@ def details(**changed: Any) -> dict[str, Any]:
         "reason": "Q4",
         "versions": {"ansible": "2.19"},
     }
-    return {**defaults, **changed}
+    return {**defaults, **overrides}
 
 
-def at(seconds: float) -> datetime:
+def time_at(seconds: float) -> datetime:
     return START + timedelta(seconds=seconds)
 
 
@@ -63,13 +63,13 @@ def run_drill(
     start: float = 0,
     closed: Any = (),
     abort_reason: str | None = None,
-    **changed: Any,
+    **overrides: Any,
 ) -> dict[str, Any]:
     drill = Drill(folder)
-    drill.start(details(**changed), closed, at(start))
-    drill.start_part("logs", "Logs survive the loss of a backend", OBJECTIVE, at(start + 1))
-    drill.finish_part("logs", result, at(start + 10))
-    record: dict[str, Any] = drill.finish(abort_reason, at(start + 11))["record"]
+    drill.start(make_details(**overrides), closed, time_at(start))
+    drill.start_part("logs", "Logs survive the loss of a backend", OBJECTIVE, time_at(start + 1))
+    drill.finish_part("logs", result, time_at(start + 10))
+    record: dict[str, Any] = drill.finish(abort_reason, time_at(start + 11))["record"]
     jsonschema.validate(record, SCHEMA, cls=jsonschema.Draft202012Validator)
     return record
 
@@ -93,9 +93,10 @@ class TestVerdict:
     def test_completed_drill_can_fail(self, folder: Path, result: dict[str, Any], finding: str) -> None:
         record = run_drill(folder, {**result, "owner": "bob", "due_days": 7})
         assert (record["outcome"], record["verdict"]) == ("completed", "failed")
-        assert [(one["text"], one["owner"], one["due"], one["status"], one["part"]) for one in record["findings"]] == [
-            (finding, "bob", "2026-12-04", "open", "logs")
-        ]
+        assert [
+            (entry["text"], entry["owner"], entry["due"], entry["status"], entry["part"])
+            for entry in record["findings"]
+        ] == [(finding, "bob", "2026-12-04", "open", "logs")]
 
     def test_value_equal_to_the_maximum_passes(self, folder: Path) -> None:
         assert run_drill(folder, {"measured": 30.0})["verdict"] == "passed"
@@ -119,8 +120,8 @@ class TestVerdict:
 
     def test_drill_without_parts_fails(self, folder: Path) -> None:
         drill = Drill(folder)
-        drill.start(details(), [], START)
-        assert drill.finish(None, at(1))["record"]["verdict"] == "failed"
+        drill.start(make_details(), [], START)
+        assert drill.finish(None, time_at(1))["record"]["verdict"] == "failed"
 
     def test_rehearsal_passes_without_a_measured_value(self, folder: Path) -> None:
         assert run_drill(folder, {}, mode="rehearsal")["verdict"] == "passed"
@@ -129,9 +130,9 @@ class TestVerdict:
 class TestKilled:
     def test_next_drill_writes_the_record(self, folder: Path) -> None:
         first = Drill(folder)
-        first.start(details(), [], START)
-        first.start_part("logs", "Logs", OBJECTIVE, at(1))
-        second = Drill(folder).start(details(operator="bob"), [], at(3600))
+        first.start(make_details(), [], START)
+        first.start_part("logs", "Logs", OBJECTIVE, time_at(1))
+        second = Drill(folder).start(make_details(operator="bob"), [], time_at(3600))
         assert second["killed_record"] == "drill-20261127T090000Z.json"
         ((_name, record),) = chain.read(folder)
         jsonschema.validate(record, SCHEMA, cls=jsonschema.Draft202012Validator)
@@ -143,15 +144,15 @@ class TestKilled:
         run_drill(folder, {"measured": 1.0})
         before = (folder / "drill-20261127T090000Z.json").read_bytes()
         (folder / JOURNAL).write_text(json.dumps({**json.loads(before), "id": "20261127T090000Z"}))
-        Drill(folder).start(details(), [], at(60))
+        Drill(folder).start(make_details(), [], time_at(60))
         assert (folder / "drill-20261127T090000Z.json").read_bytes() == before
 
     def test_running_drill_keeps_its_lock_and_journal(self, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        Drill(folder).start(details(), [], START)
+        Drill(folder).start(make_details(), [], START)
         before = (folder / JOURNAL).read_bytes()
         monkeypatch.setattr(playbook_lock, "current_holder", lambda: Holder(os.getpid(), "now", "controller", "bob"))
         with pytest.raises(HeldError, match=r"Another drill is running: ansible-playbook with process id \d+ of alice"):
-            Drill(folder).start(details(), [], at(1))
+            Drill(folder).start(make_details(), [], time_at(1))
         assert (folder / JOURNAL).read_bytes() == before
 
 
@@ -161,55 +162,55 @@ class TestFindings:
         second = run_drill(folder, {"measured": 1.0}, start=100)
         assert second["findings"] == [finding]
         assert second["verdict"] == "passed"
-        closing = [{"id": finding["id"], "by": "bob", "text": "Firewall opened."}]
-        third = run_drill(folder, {"measured": 1.0}, start=200, closed=closing)
+        closing_entries = [{"id": finding["id"], "by": "bob", "text": "Firewall opened."}]
+        third = run_drill(folder, {"measured": 1.0}, start=200, closed=closing_entries)
         assert third["findings"][0]["status"] == "closed"
         assert third["findings"][0]["closed"]["by"] == "bob"
-        assert run_drill(folder, {"measured": 1.0}, start=300, closed=closing)["findings"] == []
+        assert run_drill(folder, {"measured": 1.0}, start=300, closed=closing_entries)["findings"] == []
 
     def test_recurring_finding_is_reopened(self, folder: Path) -> None:
         (finding,) = run_drill(folder, {"failure_reason": "No marker."})["findings"]
-        closing = [{"id": finding["id"], "by": "bob", "text": "Firewall opened."}]
-        again = run_drill(folder, {"failure_reason": "No marker."}, start=100, closed=closing)
-        assert [(one["id"], one["status"]) for one in again["findings"]] == [(finding["id"], "open")]
+        closing_entries = [{"id": finding["id"], "by": "bob", "text": "Firewall opened."}]
+        record = run_drill(folder, {"failure_reason": "No marker."}, start=100, closed=closing_entries)
+        assert [(entry["id"], entry["status"]) for entry in record["findings"]] == [(finding["id"], "open")]
 
     def test_reused_closing_entry_does_not_close_a_reopened_finding(self, folder: Path) -> None:
         (finding,) = run_drill(folder, {"failure_reason": "No marker."})["findings"]
-        closing = [{"id": finding["id"], "by": "bob", "text": "Firewall opened."}]
-        run_drill(folder, {"measured": 1.0}, start=100, closed=closing)
+        closing_entries = [{"id": finding["id"], "by": "bob", "text": "Firewall opened."}]
+        run_drill(folder, {"measured": 1.0}, start=100, closed=closing_entries)
         run_drill(folder, {"failure_reason": "No marker."}, start=200)
-        run_drill(folder, {"failure_reason": "No marker."}, start=250, closed=closing)
-        (still,) = run_drill(folder, {"measured": 1.0}, start=300, closed=closing)["findings"]
-        assert still["status"] == "open"
-        another = [{**closing[0], "id": still["id"], "text": "Firewall rule made permanent."}]
-        assert run_drill(folder, {"measured": 1.0}, start=400, closed=another)["findings"][0]["status"] == "closed"
+        run_drill(folder, {"failure_reason": "No marker."}, start=250, closed=closing_entries)
+        (reopened_finding,) = run_drill(folder, {"measured": 1.0}, start=300, closed=closing_entries)["findings"]
+        assert reopened_finding["status"] == "open"
+        new_entries = [{**closing_entries[0], "id": reopened_finding["id"], "text": "Firewall rule made permanent."}]
+        assert run_drill(folder, {"measured": 1.0}, start=400, closed=new_entries)["findings"][0]["status"] == "closed"
 
     def test_marker_does_not_distinguish_findings_but_snapshot_does(self, folder: Path) -> None:
         (finding,) = run_drill(folder, {"failure_reason": "The line marker-0123456789abcdef is not in two."})[
             "findings"
         ]
-        (again,) = run_drill(folder, {"failure_reason": "The line marker-fedcba9876543210 is not in two."}, start=100)[
-            "findings"
-        ]
-        assert again["id"] == finding["id"]
-        assert "fedcba" in again["text"]
-        both = ["Snapshot a-20261127T080000Z.snap was damaged.", "Snapshot a-20261127T070000Z.snap was damaged."]
-        assert len(run_drill(folder, {"measured": 1.0, "findings": both}, start=200)["findings"]) == 3
+        (repeated_finding,) = run_drill(
+            folder, {"failure_reason": "The line marker-fedcba9876543210 is not in two."}, start=100
+        )["findings"]
+        assert repeated_finding["id"] == finding["id"]
+        assert "fedcba" in repeated_finding["text"]
+        messages = ["Snapshot a-20261127T080000Z.snap was damaged.", "Snapshot a-20261127T070000Z.snap was damaged."]
+        assert len(run_drill(folder, {"measured": 1.0, "findings": messages}, start=200)["findings"]) == 3
 
     def test_missed_objective_is_one_finding_in_all_drills(self, folder: Path) -> None:
         (finding,) = run_drill(folder, {"measured": 31.0})["findings"]
         assert run_drill(folder, {"measured": 47.0}, start=100)["findings"] == [finding]
 
     def test_findings_of_one_drill_have_different_ids(self, folder: Path) -> None:
-        found = run_drill(folder, {"measured": 1.0, "findings": ["Snapshot b was damaged.", "Snapshot c, too."]})
-        assert [one["id"] for one in found["findings"]] == ["F-20261127T090000Z-1", "F-20261127T090000Z-2"]
-        assert found["verdict"] == "passed"
+        record = run_drill(folder, {"measured": 1.0, "findings": ["Snapshot b was damaged.", "Snapshot c, too."]})
+        assert [entry["id"] for entry in record["findings"]] == ["F-20261127T090000Z-1", "F-20261127T090000Z-2"]
+        assert record["verdict"] == "passed"
 
     def test_unknown_finding(self, folder: Path) -> None:
         with pytest.raises(
             DrillError, match=r"Cannot close the finding F-20261127T090000Z-9: it does not exist\. Open findings: none"
         ):
-            Drill(folder).start(details(), [{"id": "F-20261127T090000Z-9", "by": "bob", "text": "x"}], START)
+            Drill(folder).start(make_details(), [{"id": "F-20261127T090000Z-9", "by": "bob", "text": "x"}], START)
 
 
 def test_no_drill_starts_after_tampering(folder: Path) -> None:
@@ -217,7 +218,7 @@ def test_no_drill_starts_after_tampering(folder: Path) -> None:
     file = folder / "drill-20261127T090000Z.json"
     file.write_text(file.read_text().replace('"failed"', '"passed"'))
     with pytest.raises(DrillError, match=r"were tampered with\. drill-20261127T090000Z.json was modified"):
-        Drill(folder).start(details(), [], at(100))
+        Drill(folder).start(make_details(), [], time_at(100))
 
 
 def test_record_has_environment_and_window(folder: Path) -> None:
@@ -236,15 +237,15 @@ def test_files_are_private(folder: Path) -> None:
 def test_no_drill_starts_if_the_clock_was_set_back(folder: Path) -> None:
     run_drill(folder, {"measured": 1.0}, start=100)
     with pytest.raises(DrillError, match="Correct the clock"):
-        Drill(folder).start(details(), [], at(50))
+        Drill(folder).start(make_details(), [], time_at(50))
 
 
 def test_check_mode_writes_nothing(folder: Path) -> None:
     drill = Drill(folder, writes=False)
-    drill.start(details(), [], START)
-    drill.start_part("logs", "Logs", OBJECTIVE, at(1))
-    drill.finish_part("logs", {"measured": 1.0}, at(2))
-    drill.finish(None, at(3))
+    drill.start(make_details(), [], START)
+    drill.start_part("logs", "Logs", OBJECTIVE, time_at(1))
+    drill.finish_part("logs", {"measured": 1.0}, time_at(2))
+    drill.finish(None, time_at(3))
     assert not folder.exists()
 
 
@@ -252,7 +253,7 @@ def test_part_that_was_not_started(folder: Path) -> None:
     drill = Drill(folder)
     with pytest.raises(DrillError, match="No drill was started"):
         drill.finish_part("logs", {}, START)
-    drill.start(details(), [], START)
+    drill.start(make_details(), [], START)
     with pytest.raises(DrillError, match="Cannot finish the part logs: it was not started"):
         drill.finish_part("logs", {}, START)
 
@@ -262,9 +263,9 @@ def test_metrics(folder: Path) -> None:
     run_drill(folder, {"failure_reason": "No marker."}, start=100)
     run_drill(folder, {}, start=200, mode="rehearsal", scope=["logs", "vault"])
     lines = metrics(chain.read(folder)).splitlines()
-    assert f'custodes_drill_last_passed_timestamp_seconds{{part="logs"}} {at(11).timestamp():.0f}' in lines
+    assert f'custodes_drill_last_passed_timestamp_seconds{{part="logs"}} {time_at(11).timestamp():.0f}' in lines
     assert 'custodes_drill_last_passed_timestamp_seconds{part="vault"} 0' in lines, "the part has only been rehearsed"
-    assert f"custodes_drill_last_run_timestamp_seconds {at(111).timestamp():.0f}" in lines
+    assert f"custodes_drill_last_run_timestamp_seconds {time_at(111).timestamp():.0f}" in lines
     assert "custodes_drill_open_findings 1" in lines
     assert "custodes_drill_last_passed_timestamp_seconds 0" in metrics([])
 

@@ -23,7 +23,7 @@ from hypothesis import strategies as st
 from lab.drill_records import sample_records
 
 TODAY = "2026-12-01"
-FOUR = sample_records(4)
+RECORDS = sample_records(4)
 SCHEMA = json.loads((Path(__file__).parents[3] / "docs/reference/schemas/drill-record.schema.json").read_text())
 
 
@@ -42,48 +42,48 @@ class Page(HTMLParser):
         self.tags.append((tag, dict(attrs)))
 
 
-def changed_record(record: dict[str, Any], **more: Any) -> list[tuple[str, dict[str, Any]]]:
-    linked = chain.link({**record, **more}, None)
+def modify_record(record: dict[str, Any], **kwargs: Any) -> list[tuple[str, dict[str, Any]]]:
+    linked = chain.link({**record, **kwargs}, None)
     return [("drill-1.json", {**linked, "signature": None})]
 
 
-def words(text: str) -> str:
+def collapse_whitespace(text: str) -> str:
     return " ".join(text.split())
 
 
 def test_sample_records_match_the_schema() -> None:
-    assert chain.problems(FOUR) == []
-    for _name, record in FOUR:
+    assert chain.problems(RECORDS) == []
+    for _name, record in RECORDS:
         jsonschema.validate(record, SCHEMA, cls=jsonschema.Draft202012Validator)
 
 
 def test_newest_drill_comes_first() -> None:
-    page = words(Page(html(FOUR, [], TODAY)).text)
+    page = collapse_whitespace(Page(html(RECORDS, [], TODAY)).text)
     assert "2026-11-27 20:00 UTC by alice, Q4 2026" in page
     assert "PASSED Completed: 6 of 6 parts met their objective." in page
     assert page.index("Scorecard") < page.index("Timeline") < page.index("All drills")
-    assert f"SHA-256 {FOUR[-1][1]['sha256']}" in page
+    assert f"SHA-256 {RECORDS[-1][1]['sha256']}" in page
     assert page.count("UTC") == 1 + 4
 
 
 def test_aborted_drill_shows_its_reason() -> None:
     values = {"outcome": "aborted", "verdict": "failed", "abort_reason": "a real alert is firing: VaultDown"}
-    page = words(Page(html(changed_record(FOUR[-1][1], **values), [], TODAY)).text)
+    page = collapse_whitespace(Page(html(modify_record(RECORDS[-1][1], **values), [], TODAY)).text)
     assert "FAILED Aborted:" in page
     assert "Reason: a real alert is firing: VaultDown" in page
 
 
 @pytest.mark.parametrize(("today", "late"), [("2026-12-27", False), ("2026-12-28", True)])
 def test_finding_is_overdue_the_day_after_its_due_date(today: str, late: bool) -> None:
-    assert ("2026-12-27, overdue" in html(FOUR, [], today)) is late
-    assert ("OVERDUE" in markdown(FOUR, [], today)) is late
+    assert ("2026-12-27, overdue" in html(RECORDS, [], today)) is late
+    assert ("OVERDUE" in markdown(RECORDS, [], today)) is late
 
 
 def test_rehearsals_are_listed_separately() -> None:
-    page = words(Page(html(changed_record(FOUR[-1][1], mode="rehearsal"), [], TODAY)).text)
+    page = collapse_whitespace(Page(html(modify_record(RECORDS[-1][1], mode="rehearsal"), [], TODAY)).text)
     assert "No drill has run yet." in page
     assert "Rehearsals" in page
-    assert "polyline" not in html(changed_record(FOUR[-1][1], mode="rehearsal"), [], TODAY)
+    assert "polyline" not in html(modify_record(RECORDS[-1][1], mode="rehearsal"), [], TODAY)
 
 
 def test_no_records() -> None:
@@ -92,22 +92,22 @@ def test_no_records() -> None:
 
 
 def test_tampering_is_reported_at_the_top() -> None:
-    page = Page(html(FOUR, ["drill-1.json was modified."], TODAY)).text
-    assert words(page).index("drill-1.json was modified.") < words(page).index("Scorecard")
-    assert "broken, see the top of this page" in words(page)
-    assert "The records were tampered with" in markdown(FOUR, ["x"], TODAY)
+    page = Page(html(RECORDS, ["drill-1.json was modified."], TODAY)).text
+    assert collapse_whitespace(page).index("drill-1.json was modified.") < collapse_whitespace(page).index("Scorecard")
+    assert "broken, see the top of this page" in collapse_whitespace(page)
+    assert "The records were tampered with" in markdown(RECORDS, ["x"], TODAY)
 
 
 def test_page_is_self_contained() -> None:
-    page = Page(html(FOUR, [], TODAY))
+    page = Page(html(RECORDS, [], TODAY))
     assert {tag for tag, _attrs in page.tags} & {"script", "link", "img", "iframe", "object"} == set()
-    assert not re.search(r"url\(|@import|https?://(?!www\.w3\.org/2000/svg)", html(FOUR, [], TODAY))
+    assert not re.search(r"url\(|@import|https?://(?!www\.w3\.org/2000/svg)", html(RECORDS, [], TODAY))
 
 
 @given(st.text(min_size=1))
 def test_values_are_escaped(text: str) -> None:
     hostile = f"</td><script>alert(1)</script>{text}<img src=x onerror=y>\" onload='z'"
-    record = FOUR[-1][1]
+    record = RECORDS[-1][1]
     parts = [
         {
             **record["parts"][0],
@@ -119,32 +119,32 @@ def test_values_are_escaped(text: str) -> None:
     ]
     finding = {**record["findings"][0], "text": hostile, "owner": hostile}
     values = {"operator": hostile, "reason": hostile, "abort_reason": hostile, "parts": parts, "findings": [finding]}
-    given_records = [("drill-1.json", {**record, **values, "versions": {hostile: hostile}})]
-    page = Page(html(given_records, [hostile], TODAY))
+    records = [("drill-1.json", {**record, **values, "versions": {hostile: hostile}})]
+    page = Page(html(records, [hostile], TODAY))
     assert {tag for tag, _attrs in page.tags} & {"script", "img"} == set()
     assert not any(name.startswith("at") for _tag, attrs in page.tags for name in attrs)
-    assert "<script" not in markdown(given_records, [hostile], TODAY).replace("\\<", "")
+    assert "<script" not in markdown(records, [hostile], TODAY).replace("\\<", "")
 
 
 def test_timeline_is_to_scale() -> None:
-    record = FOUR[-1][1]
+    record = RECORDS[-1][1]
     root = ElementTree.fromstring(timeline(record))  # noqa: S314
-    bars = [one for one in root if one.get("class") in ("passed", "failed")]
-    whole = seconds(record["finished_at"]) - seconds(record["started_at"])
-    for part, drawn in zip(record["parts"], bars, strict=True):
-        took = seconds(part["finished_at"]) - seconds(part["started_at"])
-        assert float(drawn.get("width", "0")) == pytest.approx(took / whole * 730, abs=0.2)
-    assert len([one for one in root if one.get("class") == "fault"]) == 4
+    bars = [element for element in root if element.get("class") in ("passed", "failed")]
+    total_seconds = seconds(record["finished_at"]) - seconds(record["started_at"])
+    for part, bar in zip(record["parts"], bars, strict=True):
+        part_seconds = seconds(part["finished_at"]) - seconds(part["started_at"])
+        assert float(bar.get("width", "0")) == pytest.approx(part_seconds / total_seconds * 730, abs=0.2)
+    assert len([element for element in root if element.get("class") == "fault"]) == 4
 
 
 def test_trend_is_to_scale() -> None:
     points: list[tuple[str, float | None, bool]] = [("a", 10.0, True), ("b", None, False), ("c", 20.0, False)]
     root = ElementTree.fromstring(charts.trend(points, 40.0, "x"))  # noqa: S314
-    circles = [one for one in root if (one.tag or "").endswith("circle")]
-    assert [one.get("class") for one in circles] == ["passed", "failed"]
-    (objective,) = [one for one in root if one.get("class") == "objective"]
+    circles = [element for element in root if (element.tag or "").endswith("circle")]
+    assert [circle.get("class") for circle in circles] == ["passed", "failed"]
+    (objective,) = [element for element in root if element.get("class") == "objective"]
     zero = 180.0
-    heights = [zero - float(one.get("cy", "0")) for one in circles] + [zero - float(objective.get("y1", "0"))]
+    heights = [zero - float(circle.get("cy", "0")) for circle in circles] + [zero - float(objective.get("y1", "0"))]
     assert heights == pytest.approx([heights[2] / 4, heights[2] / 2, heights[2]], abs=0.2)
 
 
@@ -167,6 +167,6 @@ def test_durations(value: float | None, text: str) -> None:
 
 
 def test_markdown_has_the_scorecard() -> None:
-    text = markdown(FOUR, [], TODAY)
+    text = markdown(RECORDS, [], TODAY)
     assert "| Alerts reach the receiver |" in text
     assert "| 2026-11-27 20:00 UTC | drill | completed | passed | none |" in text

@@ -37,8 +37,8 @@ def test_vault_snapshot_of_unknown_age() -> None:
 
 def test_log_result_measures_the_slowest_host() -> None:
     markers = [{"item": "app-1", "marker": "m1"}, {"item": "app-2", "marker": "m2"}]
-    found = [{"backends": {"two": {"age": 1.5}}}, {"backends": {"two": {"age": 0.0}}}]
-    result = results.logs(markers, found, "two")
+    searches = [{"backends": {"two": {"age": 1.5}}}, {"backends": {"two": {"age": 0.0}}}]
+    result = results.logs(markers, searches, "two")
     assert result["measured"] == 1.5
     assert result["evidence"] == ["app-1: m1 in two after 1.5 s", "app-2: m2 in two after 0 s"]
 
@@ -55,13 +55,13 @@ def test_certificate_result() -> None:
 
 
 def test_alert_result() -> None:
-    arrived = {"arrived_at": 45.25, "alert_id": "Q1"}
-    assert results.alert(5.0, arrived, "PrometheusDown") == {"measured": 40.25, "evidence": ["PrometheusDown: Q1"]}
+    arrival = {"arrived_at": 45.25, "alert_id": "Q1"}
+    assert results.alert(5.0, arrival, "PrometheusDown") == {"measured": 40.25, "evidence": ["PrometheusDown: Q1"]}
 
 
 def test_vault_ports() -> None:
-    found = vault_ports(["https://a:8200", "https://[::1]:9", "https://b"])
-    assert [(one["host"], one["port"]) for one in found] == [
+    endpoints = vault_ports(["https://a:8200", "https://[::1]:9", "https://b"])
+    assert [(endpoint["host"], endpoint["port"]) for endpoint in endpoints] == [
         ("a", 8200),
         ("a", 8201),
         ("::1", 9),
@@ -74,9 +74,9 @@ def test_vault_ports() -> None:
 
 
 def test_names_are_resolved_to_addresses() -> None:
-    found = resolved([{"host": "localhost", "port": 1}, {"host": "192.0.2.7", "port": 2}])
-    assert {"host": "localhost", "port": 1, "address": "localhost"} in found
-    assert {"host": "localhost", "port": 1, "address": "127.0.0.1"} in found
-    assert [one["address"] for one in found if one["port"] == 2] == ["192.0.2.7"]
+    endpoints = resolved([{"host": "localhost", "port": 1}, {"host": "192.0.2.7", "port": 2}])
+    assert {"host": "localhost", "port": 1, "address": "localhost"} in endpoints
+    assert {"host": "localhost", "port": 1, "address": "127.0.0.1"} in endpoints
+    assert [endpoint["address"] for endpoint in endpoints if endpoint["port"] == 2] == ["192.0.2.7"]
     with pytest.raises(AnsibleFilterError, match=r"Cannot resolve no-such-host\.invalid on the controller"):
         resolved([{"host": "no-such-host.invalid", "port": 1}])

@@ -29,7 +29,7 @@ def record(tmp_path: Path) -> Path:
     return file
 
 
-def key(folder: Path, name: str) -> Path:
+def generate_key(folder: Path, name: str) -> Path:
     file = folder / name
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", name, "-f", str(file)], check=True)
     return file
@@ -37,7 +37,7 @@ def key(folder: Path, name: str) -> Path:
 
 @pytest.fixture
 def signers(tmp_path: Path) -> Path:
-    public = key(tmp_path, "drill").with_suffix(".pub").read_text()
+    public = generate_key(tmp_path, "drill").with_suffix(".pub").read_text()
     file = tmp_path / "allowed_signers"
     file.write_text(f"drill@example.com {public}")
     return file
@@ -55,7 +55,7 @@ class TestSsh:
         assert signature.check([(record.name, signed)], verifier) == ([], [])
 
     def test_signature_of_another_key(self, record: Path, signers: Path, tmp_path: Path) -> None:
-        signature.sign(record, Ssh(str(key(tmp_path, "other"))))
+        signature.sign(record, Ssh(str(generate_key(tmp_path, "other"))))
         signed = json.loads(record.read_text())
         assert signature.check([("r", signed)], Ssh("drill@example.com", str(signers))) == (["r"], [])
 
@@ -130,8 +130,8 @@ class TestTransit:
 def test_unsigned_records_are_not_invalid(record: Path) -> None:
     unsigned = json.loads(record.read_text())
     assert signature.check([("r", unsigned)], Transit(Vault(), "k")) == ([], ["r"])
-    by_ssh = {**unsigned, "signature": {"method": "ssh", "key": "x", "value": "y"}}
-    assert signature.check([("r", by_ssh)], Transit(Vault(), "k")) == ([], ["r"])
+    ssh_signed = {**unsigned, "signature": {"method": "ssh", "key": "x", "value": "y"}}
+    assert signature.check([("r", ssh_signed)], Transit(Vault(), "k")) == ([], ["r"])
 
 
 def test_modified_record_is_not_signed(record: Path) -> None:

@@ -26,41 +26,43 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stor
 from lab.archives import archive, write_archive
 
 
-class Reached:
+class FakeConnection:
     """A stubbed connection."""
 
     def close(self) -> None:
         """Do nothing."""
 
 
-def network(*open_to: tuple[str, int]) -> Callable[..., Reached]:
-    def connect(place: tuple[str, int], timeout: float) -> Reached:
+def make_connector(*reachable_addresses: tuple[str, int]) -> Callable[..., FakeConnection]:
+    def connect(address: tuple[str, int], timeout: float) -> FakeConnection:
         assert timeout == 3.0
-        if place not in open_to:
+        if address not in reachable_addresses:
             raise ConnectionRefusedError
-        return Reached()
+        return FakeConnection()
 
     return connect
 
 
 class TestIsolation:
     def test_an_isolated_host(self) -> None:
-        refuse_when_reachable(["db:5432", "[fd00::1]:5432"], 3.0, network())
-        refuse_when_reachable([], 3.0, network())
+        refuse_when_reachable(["db:5432", "[fd00::1]:5432"], 3.0, make_connector())
+        refuse_when_reachable([], 3.0, make_connector())
 
     def test_a_host_that_is_not_isolated(self) -> None:
         with pytest.raises(EscrowError, match=r"^This host can reach db:5432, \[fd00::1\]:3306: "):
-            refuse_when_reachable(["db:5432", "x:1", "[fd00::1]:3306"], 3.0, network(("db", 5432), ("fd00::1", 3306)))
+            refuse_when_reachable(
+                ["db:5432", "x:1", "[fd00::1]:3306"], 3.0, make_connector(("db", 5432), ("fd00::1", 3306))
+            )
 
     @pytest.mark.parametrize("target", ["db", "db:", ":5432", "db:0", "db:65536", "http://db:5432x"])
     def test_an_invalid_target(self, target: str) -> None:
         with pytest.raises(EscrowError, match="is not HOST:PORT"):
-            refuse_when_reachable([target], 3.0, network())
+            refuse_when_reachable([target], 3.0, make_connector())
 
     def test_the_warning_about_systems_that_were_not_checked(self) -> None:
         assert not_checked([], {}).startswith("must_not_reach is empty, so no isolation was checked. This host may")
-        wanted = "The snapshot has 31 leases, and only the isolation from db:1 was checked. This host may reach other"
-        assert wanted in not_checked(["db:1"], {"sys/expire": 31})
+        expected = "The snapshot has 31 leases, and only the isolation from db:1 was checked. This host may reach other"
+        assert expected in not_checked(["db:1"], {"sys/expire": 31})
 
 
 ENVIRON = {"PATH": "/bin", "AWS_SECRET_ACCESS_KEY": "s", "VAULT_SEAL_TYPE": "awskms", "VAULT_LICENSE_PATH": "/l"}
@@ -91,14 +93,14 @@ def test_a_signal_removes_the_work_folder(tmp_path: Path, number: signal.Signals
 
 
 def test_the_folder_of_a_killed_run_is_removed_but_an_active_one_is_kept(tmp_path: Path) -> None:
-    left, used = tmp_path / f"{node.PREFIX}left", tmp_path / f"{node.PREFIX}used"
-    for folder in (left, used):
+    stale_folder, active_folder = tmp_path / f"{node.PREFIX}left", tmp_path / f"{node.PREFIX}used"
+    for folder in (stale_folder, active_folder):
         folder.mkdir()
         (folder / "lock").touch()
-    with (used / "lock").open("rb") as lock:
+    with (active_folder / "lock").open("rb") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         with node.scratch_folder(tmp_path):
-            assert (left.exists(), used.exists()) == (False, True)
+            assert (stale_folder.exists(), active_folder.exists()) == (False, True)
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can give folders to another user")
@@ -106,17 +108,21 @@ def test_files_of_another_user_are_not_opened(tmp_path: Path, monkeypatch: pytes
     """Merely opening another user's file in /tmp can do harm, for example if it is a tape device."""
     tmp_path.chmod(0o1777)
     os.chown(tmp_path, 65534, 65534)
-    theirs, planted, victim = tmp_path / f"{node.PREFIX}theirs", tmp_path / f"{node.PREFIX}planted", tmp_path / "victim"
+    foreign_folder, planted, victim = (
+        tmp_path / f"{node.PREFIX}theirs",
+        tmp_path / f"{node.PREFIX}planted",
+        tmp_path / "victim",
+    )
     victim.write_text("of root")
-    for folder in (theirs, planted):
+    for folder in (foreign_folder, planted):
         folder.mkdir()
-    (theirs / "lock").touch()
+    (foreign_folder / "lock").touch()
     (planted / "lock").symlink_to(victim)
-    os.chown(theirs, 65534, 65534)
+    os.chown(foreign_folder, 65534, 65534)
     opened: list[Any] = []
     monkeypatch.setattr(fcntl, "flock", lambda file, _flags: opened.append(file))
     with node.scratch_folder(tmp_path) as folder:
-        assert sorted(tmp_path.iterdir()) == sorted([theirs, planted, victim, folder])
+        assert sorted(tmp_path.iterdir()) == sorted([foreign_folder, planted, victim, folder])
     assert len(opened) == 1, "the run's own lock"
 
 
@@ -128,25 +134,25 @@ def test_a_work_folder_that_cannot_be_created(tmp_path: Path) -> None:
 # ---- an ephemeral node
 
 
-def scratch(tmp_path: Path, script: str, timeout: float = 30.0, **more: Any) -> node.ScratchNode:
+def make_scratch_node(tmp_path: Path, script: str, timeout: float = 30.0, **kwargs: Any) -> node.ScratchNode:
     program = tmp_path / "vault"
     program.write_text(f"#!/bin/sh\n{script}\n")
     program.chmod(0o700)
-    return node.ScratchNode(tmp_path / "node", str(program), {"PATH": os.environ["PATH"]}, timeout, **more)
+    return node.ScratchNode(tmp_path / "node", str(program), {"PATH": os.environ["PATH"]}, timeout, **kwargs)
 
 
 def test_the_error_includes_the_log_if_vault_exits(tmp_path: Path) -> None:
-    wanted = r"node exited. Its log ends with: \[ERROR\] core: no seal$"
-    one = scratch(tmp_path, "echo '[INFO] up'; echo '[ERROR] core: no seal'; exit 1")
-    with pytest.raises(EscrowError, match=wanted), one:
-        one.start({})
+    expected = r"node exited. Its log ends with: \[ERROR\] core: no seal$"
+    scratch_node = make_scratch_node(tmp_path, "echo '[INFO] up'; echo '[ERROR] core: no seal'; exit 1")
+    with pytest.raises(EscrowError, match=expected), scratch_node:
+        scratch_node.start({})
     assert not (tmp_path / "node").exists()
 
 
 def test_a_vault_that_hangs_is_killed(tmp_path: Path) -> None:
-    with scratch(tmp_path, "echo $$ > ../pid; exec sleep 60", 3.0) as one:
+    with make_scratch_node(tmp_path, "echo $$ > ../pid; exec sleep 60", 3.0) as scratch_node:
         with pytest.raises(EscrowError, match=r"did not answer within 3 s"):
-            one.start({"awskms": {"secret_key": "s"}})
+            scratch_node.start({"awskms": {"secret_key": "s"}})
         assert (tmp_path / "node" / "vault.json").stat().st_mode & 0o777 == 0o600
         pid = int((tmp_path / "pid").read_text())
     with pytest.raises(ProcessLookupError):
@@ -154,9 +160,9 @@ def test_a_vault_that_hangs_is_killed(tmp_path: Path) -> None:
 
 
 def test_a_missing_vault_program(tmp_path: Path) -> None:
-    one = node.ScratchNode(tmp_path / "node", "no-such-vault", {}, 1.0)
-    with one, pytest.raises(EscrowError, match=r"Cannot run no-such-vault: .*vault_binary"):
-        one.start({})
+    scratch_node = node.ScratchNode(tmp_path / "node", "no-such-vault", {}, 1.0)
+    with scratch_node, pytest.raises(EscrowError, match=r"Cannot run no-such-vault: .*vault_binary"):
+        scratch_node.start({})
 
 
 # ---- the steps before the first Vault server starts
@@ -169,8 +175,8 @@ def source(tmp_path: Path) -> Path:
     return file
 
 
-def request(source: Path, **changed: Any) -> job.Request:
-    given: dict[str, Any] = {
+def make_request(source: Path, **overrides: Any) -> job.Request:
+    defaults: dict[str, Any] = {
         "source": source,
         "shares": ["share"],
         "seal": {"awskms": {}},
@@ -181,14 +187,14 @@ def request(source: Path, **changed: Any) -> job.Request:
         "work_directory": source.parent,
         "timeout": 1.0,
     }
-    return job.Request(**{**given, **changed})
+    return job.Request(**{**defaults, **overrides})
 
 
 def test_check_mode_does_not_start_vault(source: Path) -> None:
-    result = job.run(request(source), {}, check_mode=True)
+    result = job.run(make_request(source), {}, check_mode=True)
     assert result["changed"] is True
     with pytest.raises(EscrowError, match="Restore the snapshot on an ephemeral node: Cannot run no-such-vault"):
-        job.run(request(source), {})
+        job.run(make_request(source), {})
     assert [file.name for file in source.parent.iterdir()] == [source.name]
 
 
@@ -199,61 +205,65 @@ def test_a_snapshot_with_a_different_seal(source: Path, seal_type: str, why: str
     sha256 = job.describe(source)["sha256"]
     write_json(manifest_path(source), {"sha256": sha256, "seal_type": seal_type})
     with pytest.raises(EscrowError, match=why):
-        job.run(request(source), {})
+        job.run(make_request(source), {})
 
 
 def test_the_seal_type_in_the_manifest_of_an_old_vault_is_ignored(source: Path) -> None:
     manifest = {"sha256": job.describe(source)["sha256"], "seal_type": "shamir", "vault_version": "1.14.10"}
     write_json(manifest_path(source), manifest)
-    assert job.run(request(source), {}, check_mode=True)["changed"] is True
+    assert job.run(make_request(source), {}, check_mode=True)["changed"] is True
 
 
 def test_a_damaged_snapshot(source: Path) -> None:
     source.write_bytes(source.read_bytes()[:-20])
     with pytest.raises(SnapshotError):
-        job.run(request(source), {})
+        job.run(make_request(source), {})
 
 
 def test_an_escrow_snapshot_needs_a_store(source: Path) -> None:
     for check_mode in (True, False):
         with pytest.raises(EscrowError, match="Cannot store the escrow snapshot: stores is empty"):
-            job.run(request(source, stores=[]), {}, check_mode=check_mode)
+            job.run(make_request(source, stores=[]), {}, check_mode=check_mode)
 
 
 def test_an_existing_escrow_snapshot_is_kept_if_it_can_be_verified(
     source: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    wanted, made = request(source), source.parent / "made"
-    write_archive(made, level=1)
-    about = {"name": source.name, "escrow_of": {"sha256": job.describe(source)["sha256"]}}
-    manifest = {**about, "sha256": job.describe(made)["sha256"]}
-    job._store(made, wanted.stores[0], manifest)
+    escrow_request, escrow_snapshot = make_request(source), source.parent / "made"
+    write_archive(escrow_snapshot, level=1)
+    metadata = {"name": source.name, "escrow_of": {"sha256": job.describe(source)["sha256"]}}
+    manifest = {**metadata, "sha256": job.describe(escrow_snapshot)["sha256"]}
+    job._store(escrow_snapshot, escrow_request.stores[0], manifest)
     with pytest.raises(
         EscrowError, match=r"Cannot verify the existing .*Cannot run no-such-vault.*Check the key shares"
     ):
-        job.run(wanted, {})
-    seen: list[bytes] = []
+        job.run(escrow_request, {})
+    verified_contents: list[bytes] = []
 
-    def prove(_node: Any, snapshot: Path, *_unused: Any) -> list[dict[str, Any]]:
-        seen.append(snapshot.read_bytes())
+    def verify(_node: Any, snapshot: Path, *_unused: Any) -> list[dict[str, Any]]:
+        verified_contents.append(snapshot.read_bytes())
         return [{"path": "secret/canary"}]
 
-    monkeypatch.setattr(job, "verify_escrow", prove)
-    kept = job.run(wanted, {})
-    assert (kept["changed"], kept["name"], kept["stores"]) == (False, source.name, [str(source.parent / "escrow")])
-    assert (kept["canaries"], seen) == ([{"path": "secret/canary"}], [made.read_bytes()])
+    monkeypatch.setattr(job, "verify_escrow", verify)
+    result = job.run(escrow_request, {})
+    assert (result["changed"], result["name"], result["stores"]) == (
+        False,
+        source.name,
+        [str(source.parent / "escrow")],
+    )
+    assert (result["canaries"], verified_contents) == ([{"path": "secret/canary"}], [escrow_snapshot.read_bytes()])
     file = source.parent / "escrow" / source.name
     # A file without a manifest was never verified, and is replaced. The operator must move a damaged one.
     manifest_path(file).unlink()
-    job._store(made, wanted.stores[0], manifest)
+    job._store(escrow_snapshot, escrow_request.stores[0], manifest)
     file.write_bytes(file.read_bytes()[:-20])
     with pytest.raises(FileError, match="is damaged: move it and its manifest aside"):
-        job.run(wanted, {})
+        job.run(escrow_request, {})
 
 
 def test_a_copy_of_the_source_with_a_forged_manifest_is_refused(source: Path) -> None:
-    wanted, sha256 = request(source), job.describe(source)["sha256"]
+    escrow_request, sha256 = make_request(source), job.describe(source)["sha256"]
     forged = {"name": source.name, "sha256": sha256, "seal_type": "shamir", "escrow_of": {"sha256": sha256}}
-    job._store(source, wanted.stores[0], forged)
+    job._store(source, escrow_request.stores[0], forged)
     with pytest.raises(FileError, match="is not an escrow snapshot, but a copy of the snapshot"):
-        job.run(wanted, {}, check_mode=True)
+        job.run(escrow_request, {}, check_mode=True)

@@ -27,11 +27,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.files im
 )
 
 
-def mode(path: Path) -> int:
+def get_mode(path: Path) -> int:
     return stat.S_IMODE(path.stat().st_mode)
 
 
-def disk_full(*_arguments: object) -> None:
+def raise_disk_full(*_arguments: object) -> None:
     raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
 
@@ -53,16 +53,16 @@ class TestNewFile:
             file.flush()
             assert dest.read_bytes() == b"old"
         assert dest.read_bytes() == b"new"
-        assert mode(dest) == 0o600
+        assert get_mode(dest) == 0o600
         assert list(dest.parent.iterdir()) == [dest]
 
     def test_file_is_synced_before_the_rename(self, dest: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        at_sync = []
-        monkeypatch.setattr(os, "fsync", lambda _handle: at_sync.append(dest.exists()))
+        existed_at_sync = []
+        monkeypatch.setattr(os, "fsync", lambda _handle: existed_at_sync.append(dest.exists()))
         with new_file(dest) as file:
             file.write(b"new")
         # The file, then the folder.
-        assert at_sync == [False, True]
+        assert existed_at_sync == [False, True]
 
     @pytest.mark.parametrize("raised", [ValueError("it does not verify"), KeyboardInterrupt()])
     def test_failed_block_keeps_the_old_file(self, dest: Path, raised: BaseException) -> None:
@@ -79,7 +79,7 @@ class TestNewFile:
     ) -> None:
         if there is not None:
             dest.write_bytes(there)
-        monkeypatch.setattr(os, "fsync", disk_full)
+        monkeypatch.setattr(os, "fsync", raise_disk_full)
         with pytest.raises(FileError, match=f"Cannot write {dest}: No space left on device.*Free disk space"):
             write_json(dest, {"a": 1})
         assert [path.read_bytes() for path in dest.parent.iterdir()] == ([there] if there else [])
@@ -87,7 +87,7 @@ class TestNewFile:
     def test_full_disk_during_a_write(self, dest: Path) -> None:
         with pytest.raises(FileError, match="No space left"), new_file(dest) as file:  # noqa: PT012 - as above
             file.write(b"new")
-            disk_full()
+            raise_disk_full()
         assert list(dest.parent.iterdir()) == []
 
     def test_error_about_another_file_propagates_unchanged(self, dest: Path) -> None:
@@ -124,7 +124,7 @@ class TestPartialFileOfAKilledRun:
         """The folder of the metrics may belong to another user, who can create a pipe there."""
         os.mkfifo(dest.parent / ".x.snap.1.partial")
         (dest.parent / ".x.snap.2.partial").symlink_to("/dev/zero")
-        before = signal.signal(signal.SIGALRM, lambda *_given: pytest.fail("It waits."))
+        before = signal.signal(signal.SIGALRM, lambda *_args: pytest.fail("It waits."))
         signal.alarm(60)
         try:
             write_json(dest, {})
@@ -141,17 +141,17 @@ class TestPartialFileOfAKilledRun:
         assert all(other.exists() for other in others)
 
     def test_name_is_not_treated_as_a_pattern(self, dest: Path) -> None:
-        left = dest.parent / ".[x].snap.killed.partial"
-        left.write_bytes(b"half")
+        leftover = dest.parent / ".[x].snap.killed.partial"
+        leftover.write_bytes(b"half")
         write_json(dest.parent / "[x].snap", {})
-        assert not left.exists()
+        assert not leftover.exists()
 
 
 class TestReserved:
     def test_space_is_reserved_before_the_block(self, dest: Path) -> None:
         with reserved_json(dest) as write:
             assert dest.stat().st_size == RESERVED
-            assert mode(dest) == 0o600
+            assert get_mode(dest) == 0o600
             write({"b": 1, "a": "é"})
         assert json.loads(dest.read_text()) == {"a": "é", "b": 1}
         assert dest.stat().st_size < 100
@@ -173,7 +173,7 @@ class TestReserved:
         dest.write_bytes(b" " * RESERVED)
         dest.chmod(0o600)
         with reserved_json(dest) as write:
-            assert mode(dest) == 0o600
+            assert get_mode(dest) == 0o600
             write({})
         assert dest.read_text() == "{}\n"
 
@@ -212,7 +212,7 @@ class TestReserved:
     def test_full_disk_is_reported_before_the_block(
         self, dest: Path, monkeypatch: pytest.MonkeyPatch, failing: str
     ) -> None:
-        monkeypatch.setattr(os, failing, disk_full)
+        monkeypatch.setattr(os, failing, raise_disk_full)
         with pytest.raises(FileError, match=f"Not enough space for {dest}.*Nothing was changed"), reserved_json(dest):
             pytest.fail("the block ran")
         assert not dest.exists()
@@ -223,14 +223,14 @@ class TestReserved:
 
     @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
     def test_signal_is_delayed_until_the_keys_are_written(self, dest: Path, number: signal.Signals) -> None:
-        came: list[str] = []
-        before = signal.signal(number, lambda *_: came.append(dest.read_text()))
+        contents_at_signal: list[str] = []
+        before = signal.signal(number, lambda *_: contents_at_signal.append(dest.read_text()))
         try:
             with reserved_json(dest) as write:
                 signal.raise_signal(number)
-                assert came == []
+                assert contents_at_signal == []
                 write({"a": 1})
-            assert came == ['{\n  "a": 1\n}\n']
+            assert contents_at_signal == ['{\n  "a": 1\n}\n']
         finally:
             signal.signal(number, before)
 

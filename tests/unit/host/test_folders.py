@@ -15,23 +15,23 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.peers_
 
 VAULT, MALLORY = 65534, 65533
 
-root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to another user")
+needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to another user")
 
 
 def test_a_folder_is_written_through_its_file_descriptor(tmp_path: Path) -> None:
-    with open_folder(tmp_path) as here:
+    with open_folder(tmp_path) as directory:
         (tmp_path / "file").write_bytes(b"old")
-        here.replace("file", b"new")
-        with here.read("file") as file:
+        directory.replace("file", b"new")
+        with directory.read("file") as file:
             assert file.read() == b"new"
-        with here.create("sub") as sub, sub.write("one") as made:
-            made.write(b"1")
-        assert here.names() == ["file", "sub"]
+        with directory.create("sub") as sub, sub.write("one") as new_file:
+            new_file.write(b"1")
+        assert directory.names() == ["file", "sub"]
         with pytest.raises(FileExistsError):
-            here.write("file")
-        here.rename("file", here, "moved")
+            directory.write("file")
+        directory.rename("file", directory, "moved")
         for name in ("moved", "sub", "nowhere"):
-            here.remove(name)
+            directory.remove(name)
     assert list(tmp_path.iterdir()) == []
 
 
@@ -43,20 +43,20 @@ def test_planted_links_and_pipes_are_not_opened(tmp_path: Path) -> None:
     (folder / "link").symlink_to(elsewhere)
     (folder / "file").symlink_to(elsewhere / "file")
     os.mkfifo(folder / "pipe")
-    with open_folder(folder) as here:
-        with pytest.raises(PermissionError, match="link is a link, which is not followed"), here.below("link"):
+    with open_folder(folder) as directory:
+        with pytest.raises(PermissionError, match="link is a link, which is not followed"), directory.below("link"):
             pass
         with pytest.raises(PermissionError, match="file is a link, which is not followed"):
-            here.read("file")
+            directory.read("file")
         with pytest.raises(PermissionError, match="pipe is not a regular file"):
-            here.read("pipe")
-        here.replace("file", b"new")
-        here.remove("link")
+            directory.read("pipe")
+        directory.replace("file", b"new")
+        directory.remove("link")
     assert (elsewhere / "file").read_bytes() == b"of root"
     assert (folder / "file").read_bytes() == b"new"
 
 
-@root
+@needs_root
 def test_symlinks_in_a_path_are_followed_only_if_root_created_them(tmp_path: Path) -> None:
     """Follow a link such as /opt to another disk, but not a link that the Vault user could have created."""
     disk, home = tmp_path / "disk", tmp_path / "vault"
@@ -65,8 +65,8 @@ def test_symlinks_in_a_path_are_followed_only_if_root_created_them(tmp_path: Pat
     os.chown(home, VAULT, VAULT)
     (tmp_path / "opt").symlink_to("disk")
     (tmp_path / "loop").symlink_to("loop")
-    with open_folder(tmp_path / "opt" / "data") as here:
-        assert os.fstat(here.handle).st_ino == (disk / "data").stat().st_ino
+    with open_folder(tmp_path / "opt" / "data") as directory:
+        assert os.fstat(directory.handle).st_ino == (disk / "data").stat().st_ino
     shared = tmp_path / "shared"
     shared.mkdir()
     shared.chmod(0o1777)
@@ -80,18 +80,18 @@ def test_symlinks_in_a_path_are_followed_only_if_root_created_them(tmp_path: Pat
     (home / "of-root").symlink_to(disk / "data")
     (home / "of-mallory").mkdir()
     os.chown(home / "of-mallory", MALLORY, MALLORY)
-    for path, why in (
+    for path, message in (
         (home / "data", "is a link, which is not followed"),
         (home / "of-root", "is a link, which is not followed"),
         (shared / "of-mallory", "is a link, which is not followed"),
         (home / "of-mallory", f"belongs to another user \\(ID {MALLORY}\\)"),
         (tmp_path / "loop", "Too many levels"),
     ):
-        with pytest.raises(OSError, match=why), open_folder(path):
+        with pytest.raises(OSError, match=message), open_folder(path):
             pass
 
 
-@root
+@needs_root
 @pytest.mark.parametrize("linked", ["data", "raft"])
 def test_raft_data_behind_a_symlink_planted_by_the_vault_user(tmp_path: Path, linked: str) -> None:
     home, victim = tmp_path / "vault", tmp_path / "victim"
@@ -108,12 +108,12 @@ def test_raft_data_behind_a_symlink_planted_by_the_vault_user(tmp_path: Path, li
         (data / "raft").symlink_to(victim / "raft")
     for path in (home, *home.rglob("*")):
         os.chown(path, VAULT, VAULT, follow_symlinks=False)
-    why = f"{linked} is a link, which is not followed"
-    with pytest.raises(raft.FileError, match=why):
+    message = f"{linked} is a link, which is not followed"
+    with pytest.raises(raft.FileError, match=message):
         write_peers(data, [])
     if linked == "data":
         for move in (False, True):
-            with pytest.raises(raft.FileError, match=why):
+            with pytest.raises(raft.FileError, match=message):
                 raft.keep_aside(data, "s", move=move)
     assert sorted(entry.name for entry in victim.iterdir()) == ["raft", "vault.db"]
     assert (victim / "raft" / "peers.json").read_bytes() == b"of root"

@@ -74,15 +74,15 @@ def me() -> Holder:
     return Holder(os.getpid(), "me", platform.node(), "root")
 
 
-def soon_free(folder: Path, holder: Holder) -> None:
-    def free() -> bool:
+def acquire_when_free(folder: Path, holder: Holder) -> None:
+    def try_acquire() -> bool:
         try:
             acquire(folder, holder, "recovery")
         except HeldError:
             return False
         return True
 
-    wait_for("the lock is free", free, 20)
+    wait_for("the lock is free", try_acquire, 20)
 
 
 class TestAcquire:
@@ -103,7 +103,7 @@ class TestAcquire:
 
     def test_lock_of_a_killed_playbook(self, other: Run, me: Holder, tmp_path: Path) -> None:
         other.end()
-        soon_free(tmp_path, me)
+        acquire_when_free(tmp_path, me)
         release(tmp_path, me, "recovery")
 
     @pytest.mark.parametrize("environment", [{"TZ": "Asia/Tokyo"}, {"LC_ALL": "de_DE.UTF-8"}, {"PATH": "/nowhere"}])
@@ -155,19 +155,19 @@ class TestAcquire:
             acquire(tmp_path / "none", me, "recovery")
 
     def test_exited_process_holds_no_lock(self, tmp_path: Path) -> None:
-        ended = subprocess.Popen(["true"])
-        ended.wait()
+        process = subprocess.Popen(["true"])
+        process.wait()
         with pytest.raises(FileError, match="Cannot keep the lock"):
-            acquire(tmp_path, Holder(ended.pid, "x", "h", "u"), "recovery")
+            acquire(tmp_path, Holder(process.pid, "x", "h", "u"), "recovery")
 
 
 class TestRelease:
     def test_frees_the_lock_for_the_next_run(self, me: Holder, tmp_path: Path) -> None:
         acquire(tmp_path, me, "recovery")
         release(tmp_path, me, "recovery")
-        next_one = Run(tmp_path)
-        assert next_one.said == "held"
-        next_one.end()
+        next_run = Run(tmp_path)
+        assert next_run.said == "held"
+        next_run.end()
 
     def test_does_nothing_for_the_lock_of_another_run(self, other: Run, me: Holder, tmp_path: Path) -> None:
         release(tmp_path, me, "recovery")
@@ -181,13 +181,13 @@ class TestRelease:
 
 
 def test_module_detects_whether_its_run_is_alive(other: Run, tmp_path: Path) -> None:
-    held = {"pid": str(other.process.pid), "process": "x", "host": "h", "user": "alice"}
+    holder = {"pid": str(other.process.pid), "process": "x", "host": "h", "user": "alice"}
     path = lock_file(tmp_path, "recovery")
-    assert lock.is_alive(path, held)
-    assert not lock.is_alive(path, {**held, "pid": 1})
+    assert lock.is_alive(path, holder)
+    assert not lock.is_alive(path, {**holder, "pid": 1})
     other.end()
-    wait_for("the lock is free", lambda: not lock.is_alive(path, held), 20)
-    assert not lock.is_alive(tmp_path / "none", held)
+    wait_for("the lock is free", lambda: not lock.is_alive(path, holder), 20)
+    assert not lock.is_alive(tmp_path / "none", holder)
 
 
 def test_holder_is_the_parent() -> None:

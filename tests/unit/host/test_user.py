@@ -24,12 +24,12 @@ def test_user_with_a_name() -> None:
 
 @pytest.mark.parametrize("error", [KeyError, OSError])
 def test_user_without_a_name(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, error: type[Exception]) -> None:
-    def unknown(_uid: int) -> object:
+    def raise_unknown_uid(_uid: int) -> object:
         raise error("uid not found: 54321")
 
     for name in ("LOGNAME", "USER", "LNAME", "USERNAME"):
         monkeypatch.delenv(name, raising=False)
-    monkeypatch.setattr(pwd, "getpwuid", unknown)
+    monkeypatch.setattr(pwd, "getpwuid", raise_unknown_uid)
     monkeypatch.setattr(os, "getuid", lambda: 54321)
     assert user_name() == "54321"
     assert taken_by()["user"] == "54321"

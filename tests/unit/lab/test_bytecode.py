@@ -82,8 +82,8 @@ def test_replaces_a_damaged_cache_file(
 ) -> None:
     site = Site(monkeypatch, folder, tmp_path)
     site.load("first", "value = 1")
-    (kept,) = folder.iterdir()
-    kept.write_bytes(damage)
+    (cache_file,) = folder.iterdir()
+    cache_file.write_bytes(damage)
     assert site.load("second", "value = 1").value == 1
     assert site.load("third", "value = 1").value == 1
     assert site.compiled == [b"value = 1"] * 2
@@ -92,10 +92,10 @@ def test_replaces_a_damaged_cache_file(
 def test_does_not_cache_without_the_cache_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     site = Site(monkeypatch, tmp_path / "none", tmp_path)
     site.load("first", "value = 1")
-    once = list(site.compiled)
-    assert set(once) == {b"value = 1"}
+    first_compilation = list(site.compiled)
+    assert set(first_compilation) == {b"value = 1"}
     site.load("second", "value = 1")
-    assert site.compiled == once * 2
+    assert site.compiled == first_compilation * 2
 
 
 def test_compiles_the_source_if_the_cache_is_not_writable(
@@ -104,6 +104,6 @@ def test_compiles_the_source_if_the_cache_is_not_writable(
     site = Site(monkeypatch, folder, tmp_path)
     folder.rmdir()
     assert site.load("first", "value = 1").value == 1
-    once = list(site.compiled)
+    first_compilation = list(site.compiled)
     assert site.load("second", "value = 1").value == 1
-    assert site.compiled == once * 2
+    assert site.compiled == first_compilation * 2

@@ -49,25 +49,25 @@ time.sleep(60)
 """
 
 
-def measured(*command: str) -> tuple[int, float]:
+def measure(*command: str) -> tuple[int, float]:
     read, write = os.pipe()
-    done = subprocess.run([sys.executable, str(PROGRAM), str(write), *command], pass_fds=[write], check=False)
+    result = subprocess.run([sys.executable, str(PROGRAM), str(write), *command], pass_fds=[write], check=False)
     os.close(write)
-    with os.fdopen(read) as spent:
-        return done.returncode, float(spent.read() or 0)
+    with os.fdopen(read) as pipe:
+        return result.returncode, float(pipe.read() or 0)
 
 
 @pytest.mark.parametrize("program", [SPIN, ORPHAN], ids=["a child", "an orphan"])
 def test_includes_children_and_orphans(program: str) -> None:
-    code, seconds = measured(sys.executable, "-c", program, SPIN)
+    code, seconds = measure(sys.executable, "-c", program, SPIN)
     assert code == 0
     assert seconds >= 0.5
 
 
 def test_returns_the_exit_status_of_the_command() -> None:
-    assert measured("sh", "-c", "exit 3")[0] == 3
-    assert measured("sh", "-c", "kill -TERM $$")[0] == 128 + 15
-    assert measured("no-such-program")[0] == 127
+    assert measure("sh", "-c", "exit 3")[0] == 3
+    assert measure("sh", "-c", "kill -TERM $$")[0] == 128 + 15
+    assert measure("no-such-program")[0] == 127
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
@@ -96,8 +96,8 @@ def test_includes_an_orphan_that_ends_with_the_command() -> None:
             time.sleep(0.02)
         process.send_signal(signal.SIGCONT)
         assert process.wait(20) == 0
-    with os.fdopen(read) as spent:
-        assert float(spent.read()) >= 0.5
+    with os.fdopen(read) as pipe:
+        assert float(pipe.read()) >= 0.5
 
 
 def _states_of_children(pid: int) -> list[str]:

@@ -35,7 +35,7 @@ vault version
 
 
 def test_finds_commands_in_code_blocks_and_text() -> None:
-    assert {(one.line, one.text) for one in commands(PAGE)} == {
+    assert {(command.line, command.text) for command in commands(PAGE)} == {
         (1, "vault status"),
         (1, "custodes detect --last"),
         (5, "ansible-playbook a.yml -e b=c    # it's a comment"),

@@ -54,7 +54,7 @@ def test_requires_the_access_key_for_every_path(path: str) -> None:
 
 
 def test_access_key_is_random_and_not_in_the_arguments(tmp_path: Path) -> None:
-    one, other = Moto(tmp_path), Moto(tmp_path)
-    assert len(one.access_key) == 32
-    assert len({one.access_key, other.access_key, one.secret_key, other.secret_key}) == 4
-    assert not any(one.access_key in word for word in one.command)
+    first, second = Moto(tmp_path), Moto(tmp_path)
+    assert len(first.access_key) == 32
+    assert len({first.access_key, second.access_key, first.secret_key, second.secret_key}) == 4
+    assert not any(first.access_key in word for word in first.command)

@@ -49,13 +49,13 @@ def test_requests_to_loopback_bypass_the_proxy(name: str, kept: str, direct: str
     proxies = {
         key: UNREACHABLE for scheme in ("http", "https") for key in (f"{scheme}_proxy", f"{scheme}_PROXY".upper())
     }
-    own = {key: value for key, value in os.environ.items() if key.lower() != "no_proxy"}
+    environment = {key: value for key, value in os.environ.items() if key.lower() != "no_proxy"}
     with HTTPServer(("127.0.0.1", 0), Server) as server:
         Thread(target=server.serve_forever, daemon=True).start()
         try:
-            done = subprocess.run(
+            result = subprocess.run(
                 [sys.executable, "-c", REQUESTS, f"http://127.0.0.1:{server.server_port}"],
-                env={**own, **proxies, name: kept},
+                env={**environment, **proxies, name: kept},
                 capture_output=True,
                 text=True,
                 check=False,
@@ -63,6 +63,6 @@ def test_requests_to_loopback_bypass_the_proxy(name: str, kept: str, direct: str
             )
         finally:
             server.shutdown()
-    assert done.returncode == 0, done.stderr
-    found = json.loads(done.stdout)
-    assert (found["https"], found["no"]) == (UNREACHABLE, direct)
+    assert result.returncode == 0, result.stderr
+    reported_proxies = json.loads(result.stdout)
+    assert (reported_proxies["https"], reported_proxies["no"]) == (UNREACHABLE, direct)

@@ -21,8 +21,8 @@ DOWN = {"status": "firing", "labels": {"alertname": "PrometheusDown"}}
 
 @pytest.fixture
 def receiver() -> Iterator[Receiver]:
-    with Receiver() as started:
-        yield started
+    with Receiver() as server:
+        yield server
 
 
 def send(receiver: Receiver, body: Any) -> None:
@@ -30,17 +30,17 @@ def send(receiver: Receiver, body: Any) -> None:
     urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=10).close()
 
 
-def alert(name: str, status: str = "firing") -> dict[str, Any]:
+def make_alert(name: str, status: str = "firing") -> dict[str, Any]:
     return {"status": "firing", "alerts": [{"status": status, "labels": {"alertname": name, "instance": "mon-1:9090"}}]}
 
 
-def wait(receiver: Receiver, *holds: Any, **given: Any) -> Any:
-    return control(f"{receiver.http}/control", "POST", "hook", {"holds": list(holds), "seconds": 0, **given})
+def wait(receiver: Receiver, *patterns: Any, **options: Any) -> Any:
+    return control(f"{receiver.http}/control", "POST", "hook", {"holds": list(patterns), "seconds": 0, **options})
 
 
 def test_matches_part_of_an_object(receiver: Receiver) -> None:
     before = time.time()
-    send(receiver, alert("PrometheusDown"))
+    send(receiver, make_alert("PrometheusDown"))
     result = wait(receiver, DOWN, "on-1:90")
     assert result["missing"] == []
     assert before <= result["time"] <= time.time()
@@ -60,24 +60,24 @@ def test_matches_part_of_an_object(receiver: Receiver) -> None:
     ],
 )
 def test_reports_content_that_did_not_arrive(receiver: Receiver, holds: Any) -> None:
-    send(receiver, alert("PrometheusDown"))
+    send(receiver, make_alert("PrometheusDown"))
     assert wait(receiver, holds, DOWN)["missing"] == [holds]
 
 
 def test_ignores_earlier_and_refused_requests(receiver: Receiver) -> None:
-    send(receiver, alert("PrometheusDown"))
-    (arrived,) = receiver.arrived("hook")
-    assert wait(receiver, DOWN, since=arrived.time) == {"missing": [DOWN], "time": 0.0}
+    send(receiver, make_alert("PrometheusDown"))
+    (request,) = receiver.arrived("hook")
+    assert wait(receiver, DOWN, since=request.time) == {"missing": [DOWN], "time": 0.0}
     receiver.forget("hook")
     receiver.answer("hook", 500)
     with pytest.raises(urllib.error.HTTPError):
-        send(receiver, alert("PrometheusDown"))
+        send(receiver, make_alert("PrometheusDown"))
     assert wait(receiver, DOWN)["missing"] == [DOWN]
 
 
 def test_returns_the_time_of_the_last_matching_request(receiver: Receiver) -> None:
     for name in ("Watchdog", "PrometheusDown", "PrometheusDown"):
-        send(receiver, alert(name))
+        send(receiver, make_alert(name))
     assert wait(receiver, DOWN)["time"] == receiver.arrived("hook")[1].time
 
 
@@ -85,25 +85,25 @@ def test_waits_for_the_request(receiver: Receiver) -> None:
     waiting = threading.Event()
     results: list[Any] = []
 
-    def ask() -> None:
+    def wait_for_alert() -> None:
         waiting.set()
         results.append(wait(receiver, DOWN, seconds=60))
 
-    asking = threading.Thread(target=ask)
-    asking.start()
+    thread = threading.Thread(target=wait_for_alert)
+    thread.start()
     waiting.wait()
-    send(receiver, alert("Watchdog"))
-    send(receiver, alert("PrometheusDown"))
-    asking.join()
+    send(receiver, make_alert("Watchdog"))
+    send(receiver, make_alert("PrometheusDown"))
+    thread.join()
     assert results == [{"missing": [], "time": receiver.arrived("hook")[1].time}]
 
 
 def test_stopping_the_receiver_ends_the_wait(receiver: Receiver) -> None:
     results: list[Any] = []
-    asking = threading.Thread(target=lambda: results.append(receiver.wait("hook", [DOWN], seconds=600)))
-    asking.start()
+    thread = threading.Thread(target=lambda: results.append(receiver.wait("hook", [DOWN], seconds=600)))
+    thread.start()
     receiver.stop()
-    asking.join()
+    thread.join()
     assert results == [([DOWN], 0.0)]
     receiver.stop = lambda: None  # type: ignore[method-assign] # already stopped
 

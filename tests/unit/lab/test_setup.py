@@ -58,7 +58,7 @@ def test_layers_run_with_a_locale_that_every_system_has(
     monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setenv("LC_ALL", "xx_XX.UTF-8")
-    show = [sys.executable, "-c", "import os; print(os.environ['LC_ALL'])"]
-    monkeypatch.setitem(layers.LAYERS, "unit", lambda: [show])
+    command = [sys.executable, "-c", "import os; print(os.environ['LC_ALL'])"]
+    monkeypatch.setitem(layers.LAYERS, "unit", lambda: [command])
     assert layers.Runner().run("unit", marked=False).result == "ok"
     assert "\nC.UTF-8\n" in capfd.readouterr().out

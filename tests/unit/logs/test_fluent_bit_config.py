@@ -19,7 +19,7 @@ HTTP = {"type": "http", "host": "logs.example.net", "port": 443, "uri": "/v1/ing
 TOKENS = {"PRIMARY_TOKEN": "x", "SECONDARY_TOKEN": "y"}
 
 
-def options(**changed: Any) -> dict[str, Any]:
+def make_options(**overrides: Any) -> dict[str, Any]:
     return {
         "inputs": [{"type": "containers"}, {"type": "journal"}, {"type": "files", "path": "/var/log/app/*.log"}],
         "outputs": {"primary": LOKI, "secondary": HTTP},
@@ -27,33 +27,33 @@ def options(**changed: Any) -> dict[str, Any]:
         "queue_max_bytes": 5_000_000_000,
         "outage_seconds": 4 * 3600,
         "bytes_per_second": 100_000,
-        **changed,
+        **overrides,
     }
 
 
-def with_output(alias: str, **changed: Any) -> dict[str, Any]:
+def with_output(alias: str, **overrides: Any) -> dict[str, Any]:
     outputs: dict[str, Any] = {"primary": LOKI, "secondary": HTTP}
-    return options(outputs={**outputs, alias: {**outputs[alias], **changed}})
+    return make_options(outputs={**outputs, alias: {**outputs[alias], **overrides}})
 
 
 def test_outputs_retry_forever_with_limited_queues() -> None:
-    sections = fluent_bit.model(options())
-    assert all(one["storage.type"] == "filesystem" for one in sections["inputs"])
+    sections = fluent_bit.model(make_options())
+    assert all(section["storage.type"] == "filesystem" for section in sections["inputs"])
     first, second, local = sections["outputs"]
-    for one in (first, second):
-        assert (one["retry_limit"], one["storage.total_limit_size"]) == ("no_limits", "5000000000")
-        assert (one["tls"], one["tls.verify"], one["tls.verify_hostname"]) == ("on", "on", "on")
-    assert [one["alias"] for one in (first, second, local)] == ["primary", "secondary", "local"]
+    for section in (first, second):
+        assert (section["retry_limit"], section["storage.total_limit_size"]) == ("no_limits", "5000000000")
+        assert (section["tls"], section["tls.verify"], section["tls.verify_hostname"]) == ("on", "on", "on")
+    assert [section["alias"] for section in (first, second, local)] == ["primary", "secondary", "local"]
     assert (sections["service"]["scheduler.base"], sections["service"]["scheduler.cap"]) == (1, 10)
 
 
 def test_both_formats_have_the_same_content() -> None:
-    sections = fluent_bit.model(options())
-    read = yaml.safe_load(fluent_bit.render(options(), "yaml"))
-    assert read["service"] == sections["service"]
-    assert read["parsers"] == sections["parsers"]
-    assert read["pipeline"] == {name: sections[name] for name in ("inputs", "filters", "outputs")}
-    classic = fluent_bit.render(options(), "classic")
+    sections = fluent_bit.model(make_options())
+    document = yaml.safe_load(fluent_bit.render(make_options(), "yaml"))
+    assert document["service"] == sections["service"]
+    assert document["parsers"] == sections["parsers"]
+    assert document["pipeline"] == {name: sections[name] for name in ("inputs", "filters", "outputs")}
+    classic = fluent_bit.render(make_options(), "classic")
     for kind, count in (("[INPUT]", 3), ("[FILTER]", 2), ("[OUTPUT]", 3), ("[SERVICE]", 1)):
         assert classic.count(kind) == count
     pairs = {tuple(line.split(None, 1)) for line in classic.splitlines() if line.startswith("    ")}
@@ -65,17 +65,17 @@ def test_both_formats_have_the_same_content() -> None:
     ("given", "expected"), [({}, "off"), ({"read_from_tail": False}, "off"), ({"read_from_tail": True}, "on")]
 )
 def test_the_start_position_in_the_journal(given: dict[str, Any], expected: str) -> None:
-    (journal,) = fluent_bit.model(options(inputs=[{"type": "journal", **given}]))["inputs"]
+    (journal,) = fluent_bit.model(make_options(inputs=[{"type": "journal", **given}]))["inputs"]
     assert journal["read_from_tail"] == expected
 
 
 def test_an_unavailable_backend_does_not_block_the_other() -> None:
     """fluent_bit.py explains why. tests/integration/test_log_pipeline.py tests it with a real Fluent Bit."""
-    for one in fluent_bit.model(options())["inputs"]:
+    for section in fluent_bit.model(make_options())["inputs"]:
         # Any limit works. Without one, waiting chunks stay in memory, which has room for 128.
-        assert one["mem_buf_limit"] == 1
+        assert section["mem_buf_limit"] == 1
         # A tag with an asterisk becomes one tag per file, and each tag creates a chunk at every flush.
-        assert one["tag"] in fluent_bit.INPUTS
+        assert section["tag"] in fluent_bit.INPUTS
 
 
 @pytest.mark.parametrize(
@@ -83,28 +83,29 @@ def test_an_unavailable_backend_does_not_block_the_other() -> None:
 )
 def test_the_flush_interval_limits_the_waiting_chunks(count: int, hours: int, flush: int) -> None:
     inputs = [{"type": "files", "path": f"/var/log/{number}.log"} for number in range(count)]
-    given = options(inputs=inputs, outage_seconds=hours * 3600, bytes_per_second=1000)
-    assert fluent_bit.model(given)["service"]["flush"] == flush
+    settings = make_options(inputs=inputs, outage_seconds=hours * 3600, bytes_per_second=1000)
+    assert fluent_bit.model(settings)["service"]["flush"] == flush
 
 
 def test_the_local_file_is_limited_and_not_an_input() -> None:
-    given = options(local_file={"path": "/var/log/fluent-bit-local", "max_bytes": 1000, "keep": 3})
-    sections = fluent_bit.model(given)
+    settings = make_options(local_file={"path": "/var/log/fluent-bit-local", "max_bytes": 1000, "keep": 3})
+    sections = fluent_bit.model(settings)
     local = sections["outputs"][2]
     assert (local["rotate"], local["rotate_max_size"], local["rotate_max_files"]) == ("on", "1000", 3)
     assert local["storage.total_limit_size"] == "5000000000"
-    for one in sections["inputs"]:
-        if one["name"] == "tail":
-            assert "/var/log/fluent-bit-local/*" in one["exclude_path"].split(",")
+    for section in sections["inputs"]:
+        if section["name"] == "tail":
+            assert "/var/log/fluent-bit-local/*" in section["exclude_path"].split(",")
 
 
 def test_the_read_position_is_stored_by_path() -> None:
     """Inserting an input must not make Fluent Bit reread the inputs that follow it."""
-    one = {"type": "files", "path": "/a"}
-    alone, after = (
-        fluent_bit.model(options(inputs=inputs))["inputs"][-1]["db"] for inputs in ([one], [{"type": "journal"}, one])
+    file_input = {"type": "files", "path": "/a"}
+    db_before, db_after = (
+        fluent_bit.model(make_options(inputs=inputs))["inputs"][-1]["db"]
+        for inputs in ([file_input], [{"type": "journal"}, file_input])
     )
-    assert alone == after
+    assert db_before == db_after
 
 
 @pytest.mark.parametrize(
@@ -148,28 +149,28 @@ def test_invalid_outputs_are_refused(given: dict[str, Any], message: str) -> Non
 
 
 def test_the_config_map_has_the_same_configuration_as_hosts() -> None:
-    for form, name in (("yaml", "fluent-bit.yaml"), ("classic", "fluent-bit.conf")):
-        given = kubernetes.pod_options(options())
-        manifest = yaml.safe_load(kubernetes.config_map(given, form))
+    for config_format, name in (("yaml", "fluent-bit.yaml"), ("classic", "fluent-bit.conf")):
+        settings = kubernetes.pod_options(make_options())
+        manifest = yaml.safe_load(kubernetes.config_map(settings, config_format))
         assert manifest["metadata"] == {"name": "fluent-bit-config", "namespace": "logging"}
-        assert manifest["data"][name] == fluent_bit.render(given, form)
+        assert manifest["data"][name] == fluent_bit.render(settings, config_format)
         assert manifest["data"].get(fluent_bit.PARSERS_FILE, "") == (
-            fluent_bit.parsers(given) if form == "classic" else ""
+            fluent_bit.parsers(settings) if config_format == "classic" else ""
         )
     assert "http_listen: '0.0.0.0'" in manifest["data"].get("fluent-bit.yaml", "http_listen: '0.0.0.0'")
-    assert "host=${NODE_NAME}" in str(fluent_bit.model(given)["outputs"][0]["labels"])
+    assert "host=${NODE_NAME}" in str(fluent_bit.model(settings)["outputs"][0]["labels"])
 
 
 def test_the_configuration_has_no_secrets() -> None:
-    text = fluent_bit.render(options(), "yaml")
+    text = fluent_bit.render(make_options(), "yaml")
     assert "${PRIMARY_TOKEN}" in text
     assert "Authorization Bearer ${SECONDARY_TOKEN}" in text
 
 
 @pytest.mark.parametrize("kind", ["loki", "http", "es", "opensearch", "opentelemetry"])
 def test_every_type_supports_authentication(kind: str) -> None:
-    given = {"type": kind, "host": "x", "port": 1, "user": "u", "token_env": "T"}
-    assert any("${T}" in str(value) for value in fluent_bit.output("secondary", given).values())
+    settings = {"type": kind, "host": "x", "port": 1, "user": "u", "token_env": "T"}
+    assert any("${T}" in str(value) for value in fluent_bit.output("secondary", settings).values())
 
 
 def test_opensearch_does_not_duplicate_repeated_chunks() -> None:
@@ -192,8 +193,11 @@ def test_the_es_output_type_causes_a_warning() -> None:
     [
         (with_output("secondary", type="kafka"), "secondary output has the unknown type 'kafka'. Valid types: loki"),
         (with_output("primary", host=""), "primary output does not set host"),
-        (options(inputs=[{"type": "files"}]), "which requires path"),
-        (options(inputs=[{"type": "exec"}]), "has the unknown type 'exec'. Valid types: containers, journal, files"),
+        (make_options(inputs=[{"type": "files"}]), "which requires path"),
+        (
+            make_options(inputs=[{"type": "exec"}]),
+            "has the unknown type 'exec'. Valid types: containers, journal, files",
+        ),
         (with_output("primary", uri="/x\n[OUTPUT]\nname exec"), "more than one line"),
     ],
 )
@@ -203,13 +207,15 @@ def test_invalid_options_are_refused(changed: dict[str, Any], message: str, conf
         fluent_bit.render(changed, config_format)
 
 
-def problems(given: dict[str, Any], environment: dict[str, str] | None = None, **hosts: str) -> list[str]:
-    known = {name.replace("_", "."): [address] for name, address in hosts.items()}
-    return preflight.problems(given, TOKENS if environment is None else environment, lambda host: known.get(host, []))
+def find_problems(settings: dict[str, Any], environment: dict[str, str] | None = None, **hosts: str) -> list[str]:
+    addresses = {name.replace("_", "."): [address] for name, address in hosts.items()}
+    return preflight.problems(
+        settings, TOKENS if environment is None else environment, lambda host: addresses.get(host, [])
+    )
 
 
 def test_valid_options_have_no_problems() -> None:
-    assert problems(options(), loki_example_com="10.0.0.1", logs_example_net="192.0.2.1") == []
+    assert find_problems(make_options(), loki_example_com="10.0.0.1", logs_example_net="192.0.2.1") == []
 
 
 @pytest.mark.parametrize(
@@ -219,20 +225,20 @@ def test_valid_options_have_no_problems() -> None:
         (with_output("secondary", host="loki.example.com"), "Both outputs send to loki.example.com"),
         (with_output("secondary", host="93.184.216.34", tls=False), "a public address, without TLS"),
         (with_output("primary", labels={"app.kubernetes.io/name": "x"}), "which Loki rejects"),
-        (options(queue_max_bytes=0), "no size limit"),
-        (options(queue_max_bytes=1_000_000), "needs 1440000000"),
+        (make_options(queue_max_bytes=0), "no size limit"),
+        (make_options(queue_max_bytes=1_000_000), "needs 1440000000"),
     ],
 )
 def test_options_that_would_lose_lines_are_refused(given: dict[str, Any], message: str) -> None:
-    (sentence,) = problems(given)
-    assert message in sentence
+    (problem,) = find_problems(given)
+    assert message in problem
 
 
 def test_an_unset_token_and_two_hostnames_with_the_same_address() -> None:
-    (sentence,) = problems(options(), {"PRIMARY_TOKEN": "x", "SECONDARY_TOKEN": ""})
-    assert "SECONDARY_TOKEN, which is not set" in sentence
-    (sentence,) = problems(options(), loki_example_com="10.0.0.1", logs_example_net="10.0.0.1")
-    assert "have the same address, 10.0.0.1" in sentence
+    (problem,) = find_problems(make_options(), {"PRIMARY_TOKEN": "x", "SECONDARY_TOKEN": ""})
+    assert "SECONDARY_TOKEN, which is not set" in problem
+    (problem,) = find_problems(make_options(), loki_example_com="10.0.0.1", logs_example_net="10.0.0.1")
+    assert "have the same address, 10.0.0.1" in problem
 
 
 @pytest.mark.parametrize(
@@ -242,15 +248,15 @@ def test_an_unset_token_and_two_hostnames_with_the_same_address() -> None:
         (with_output("secondary", host="https://logs.example.net/x"), "without scheme, port and path"),
         (with_output("secondary", port=70000), "a port from 1 to 65535"),
         (with_output("secondary", queue_max_bytes=9_000_000), "A queue holds 9000000 bytes"),
-        (options(queue_max_bytes=100, outage_seconds=0), "needs 8000000"),
-        (options(outage_seconds=24 * 3600, bytes_per_second=1), "would then send nothing to any output"),
+        (make_options(queue_max_bytes=100, outage_seconds=0), "needs 8000000"),
+        (make_options(outage_seconds=24 * 3600, bytes_per_second=1), "would then send nothing to any output"),
         (with_output("primary", labels={"team": "${TEAM}"}), "TEAM, which is not set"),
         (with_output("secondary", host="logs.example.net", tls=False), "does not resolve here"),
     ],
 )
 def test_other_options_that_would_lose_lines_are_refused(given: dict[str, Any], message: str) -> None:
-    (sentence,) = problems(given)
-    assert message in sentence
+    (problem,) = find_problems(given)
+    assert message in problem
 
 
 @pytest.mark.parametrize(
@@ -259,28 +265,28 @@ def test_other_options_that_would_lose_lines_are_refused(given: dict[str, Any], 
 )
 def test_the_same_address_in_two_spellings(first: str, second: str) -> None:
     outputs = {"primary": {**LOKI, "host": first}, "secondary": {**HTTP, "host": second}}
-    (sentence,) = problems(options(outputs=outputs))
-    assert "One failure would affect both" in sentence
+    (problem,) = find_problems(make_options(outputs=outputs))
+    assert "One failure would affect both" in problem
 
 
 def test_connections_without_tls_are_allowed_in_private_networks() -> None:
     for host in ("10.1.2.3", "loki", "loki.logging.svc", "127.0.0.2"):
-        assert problems(with_output("secondary", host=host, tls=False)) == []
+        assert find_problems(with_output("secondary", host=host, tls=False)) == []
 
 
 @pytest.mark.parametrize("value", ["abc\n", "abc ", " abc", "a\nb"])
 def test_a_secret_with_surrounding_whitespace_is_refused(value: str) -> None:
-    (sentence,) = problems(options(), {**TOKENS, "PRIMARY_TOKEN": value})
-    assert "The secret PRIMARY_TOKEN has a line break, or leading or trailing whitespace" in sentence
-    assert "abc" not in sentence
+    (problem,) = find_problems(make_options(), {**TOKENS, "PRIMARY_TOKEN": value})
+    assert "The secret PRIMARY_TOKEN has a line break, or leading or trailing whitespace" in problem
+    assert "abc" not in problem
 
 
-def nowhere(_host: str) -> list[str]:
+def resolve_nothing(_host: str) -> list[str]:
     return []
 
 
 def test_the_variables_of_a_pod_are_not_checked() -> None:
-    assert preflight.problems(options(), None, nowhere) == []
+    assert preflight.problems(make_options(), None, resolve_nothing) == []
 
 
 @pytest.mark.parametrize(
@@ -290,17 +296,19 @@ def test_the_variables_of_a_pod_are_not_checked() -> None:
 def test_an_invalid_ca_file(tmp_path: Path, content: bytes | None, message: str) -> None:
     if content is not None:
         (tmp_path / "ca.pem").write_bytes(content)
-    given = with_output("primary", ca_file="/ca.pem")
-    (sentence,) = preflight.problems({**given, "queue_max_bytes": 2_000_000_000}, TOKENS, nowhere, str(tmp_path))
-    assert message in sentence
+    settings = with_output("primary", ca_file="/ca.pem")
+    (problem,) = preflight.problems(
+        {**settings, "queue_max_bytes": 2_000_000_000}, TOKENS, resolve_nothing, str(tmp_path)
+    )
+    assert message in problem
 
 
 def test_a_valid_ca_file(tmp_path: Path) -> None:
     authority = Authority(tmp_path)
-    given = with_output("primary", ca_file=str(authority.ca_file))
-    assert preflight.problems({**given, "queue_max_bytes": 2_000_000_000}, TOKENS, nowhere, "/") == []
+    settings = with_output("primary", ca_file=str(authority.ca_file))
+    assert preflight.problems({**settings, "queue_max_bytes": 2_000_000_000}, TOKENS, resolve_nothing, "/") == []
 
 
 def test_queues_that_are_larger_than_the_disk(tmp_path: Path) -> None:
-    (sentence,) = preflight.problems(options(queue_max_bytes=10**18), TOKENS, nowhere, str(tmp_path))
-    assert "but the file system of" in sentence
+    (problem,) = preflight.problems(make_options(queue_max_bytes=10**18), TOKENS, resolve_nothing, str(tmp_path))
+    assert "but the file system of" in problem

@@ -70,22 +70,22 @@ class Host:
         if command[1] in self.fails:
             return 1, f"{command[1]} failed"
         if command[1] == "restart":
-            entered = str(int(time.clock_gettime(time.CLOCK_MONOTONIC) * 1e6) + 1_000_000)
+            start_time = str(int(time.clock_gettime(time.CLOCK_MONOTONIC) * 1e6) + 1_000_000)
             self.state = {
                 "ActiveState": "active",
                 "UnitFileState": "enabled",
-                "ActiveEnterTimestampMonotonic": entered,
+                "ActiveEnterTimestampMonotonic": start_time,
             }
         if command[1] == "show":
             return 0, "\n".join(f"{name}={value}" for name, value in self.state.items() if name in command[2])
         return 0, ""
 
-    def configure(self, *, check: bool = False, **changed: Any) -> dict[str, Any]:
+    def configure(self, *, check: bool = False, **overrides: Any) -> dict[str, Any]:
         self.commands = []
-        return pipeline.configure({**self.options, **changed}, self.run, check=check, root=str(self.root))
+        return pipeline.configure({**self.options, **overrides}, self.run, check=check, root=str(self.root))
 
-    def words(self, first: str) -> list[str]:
-        return [command[1] for command in self.commands if command[0] == first]
+    def words(self, program: str) -> list[str]:
+        return [command[1] for command in self.commands if command[0] == program]
 
     def files(self) -> dict[str, str]:
         folders = (self.root / "etc",)
@@ -99,28 +99,28 @@ class Host:
 
 @pytest.fixture
 def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Host:
-    made = Host(tmp_path)
-    monkeypatch.setattr(pipeline, "metrics_ready", lambda _url: made.ready)
+    fake_host = Host(tmp_path)
+    monkeypatch.setattr(pipeline, "metrics_ready", lambda _url: fake_host.ready)
     monkeypatch.setattr(install, "PATIENCE", 0.05)
     monkeypatch.setattr(install, "PAUSE", 0.01)
-    return made
+    return fake_host
 
 
 def test_check_install_and_remove(host: Host) -> None:
-    checked = host.configure(check=True)
-    assert (checked["changed"], checked["validated"], checked["restarted"]) == (True, True, True)
+    preview = host.configure(check=True)
+    assert (preview["changed"], preview["validated"], preview["restarted"]) == (True, True, True)
     assert host.files() == {}
     assert host.words("systemctl") == []
-    done = host.configure()
-    assert done["changed_files"] == checked["changed_files"]
+    result = host.configure()
+    assert result["changed_files"] == preview["changed_files"]
     assert set(host.files()) == {
         "/etc/fluent-bit/custodes.yaml",
         "/etc/fluent-bit/custodes.env",
         "/etc/systemd/system/fluent-bit.service",
     }
     assert host.words("systemctl") == ["show", "daemon-reload", "enable", "restart", "show"]
-    for again in (host.configure(check=True), host.configure()):
-        assert (again["changed"], again["changed_files"], again["restarted"]) == (False, [], False)
+    for rerun in (host.configure(check=True), host.configure()):
+        assert (rerun["changed"], rerun["changed_files"], rerun["restarted"]) == (False, [], False)
     assert "restart" not in host.words("systemctl")
     assert host.configure(state="absent", primary=None, secondary=None, inputs=[])["changed"]
     assert host.files() == {}
@@ -129,15 +129,15 @@ def test_check_install_and_remove(host: Host) -> None:
 
 
 def test_only_one_file_has_the_secret(host: Host) -> None:
-    done = host.configure()
+    result = host.configure()
     (file,) = [name for name, text in host.files().items() if SECRET in text]
     assert stat.S_IMODE((host.root / file.lstrip("/")).stat().st_mode) == 0o600
     assert host.environment == {"LOKI_TOKEN": SECRET}
-    assert SECRET not in str(done)
-    changed = host.configure(secrets={"LOKI_TOKEN": "another-s3cret"})
-    assert changed["changed_files"] == ["/etc/fluent-bit/custodes.env"]
-    assert changed["restarted"]
-    (diff,) = changed["diff"]
+    assert SECRET not in str(result)
+    update = host.configure(secrets={"LOKI_TOKEN": "another-s3cret"})
+    assert update["changed_files"] == ["/etc/fluent-bit/custodes.env"]
+    assert update["restarted"]
+    (diff,) = update["diff"]
     assert diff["before"] == "LOKI_TOKEN=(hidden)\n"
     assert diff["after"] == "LOKI_TOKEN=(hidden)\n# A value has changed.\n"
 
@@ -243,10 +243,10 @@ def test_without_a_unit_the_rollback_restarts_nothing(host: Host, monkeypatch: p
     before = host.files()
     put = install.Installation._put
 
-    def fail_once(one: install.Installation, file: install.File, content: Any) -> None:
+    def fail_once(installation: install.Installation, file: install.File, content: Any) -> None:
         if file.path.endswith(".yaml") and "2021" in content:
             raise LogsError("Cannot write the file.")
-        put(one, file, content)
+        put(installation, file, content)
 
     monkeypatch.setattr(install.Installation, "_put", fail_once)
     with pytest.raises(LogsError, match="files were restored, and nothing was restarted"):
@@ -259,8 +259,8 @@ def test_a_run_interrupted_before_the_restart_is_completed(host: Host) -> None:
     host.configure()
     later = time.time() + 60
     os.utime(host.root / "etc/fluent-bit/custodes.env", (later, later))
-    done = host.configure()
-    assert (done["changed"], done["changed_files"], done["restarted"]) == (True, [], True)
+    result = host.configure()
+    assert (result["changed"], result["changed_files"], result["restarted"]) == (True, [], True)
     assert "restart" in host.words("systemctl")
 
 
@@ -274,22 +274,22 @@ def test_a_stopped_or_disabled_service_is_started(host: Host) -> None:
 
 def test_the_files_of_the_other_format_are_removed(host: Host) -> None:
     host.configure()
-    done = host.configure(format="classic")
-    assert "/etc/fluent-bit/custodes.yaml" in done["changed_files"]
+    result = host.configure(format="classic")
+    assert "/etc/fluent-bit/custodes.yaml" in result["changed_files"]
     assert "/etc/fluent-bit/custodes.yaml" not in host.files()
     assert "/etc/fluent-bit/custodes.conf" in host.files()
 
 
 def test_without_a_unit_nothing_is_restarted(host: Host) -> None:
-    done = host.configure(unit=None)
-    assert (done["changed"], done["restarted"]) == (True, False)
+    result = host.configure(unit=None)
+    assert (result["changed"], result["restarted"]) == (True, False)
     assert host.words("systemctl") == []
 
 
 def test_a_unit_without_fluent_bit_is_refused_but_accepted_in_check_mode(host: Host) -> None:
     host.verify = (1, "Command /nowhere is not executable: No such file or directory")
-    done = host.configure(binary="/nowhere", check=True)
-    assert (done["changed"], done["validated"]) == (True, False)
+    result = host.configure(binary="/nowhere", check=True)
+    assert (result["changed"], result["validated"]) == (True, False)
     with pytest.raises(LogsError, match=r"/nowhere does not exist, .* fluent_bit_install.* Nothing was changed\."):
         host.configure(binary="/nowhere")
     assert host.commands == []
@@ -310,18 +310,18 @@ def test_warnings_about_accepted_options(host: Host) -> None:
 
 
 def test_without_fluent_bit_the_configuration_is_not_validated(host: Host) -> None:
-    done = host.configure(binary="/nowhere", unit=None)
-    assert (done["changed"], done["validated"]) == (True, False)
+    result = host.configure(binary="/nowhere", unit=None)
+    assert (result["changed"], result["validated"]) == (True, False)
 
 
 def test_only_the_manifest_is_written(host: Host, tmp_path: Path) -> None:
     manifest = "/out.yaml"
-    given: dict[str, Any] = {"unit": None, "manifest": manifest, "secrets": {}}
-    assert [host.configure(check=check, **given)["changed"] for check in (True, False, False)] == [True, True, False]
+    options: dict[str, Any] = {"unit": None, "manifest": manifest, "secrets": {}}
+    assert [host.configure(check=check, **options)["changed"] for check in (True, False, False)] == [True, True, False]
     assert yaml.safe_load((tmp_path / "out.yaml").read_text())["metadata"]["namespace"] == "logging"
     assert host.files() == {}
     assert host.environment["LOKI_TOKEN"]
-    assert host.configure(state="absent", **given)["changed"]
+    assert host.configure(state="absent", **options)["changed"]
     assert not (tmp_path / "out.yaml").exists()
 
 

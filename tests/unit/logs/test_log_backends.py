@@ -20,17 +20,17 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.errors i
 from unit.vault.fake import Clock
 
 MARKER = "marker-0f6a5dd0c6bb4a5d8a2a07cbe1cf7d4e"
-ONE = Backend("one", "loki", "https://loki.example.com:3100")
-TWO = Backend("two", "opensearch", "https://search.example.net:9200")
+LOKI = Backend("one", "loki", "https://loki.example.com:3100")
+OPENSEARCH = Backend("two", "opensearch", "https://search.example.net:9200")
 
 
-def search(clock: Clock, timeout: float, holds: Callable[..., bool], *given: Backend) -> dict[str, backends.Result]:
-    return backends.wait(given or (ONE,), MARKER, 0.0, timeout, holds, clock.sleep, clock.monotonic)
+def search(clock: Clock, timeout: float, holds: Callable[..., bool], *targets: Backend) -> dict[str, backends.Result]:
+    return backends.wait(targets or (LOKI,), MARKER, 0.0, timeout, holds, clock.sleep, clock.monotonic)
 
 
 def test_a_late_line_is_found_and_timed(clock: Clock) -> None:
-    began = clock.monotonic()
-    (result,) = search(clock, 30, lambda *_given: clock.monotonic() - began >= 5).values()
+    start_time = clock.monotonic()
+    (result,) = search(clock, 30, lambda *_args: clock.monotonic() - start_time >= 5).values()
     assert result.found
     assert 5 <= result.seconds < 6
 
@@ -38,7 +38,7 @@ def test_a_late_line_is_found_and_timed(clock: Clock) -> None:
 def test_a_timeout_returns_the_last_problem(clock: Clock) -> None:
     problems = iter(["refused"] * 3 + ["returned HTTP 401"] * 1000)
 
-    def fail(*_given: Any) -> bool:
+    def fail(*_args: Any) -> bool:
         raise LogsError(next(problems))
 
     (result,) = search(clock, 30, fail).values()
@@ -59,7 +59,7 @@ def test_a_timeout_of_zero_searches_once(clock: Clock) -> None:
 def test_a_backend_is_not_overloaded(clock: Clock) -> None:
     times: list[float] = []
 
-    def record(*_given: Any) -> bool:
+    def record(*_args: Any) -> bool:
         times.append(clock.monotonic())
         return False
 
@@ -71,16 +71,16 @@ def test_a_backend_is_not_overloaded(clock: Clock) -> None:
 
 
 def test_a_request_does_not_exceed_the_remaining_time(clock: Clock) -> None:
-    patience: list[float] = []
+    timeouts: list[float] = []
 
     def time_out(backend: Backend, *_rest: Any) -> bool:
-        patience.append(backend.timeout)
+        timeouts.append(backend.timeout)
         clock.sleep(backend.timeout)
         raise LogsError("timed out")
 
     (result,) = search(clock, 12, time_out).values()
-    assert patience[0] == 10
-    assert 1 <= patience[-1] <= 2
+    assert timeouts[0] == 10
+    assert 1 <= timeouts[-1] <= 2
     assert result.seconds <= 13
 
 
@@ -93,7 +93,7 @@ def test_a_slow_backend_does_not_delay_the_others() -> None:
         other_searched.set()
         return True
 
-    results = backends.wait((ONE, TWO), MARKER, 0.0, 30, holds)
+    results = backends.wait((LOKI, OPENSEARCH), MARKER, 0.0, 30, holds)
     assert results["one"].found
     assert results["two"].found
 
@@ -115,23 +115,23 @@ def test_the_query_to_loki(monkeypatch: pytest.MonkeyPatch) -> None:
 
     monkeypatch.setattr(backends, "_answer", answer)
     # The clock of the logging host is ahead.
-    ahead = time.time() + 300
-    assert not backends.holds(ONE, MARKER, ahead)
+    future_time = time.time() + 300
+    assert not backends.holds(LOKI, MARKER, future_time)
     assert requests[0].startswith('https://loki.example.com:3100/loki/api/v1/query_range?query={job="fluent-bit"} |~ `')
     # Loki logs the query, and its own log is shipped to it as well.
     assert MARKER not in requests[0]
     start, end = (int(number) / 1e9 for number in re.findall(r"(?:start|end)=(\d+)", requests[0]))
-    assert start < ahead < end
+    assert start < future_time < end
 
 
-def refused(*given: Backend, marker: str = MARKER) -> str:
+def get_check_error(*targets: Backend, marker: str = MARKER) -> str:
     with pytest.raises(LogsError) as caught:
-        backends.check(given, marker)
+        backends.check(targets, marker)
     return str(caught.value)
 
 
 def test_valid_options_are_accepted(tmp_path: Path) -> None:
-    backends.check([ONE, TWO, Backend("own", "http", "https://x/{marker}"), Backend("f", "file", "/x")], MARKER)
+    backends.check([LOKI, OPENSEARCH, Backend("own", "http", "https://x/{marker}"), Backend("f", "file", "/x")], MARKER)
 
 
 @pytest.mark.parametrize(
@@ -155,30 +155,30 @@ def test_valid_options_are_accepted(tmp_path: Path) -> None:
     ],
 )
 def test_invalid_options_are_refused_immediately(changed: dict[str, Any], message: str) -> None:
-    error = refused(ONE._replace(**changed))
+    error = get_check_error(LOKI._replace(**changed))
     assert message in error
     assert "s3cret" not in error
 
 
 def test_a_ca_file_without_a_certificate(tmp_path: Path) -> None:
     (tmp_path / "ca.pem").write_text("nothing\n")
-    assert "ca.pem as CA certificates" in refused(ONE._replace(ca_cert=str(tmp_path / "ca.pem")))
+    assert "ca.pem as CA certificates" in get_check_error(LOKI._replace(ca_cert=str(tmp_path / "ca.pem")))
 
 
 def test_duplicate_names_missing_backends_and_invalid_markers() -> None:
-    assert "Two backends have the name one" in refused(ONE, ONE)
-    assert "backends is empty" in refused()
-    assert "is not a valid marker" in refused(ONE, marker="a` or `b")
+    assert "Two backends have the name one" in get_check_error(LOKI, LOKI)
+    assert "backends is empty" in get_check_error()
+    assert "is not a valid marker" in get_check_error(LOKI, marker="a` or `b")
 
 
 def test_only_the_end_of_a_file_is_searched(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(backends, "LONGEST_ANSWER", 1000)
     file = tmp_path / "all.log"
-    given = Backend("file", "file", str(file))
-    assert not backends.holds(given, MARKER, 0.0)
+    backend = Backend("file", "file", str(file))
+    assert not backends.holds(backend, MARKER, 0.0)
     file.write_text("x" * 10_000 + MARKER + "\n")
-    assert backends.holds(given, MARKER, 0.0)
+    assert backends.holds(backend, MARKER, 0.0)
     file.write_text(MARKER + "x" * 10_000)
-    assert not backends.holds(given, MARKER, 0.0)
+    assert not backends.holds(backend, MARKER, 0.0)
     with pytest.raises(LogsError, match="cannot read"):
-        backends.holds(given._replace(url=str(tmp_path)), MARKER, 0.0)
+        backends.holds(backend._replace(url=str(tmp_path)), MARKER, 0.0)

@@ -17,9 +17,9 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.errors i
 
 
 def test_a_marker_is_valid_and_unique() -> None:
-    made = {marker.new_marker() for _number in range(100)}
-    assert len(made) == 100
-    assert all(backends.MARKER.fullmatch(one) for one in made)
+    markers = {marker.new_marker() for _number in range(100)}
+    assert len(markers) == 100
+    assert all(backends.MARKER.fullmatch(value) for value in markers)
 
 
 def test_the_line_goes_to_the_journal(tmp_path: Path) -> None:
@@ -27,13 +27,13 @@ def test_the_line_goes_to_the_journal(tmp_path: Path) -> None:
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as journal:
         journal.bind(path)
         journal.settimeout(5)
-        began = time.time()
-        sent = marker.into_journal("marker-1", path)
-        ended = time.time()
+        start_time = time.time()
+        sent_at = marker.into_journal("marker-1", path)
+        end_time = time.time()
         fields = dict(line.split("=", 1) for line in journal.recv(4096).decode().splitlines())
     assert fields["MESSAGE"].endswith(" marker-1")
     assert (fields["PRIORITY"], fields["SYSLOG_IDENTIFIER"]) == ("6", "custodes")
-    assert began <= sent <= ended
+    assert start_time <= sent_at <= end_time
 
 
 def test_a_host_without_a_journal(tmp_path: Path) -> None:
@@ -52,7 +52,7 @@ def test_the_line_is_appended_to_a_file(tmp_path: Path) -> None:
 
 def test_the_line_matches_the_parser_of_container_logs(tmp_path: Path) -> None:
     file = tmp_path / "x.log"
-    sent = marker.into_file("marker-1", str(file), "cri")
+    sent_at = marker.into_file("marker-1", str(file), "cri")
     # From Fluent Bit's manual, "Container Runtime Interface parser".
     regex = r"^(?P<time>[^ ]+) (?P<stream>stdout|stderr) (?P<logtag>[^ ]*) (?P<log>.*)$"
     parsed = re.match(regex, file.read_text().rstrip("\n"))
@@ -60,7 +60,7 @@ def test_the_line_matches_the_parser_of_container_logs(tmp_path: Path) -> None:
     assert parsed["log"].endswith("marker-1")
     assert (parsed["stream"], parsed["logtag"]) == ("stdout", "F")
     assert re.fullmatch(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z", parsed["time"])
-    assert sent > 0
+    assert sent_at > 0
 
 
 def test_links_pipes_and_missing_directories_are_refused(tmp_path: Path) -> None:

@@ -39,8 +39,8 @@ def test_the_search_logs_no_line_with_the_marker(
 
 def test_no_secret_is_logged_or_printed(capsys: pytest.CaptureFixture[str], logged: list[str]) -> None:
     search = Runner(capsys, "log_marker_info", marker=MARKER, wait=0)
-    given = {"name": "x", "type": "loki", "url": "http://127.0.0.1:1"}
-    search.fails(backends=[{**given, "token": "s3cret-token"}, {**given, "name": "y", "password": "s3cret-pass"}])
+    backend = {"name": "x", "type": "loki", "url": "http://127.0.0.1:1"}
+    search.fails(backends=[{**backend, "token": "s3cret-token"}, {**backend, "name": "y", "password": "s3cret-pass"}])
     assert "s3cret" not in search.output + "".join(logged)
 
 
@@ -48,21 +48,21 @@ def test_log_marker_logs_only_its_line(capsys: pytest.CaptureFixture[str], tmp_p
     send = Runner(capsys, "log_marker", file=str(tmp_path / "app.log"))
     assert send(check=True)["changed"]
     assert not (tmp_path / "app.log").exists()
-    sent = send()
-    assert (tmp_path / "app.log").read_text().endswith(f" {sent['marker']}\n")
-    assert not any(sent["marker"] in line for line in logged)
+    result = send()
+    assert (tmp_path / "app.log").read_text().endswith(f" {result['marker']}\n")
+    assert not any(result["marker"] in line for line in logged)
 
 
 def test_the_default_is_the_journal(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:
-    sent: list[str] = []
+    markers: list[str] = []
 
     def into_journal(text: str) -> float:
-        sent.append(text)
+        markers.append(text)
         return 1.5
 
     monkeypatch.setattr(marker, "into_journal", into_journal)
     result = Runner(capsys, "log_marker")()
-    assert (result["marker"], result["time"]) == (sent[0], 1.5)
+    assert (result["marker"], result["time"]) == (markers[0], 1.5)
 
 
 @pytest.mark.parametrize(
@@ -77,7 +77,7 @@ def test_invalid_options_are_refused_before_the_first_request(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, given: dict[str, Any], message: str
 ) -> None:
     monkeypatch.setattr(backends, "wait", None)
-    usual = {"marker": MARKER, "backends": [{"name": "f", "type": "file", "url": "/x"}]}
-    result = Runner(capsys, "log_marker_info")(**{**usual, **given})
+    defaults = {"marker": MARKER, "backends": [{"name": "f", "type": "file", "url": "/x"}]}
+    result = Runner(capsys, "log_marker_info")(**{**defaults, **given})
     assert message in result["msg"]
     assert result["error_type"] == "LogsError"

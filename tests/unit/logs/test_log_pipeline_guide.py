@@ -23,18 +23,20 @@ DEFAULTS = yaml.safe_load((ROOT / "roles/fluent_bit/defaults/main.yml").read_tex
 @pytest.mark.parametrize("example", EXAMPLES, ids=",".join)
 def test_an_example_is_valid(example: dict[str, Any]) -> None:
     assert set(example) <= set(SPECS["options"])
-    given = {name.removeprefix("fluent_bit_"): value for name, value in {**DEFAULTS, **EXAMPLES[0], **example}.items()}
+    variables = {
+        name.removeprefix("fluent_bit_"): value for name, value in {**DEFAULTS, **EXAMPLES[0], **example}.items()
+    }
     options = {
-        "inputs": given["inputs"],
-        "outputs": {name: given[name] for name in (fluent_bit.PRIMARY, fluent_bit.SECONDARY)},
-        "local_file": {"path": given["local_directory"]},
-        "queue_max_bytes": given["queue_max_bytes"],
-        "outage_seconds": given["outage_hours"] * 3600,
-        "bytes_per_second": given["bytes_per_second"],
+        "inputs": variables["inputs"],
+        "outputs": {name: variables[name] for name in (fluent_bit.PRIMARY, fluent_bit.SECONDARY)},
+        "local_file": {"path": variables["local_directory"]},
+        "queue_max_bytes": variables["queue_max_bytes"],
+        "outage_seconds": variables["outage_hours"] * 3600,
+        "bytes_per_second": variables["bytes_per_second"],
     }
     secrets = dict.fromkeys(re.findall(r"token_env: (\w+)", GUIDE), "x")
     assert preflight.problems(options, secrets, resolve=lambda _host: []) == []
-    assert fluent_bit.render(options, given["format"])
+    assert fluent_bit.render(options, variables["format"])
 
 
 @pytest.mark.parametrize("kind", ["input", "output"])

@@ -34,12 +34,12 @@ class Runner:
 
     def __call__(self, *, check: bool = False, no_log: bool = False, **options: Any) -> Result:
         """Run the module and return its result. An exception other than SystemExit is a bug, and fails the test."""
-        given = {**self.options, **options, "_ansible_check_mode": check, "_ansible_no_log": no_log}
-        with patch_module_args(given), pytest.raises(SystemExit):
+        module_args = {**self.options, **options, "_ansible_check_mode": check, "_ansible_no_log": no_log}
+        with patch_module_args(module_args), pytest.raises(SystemExit):
             self.module.main()
-        printed = self._capsys.readouterr().out
-        self.output += printed
-        result: Result = json.loads(printed)
+        stdout = self._capsys.readouterr().out
+        self.output += stdout
+        result: Result = json.loads(stdout)
         return result
 
     def fails(self, *, check: bool = False, no_log: bool = False, **options: Any) -> Result:
@@ -78,26 +78,26 @@ def accepted_options(spec: Spec) -> Spec:
 
 def validated_spec(monkeypatch: pytest.MonkeyPatch) -> Spec:
     """Return a dict that captures the argument spec of the next action plugin to run."""
-    validated: Spec = {}
+    captured_spec: Spec = {}
     validate = ActionBase.validate_argument_spec
 
-    def keep(self: Any, argument_spec: Any = None, **more: Any) -> Any:
-        validated.update(argument_spec)
-        return validate(self, argument_spec, **more)
+    def capture_spec(self: Any, argument_spec: Any = None, **kwargs: Any) -> Any:
+        captured_spec.update(argument_spec)
+        return validate(self, argument_spec, **kwargs)
 
-    monkeypatch.setattr(ActionBase, "validate_argument_spec", keep)
-    return validated
+    monkeypatch.setattr(ActionBase, "validate_argument_spec", capture_spec)
+    return captured_spec
 
 
 def documented_options(text: str) -> Spec:
     """Return the documented options without their descriptions."""
-    return _without_descriptions(yaml.safe_load(text).get("options") or {})
+    return _strip_descriptions(yaml.safe_load(text).get("options") or {})
 
 
-def _without_descriptions(options: Spec) -> Spec:
+def _strip_descriptions(options: Spec) -> Spec:
     return {
         name: {
-            key: _without_descriptions(value) if key == "suboptions" else value
+            key: _strip_descriptions(value) if key == "suboptions" else value
             for key, value in option.items()
             if key not in ("description", "version_added")
         }

@@ -40,11 +40,11 @@ def run(host: FakeHost, capsys: pytest.CaptureFixture[str]) -> Runner:
 
 
 def test_check_mode_predicts_the_installation(run: Runner) -> None:
-    predicted, done, _again, last = run.four_runs()
-    assert predicted["diff"] == done["diff"]
-    assert predicted["changes"] == done["changes"]
-    assert (done["ran"], last["ran"]) == (True, False)
-    for result in (done, last):
+    predicted, applied, _again, last = run.four_runs()
+    assert predicted["diff"] == applied["diff"]
+    assert predicted["changes"] == applied["changes"]
+    assert (applied["ran"], last["ran"]) == (True, False)
+    for result in (applied, last):
         assert (result["version"], result["counts"]["info"], result["log_store"]) == ("0.2.0", 1, "unconfigured")
         assert result["baseline"]["state"] == "written"
     assert SECRET not in run.output
@@ -67,12 +67,12 @@ def test_hides_webhook_secrets_but_not_findings(run: Runner, host: FakeHost) -> 
 
 
 def test_does_not_log_secrets_on_the_host(run: Runner, monkeypatch: pytest.MonkeyPatch, host: FakeHost) -> None:
-    logged: list[Any] = []
-    monkeypatch.setattr(AnsibleModule, "log", lambda _module, msg, log_args=None: logged.append((msg, log_args)))
+    log_calls: list[Any] = []
+    monkeypatch.setattr(AnsibleModule, "log", lambda _module, msg, log_args=None: log_calls.append((msg, log_args)))
     run(config={"delivery": {"destinations": [{"name": "x", "url": "https://x/hidden"}]}})
-    assert logged
-    assert "https://x/hidden" not in str(logged)
-    assert SECRET not in str(logged)
+    assert log_calls
+    assert "https://x/hidden" not in str(log_calls)
+    assert SECRET not in str(log_calls)
 
 
 def test_reports_a_failed_run_of_the_service(run: Runner, host: FakeHost) -> None:

@@ -50,7 +50,7 @@ def spire(tmp_path: Path) -> tuple[str, str, str]:
         pem = Authority(tmp_path / name, name).ca_file.read_text()
         der = x509.load_pem_x509_certificate(pem.encode()).public_bytes(Encoding.DER)
         roots.append({subject_key_id(pem, name): {"asn1": base64.b64encode(der).decode()}})
-    first, second = (next(iter(one)) for one in roots)
+    first, second = (next(iter(root)) for root in roots)
     state, program = tmp_path / "state.json", tmp_path / "spire-server"
     state.write_text(json.dumps([{"active": {"authority_id": first}}, *roots]))
     program.write_text(PROGRAM.format(python=sys.executable, state=str(state)))
@@ -62,16 +62,23 @@ def test_rotates_the_spire_authority(spire: tuple[str, str, str], capsys: Captur
     program, first, second = spire
     run = Runner(capsys, "ca_issuer", provider="spire", spire_server=program)
     info = Runner(capsys, "ca_issuer_info", provider="spire", spire_server=program)
-    predicted, made, _again, after = run.four_runs(state="prepared")
+    predicted, prepared, _again, after = run.four_runs(state="prepared")
     assert predicted["issuer"] is None
-    assert (made["issuer"]["id"], made["issuer"]["state"], after["issuer"]) == (second, "standby", made["issuer"])
+    assert (prepared["issuer"]["id"], prepared["issuer"]["state"], after["issuer"]) == (
+        second,
+        "standby",
+        prepared["issuer"],
+    )
     *_rest, active = run.four_runs(state="active", name=second)
     assert (active["issuer"]["state"], active["issuer"]["subject"]) == ("active", "CN=second")
     assert "confirm: true" in run.fails(state="retired", name=first)["msg"]
     assert "the active one" in run.fails(state="retired", name=second, confirm=True)["msg"]
-    assert [one["state"] for one in info()["issuers"]] == ["active", "old"]
+    assert [issuer["state"] for issuer in info()["issuers"]] == ["active", "old"]
     run.four_runs(state="retired", name=first, confirm=True)
-    assert [(one["id"], one["certificate"] is None) for one in info()["issuers"]] == [(second, False), (first, True)]
+    assert [(issuer["id"], issuer["certificate"] is None) for issuer in info()["issuers"]] == [
+        (second, False),
+        (first, True),
+    ]
 
 
 def test_missing_name_fails(capsys: Capture) -> None:

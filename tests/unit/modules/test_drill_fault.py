@@ -61,9 +61,9 @@ def test_inject_and_roll_back_with_check_mode(fault: Runner, healthy: Path) -> N
     ],
 )
 def test_invalid_options(fault: Runner, options: dict[str, Any], expected: str) -> None:
-    failed = fault(**options)
-    assert failed["failed"] is True
-    assert expected in failed["msg"]
+    result = fault(**options)
+    assert result["failed"] is True
+    assert expected in result["msg"]
 
 
 def test_check_mode_detects_an_unhealthy_service(fault: Runner, healthy: Path) -> None:

@@ -29,7 +29,7 @@ class StoppedError(Exception):
     """Stops a module after it has passed its argument spec."""
 
 
-def spec_of(name: str) -> Mapping[str, Mapping[str, Any]]:
+def get_argument_spec(name: str) -> Mapping[str, Mapping[str, Any]]:
     """Return the argument spec of a module, or an empty one if an action plugin runs the module."""
     module = importlib.import_module(f"{collection.__name__}.plugins.modules.{name}")
     if not hasattr(module, "main"):
@@ -47,7 +47,7 @@ def spec_of(name: str) -> Mapping[str, Mapping[str, Any]]:
 
 @pytest.mark.parametrize("name", MODULES)
 def test_refuses_empty_options(name: str) -> None:
-    spec = spec_of(name)
+    spec = get_argument_spec(name)
     for option, rules in spec.items():
         if rules.get("type", "str") in ("str", "path") and rules.get("default") != "" and option != "namespace":
             for value in ("", " ", None):
@@ -55,7 +55,7 @@ def test_refuses_empty_options(name: str) -> None:
 
 
 ROOT = Path(next(iter(collection.__path__)))
-GUARDED = {
+GUARDED_OPTIONS = {
     # The condition of the task or an earlier assertion excludes an empty value.
     ("vault_server", "file_path"),
     ("ca_rotation", "name"),
@@ -68,42 +68,42 @@ GUARDED = {
 }
 
 
-def tasks_of(node: Any) -> Iterator[Mapping[str, Any]]:
+def walk_tasks(node: Any) -> Iterator[Mapping[str, Any]]:
     if isinstance(node, dict):
         yield node
         for value in node.values():
-            yield from tasks_of(value)
+            yield from walk_tasks(value)
     elif isinstance(node, list):
         for value in node:
-            yield from tasks_of(value)
+            yield from walk_tasks(value)
 
 
-def may_be_empty(value: object, empty: set[str]) -> bool:
+def may_be_empty(value: object, empty_variables: set[str]) -> bool:
     """Return True if a template is empty when one of these variables is empty."""
     if not isinstance(value, str) or "omit" in value or not value.startswith("{{") or not value.endswith("}}"):
         return False
-    return bool(set(re.findall(r"[A-Za-z_]\w*", value)) & empty) and " length " not in value
+    return bool(set(re.findall(r"[A-Za-z_]\w*", value)) & empty_variables) and " length " not in value
 
 
 @pytest.mark.parametrize("role", sorted(path.name for path in (ROOT / "roles").iterdir()))
 def test_roles_omit_module_options_that_may_be_empty(role: str) -> None:
     defaults = [yaml.safe_load(file.read_text()) or {} for file in ROOT.glob("roles/*/defaults/main.yml")]
-    empty = {name for values in defaults for name, value in values.items() if value in ("", None)}
+    empty_variables = {name for values in defaults for name, value in values.items() if value in ("", None)}
     for file in (ROOT / "roles" / role / "tasks").glob("*.yml"):
-        for task in tasks_of(yaml.safe_load(file.read_text())):
+        for task in walk_tasks(yaml.safe_load(file.read_text())):
             for name in (key.rpartition(".")[2] for key in task if str(key).startswith("custodes.security_dr.")):
                 options = task[f"custodes.security_dr.{name}"]
-                spec = spec_of(name) if isinstance(options, dict) else {}
-                given = {
+                spec = get_argument_spec(name) if isinstance(options, dict) else {}
+                empty_values = {
                     option: ""
                     for option in spec
-                    if (role, option) not in GUARDED and may_be_empty(options.get(option), empty)
+                    if (role, option) not in GUARDED_OPTIONS and may_be_empty(options.get(option), empty_variables)
                 }
-                assert empty_options(spec, given) is None, f"{file.name}: {name}"
+                assert empty_options(spec, empty_values) is None, f"{file.name}: {name}"
 
 
 def test_finds_the_argument_specs() -> None:
-    assert "token" in spec_of("vault_raft_restore")
+    assert "token" in get_argument_spec("vault_raft_restore")
 
 
 @pytest.mark.parametrize(

@@ -24,7 +24,7 @@ CONFIG = {
 
 
 def test_hides_secrets_but_not_findings(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
-    def preview(*_given: Any) -> dict[str, Any]:
+    def preview(*_args: Any) -> dict[str, Any]:
         return {"findings": [{"subject": "/var/log/security"}], "delivery": {}, "problem": None}
 
     monkeypatch.setattr(os, "geteuid", lambda: 0)

@@ -51,7 +51,7 @@ class TestHealth:
     def test_does_not_log_in_to_a_sealed_node(self, vault: FakeVault, capsys: Capture) -> None:
         node(vault, URL, 503)
         assert for_vault(capsys, "vault_health_info", **LOGIN)()["state"] == "sealed"
-        assert {seen.method for seen in vault.seen} == {"GET"}
+        assert {request.method for request in vault.seen} == {"GET"}
 
     def test_reports_health_even_if_the_login_is_refused(self, vault: FakeVault, capsys: Capture) -> None:
         node(vault, URL, 200)
@@ -76,11 +76,11 @@ class TestCluster:
     def test_reads_the_state_once_by_default(self, run: Runner) -> None:
         result = run()
         assert (result["changed"], result["leader_address"], result["waiting_for"]) == (False, OTHER, [])
-        assert [one["http_status"] for one in result["nodes"]] == [429, 200]
+        assert [health["http_status"] for health in result["nodes"]] == [429, 200]
 
     def test_reports_an_unreachable_node_without_wait_for(self, run: Runner, vault: FakeVault) -> None:
         down(vault, URL)
-        assert [one["reachable"] for one in run()["nodes"]] == [False, True]
+        assert [health["reachable"] for health in run()["nodes"]] == [False, True]
 
     def test_fails_if_wait_for_is_not_reached(self, run: Runner, vault: FakeVault) -> None:
         assert run(wait_for="serving")["waiting_for"] == []
@@ -103,8 +103,8 @@ class TestCluster:
         assert vault.tokens_at(URL) == vault.tokens_at(OTHER) == {"hvs.t"}
 
     def test_fails_without_nodes(self, run: Runner) -> None:
-        every: list[dict[str, Any]] = [{}, {"wait_for": "redundant", **LOGIN}]
-        for options in every:
+        option_sets: list[dict[str, Any]] = [{}, {"wait_for": "redundant", **LOGIN}]
+        for options in option_sets:
             assert run.fails(nodes=[], **options)["error_type"] == "VaultConfigError"
 
 
@@ -171,7 +171,7 @@ class TestSecret:
     ) -> None:
         vault.on("POST", "auth/approle/login", errors("invalid role or secret ID"), 400)
         assert run.fails(wait_timeout=60, **LOGIN)["error_type"] == "VaultAuthError"
-        assert len([seen for seen in vault.seen if seen.path == "auth/approle/login"]) == 2
+        assert len([request for request in vault.seen if request.path == "auth/approle/login"]) == 2
 
     def test_does_not_wait_with_invalid_options(self, run: Runner, clock: Clock) -> None:
         assert run.fails(url="vault-1", wait_timeout=60)["error_type"] == "VaultConfigError"

@@ -12,26 +12,29 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.action import linear_strategy
 
 
-def task(strategy: str, hosts: list[str], remaining: list[str]) -> dict[str, Any]:
+def run_task(strategy: str, hosts: list[str], remaining: list[str]) -> dict[str, Any]:
     """Run the plugin in a play with this strategy. `remaining` are the hosts that have not failed."""
     play = SimpleNamespace(strategy="{{ strategy }}")
-    fake = SimpleNamespace(args={}, check_mode=False, async_val=0, diff=False, get_play=lambda: play)
+    fake_task = SimpleNamespace(args={}, check_mode=False, async_val=0, diff=False, get_play=lambda: play)
     connection = SimpleNamespace(_shell=SimpleNamespace(tmpdir=None))
     templar = SimpleNamespace(template={"{{ strategy }}": strategy}.__getitem__)
-    plugin = linear_strategy.ActionModule(fake, connection, None, None, templar, None)
+    plugin = linear_strategy.ActionModule(fake_task, connection, None, None, templar, None)
     result: dict[str, Any] = plugin.run(task_vars={"ansible_play_hosts_all": hosts, "ansible_play_batch": remaining})
     return result
 
 
 @pytest.mark.parametrize("strategy", ["linear", "ansible.builtin.linear", "debug", "mitogen_linear"])
 def test_accepts_linear_strategies(strategy: str) -> None:
-    assert task(strategy, ["vault-1", "vault-2"], ["vault-1", "vault-2"]) == {"changed": False, "strategy": strategy}
+    assert run_task(strategy, ["vault-1", "vault-2"], ["vault-1", "vault-2"]) == {
+        "changed": False,
+        "strategy": strategy,
+    }
 
 
 @pytest.mark.parametrize("strategy", ["free", "ansible.builtin.free", "host_pinned", "mitogen_free"])
 def test_refuses_other_strategies_even_for_the_last_remaining_host(strategy: str) -> None:
     for remaining in (["vault-1", "vault-2"], ["vault-2"]):
-        refused = task(strategy, ["vault-1", "vault-2"], remaining)
-        assert refused["failed"]
-        assert f"Cannot run on 2 hosts with the strategy '{strategy}'" in refused["msg"]
-    assert task(strategy, ["vault-2"], ["vault-2"]) == {"changed": False, "strategy": strategy}
+        result = run_task(strategy, ["vault-1", "vault-2"], remaining)
+        assert result["failed"]
+        assert f"Cannot run on 2 hosts with the strategy '{strategy}'" in result["msg"]
+    assert run_task(strategy, ["vault-2"], ["vault-2"]) == {"changed": False, "strategy": strategy}

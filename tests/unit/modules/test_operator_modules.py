@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 from unit.modules.runner import Runner, for_vault
-from unit.vault.fake import OTHER, SEAL, URL, Answer, FakeVault, Seen, errors, node, silent
+from unit.vault.fake import OTHER, SEAL, URL, Answer, FakeVault, RecordedRequest, errors, node, silent
 from unit.vault.shares import ROOT, SHARES, generating, sealed
 
 Capture = pytest.CaptureFixture[str]
@@ -22,13 +22,13 @@ KEYS = ("keyOne", "keyTwo", "keyThree", "hvs.root")
 @pytest.fixture
 def fresh(vault: FakeVault) -> FakeVault:
     """Simulate a node that can be initialized once."""
-    done: list[Seen] = []
+    init_requests: list[RecordedRequest] = []
 
-    def initialize(seen: Seen) -> Answer:
-        done.append(seen)
-        return Answer(400, errors("Vault is already initialized")) if len(done) > 1 else Answer(200, INIT)
+    def initialize(request: RecordedRequest) -> Answer:
+        init_requests.append(request)
+        return Answer(400, errors("Vault is already initialized")) if len(init_requests) > 1 else Answer(200, INIT)
 
-    vault.on("GET", "sys/init", call=lambda _seen: Answer(200, {"initialized": bool(done)}))
+    vault.on("GET", "sys/init", call=lambda _request: Answer(200, {"initialized": bool(init_requests)}))
     vault.on("PUT", "sys/init", call=initialize)
     return vault.on("GET", "sys/seal-status", {"type": "shamir"})
 
@@ -40,9 +40,9 @@ class TestOperatorInit:
 
     def test_writes_the_keys_to_a_file(self, run: Runner, fresh: FakeVault, tmp_path: Path) -> None:
         file = tmp_path / "init.json"
-        before, done, _again, after = run.four_runs(output_file=str(file))
-        assert (before["initialized"], done["initialized"], after["initialized"]) == (False, True, True)
-        assert done["output_file"] == str(file)
+        before, applied, _again, after = run.four_runs(output_file=str(file))
+        assert (before["initialized"], applied["initialized"], after["initialized"]) == (False, True, True)
+        assert applied["output_file"] == str(file)
         assert json.loads(file.read_text())["unseal_keys_b64"] == INIT["keys_base64"]
         assert file.stat().st_mode & 0o777 == 0o600
         assert len(fresh.sent("PUT", "sys/init")) == 1
@@ -93,8 +93,8 @@ class TestUnseal:
         sealed(vault)
         run = for_vault(capsys, "vault_unseal", key_shares=SHARES)
         vault.on("GET", "sys/init", {"initialized": True})
-        before, done, _again, _after = run.four_runs()
-        assert (before["sealed"], done["sealed"], done["progress"], done["threshold"]) == (True, False, 0, 2)
+        before, applied, _again, _after = run.four_runs()
+        assert (before["sealed"], applied["sealed"], applied["progress"], applied["threshold"]) == (True, False, 0, 2)
         assert len(vault.sent("PUT", "sys/unseal")) == 2
         assert not any(share in run.output for share in SHARES)
 
@@ -133,7 +133,7 @@ class TestGenerateRoot:
     def test_check_mode_generates_no_token(self, run: Runner, vault: FakeVault) -> None:
         result = run(check=True, no_log=True)
         assert (result["changed"], "token" in result) == (True, False)
-        assert {seen.method for seen in vault.seen} == {"GET"}
+        assert {request.method for request in vault.seen} == {"GET"}
 
     def test_generates_a_token_on_every_run(self, run: Runner) -> None:
         result = run(no_log=True)
@@ -155,15 +155,15 @@ class TestGenerateRoot:
 
 class TestTokenRevoke:
     def test_revokes_the_token_once(self, vault: FakeVault, capsys: Capture) -> None:
-        revoked: list[Seen] = []
+        revocations: list[RecordedRequest] = []
 
-        def ask(seen: Seen) -> Answer:
-            if seen.method == "POST" and not revoked:
-                revoked.append(seen)
+        def respond(request: RecordedRequest) -> Answer:
+            if request.method == "POST" and not revocations:
+                revocations.append(request)
                 return Answer(204)
-            return Answer(403, errors("invalid token")) if revoked else Answer(200, {})
+            return Answer(403, errors("invalid token")) if revocations else Answer(200, {})
 
-        vault.on("GET", "auth/token/lookup-self", call=ask).on("POST", "auth/token/revoke-self", call=ask)
+        vault.on("GET", "auth/token/lookup-self", call=respond).on("POST", "auth/token/revoke-self", call=respond)
         run = for_vault(capsys, "vault_token_revoke", token="hvs.theToken")
         assert [result["revoked"] for result in run.four_runs()] == [True, True, False, False]
         assert vault.tokens_at(URL) == {"hvs.theToken"}
@@ -181,15 +181,15 @@ class TestStepDown:
     def test_the_leader_steps_down_once(self, vault: FakeVault, capsys: Capture) -> None:
         node(vault, URL, 200)
 
-        def hand_over(_seen: Seen) -> Answer:
+        def hand_over(_request: RecordedRequest) -> Answer:
             node(vault, URL, 429, leader=OTHER)
             return Answer(204)
 
         vault.on("PUT", "sys/step-down", call=hand_over)
         run = for_vault(capsys, "vault_step_down", token="hvs.theToken")
-        before, done, _again, after = run.four_runs()
-        assert (before["leader_address"], done["leader_address"], after["leader_address"]) == (None, OTHER, None)
-        assert (done["was_leader"], after["was_leader"]) == (True, False)
+        before, applied, _again, after = run.four_runs()
+        assert (before["leader_address"], applied["leader_address"], after["leader_address"]) == (None, OTHER, None)
+        assert (applied["was_leader"], after["was_leader"]) == (True, False)
         assert len(vault.sent("PUT", "sys/step-down")) == 1
 
     def test_fails_without_permission(self, vault: FakeVault, capsys: Capture) -> None:
@@ -203,11 +203,11 @@ class TestAuditFile:
     def test_enables_the_device_once(self, vault: FakeVault, capsys: Capture) -> None:
         devices: dict[str, Any] = {}
 
-        def enable(seen: Seen) -> Answer:
-            devices["file/"] = seen.json
+        def enable(request: RecordedRequest) -> Answer:
+            devices["file/"] = request.json
             return Answer(204)
 
-        vault.on("GET", "sys/audit", call=lambda _seen: Answer(200, {"data": dict(devices)}))
+        vault.on("GET", "sys/audit", call=lambda _request: Answer(200, {"data": dict(devices)}))
         vault.on("PUT", "sys/audit/file", call=enable)
         run = for_vault(capsys, "vault_audit_file", token="hvs.theToken", file_path="/var/log/vault/audit.log")
         assert {result["file_path"] for result in run.four_runs()} == {"/var/log/vault/audit.log"}
@@ -228,7 +228,7 @@ class TestAuditFile:
             capsys, "vault_audit_file", token="hvs.theToken", file_path="/var/log/vault/audit.log"
         ).fails()
         assert expected in result["msg"]
-        assert {seen.method for seen in vault.seen} == {"GET"}
+        assert {request.method for request in vault.seen} == {"GET"}
 
 
 def test_reads_the_address_from_the_environment(
@@ -239,7 +239,7 @@ def test_reads_the_address_from_the_environment(
     assert Runner(capsys, "vault_unseal", key_shares=SHARES)()["changed"] is False
     vault.on("GET", "sys/seal-status", SEAL, at="https://vault-2:8200")
     for_vault(capsys, "vault_unseal", key_shares=SHARES, url="https://vault-2:8200")()
-    assert [seen.node for seen in vault.seen] == [URL, "https://vault-2:8200"]
+    assert [request.node for request in vault.seen] == [URL, "https://vault-2:8200"]
 
 
 def test_fails_without_an_address(vault: FakeVault, capsys: Capture) -> None:

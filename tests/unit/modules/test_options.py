@@ -23,8 +23,8 @@ ROOT = Path(__file__).resolve().parents[3]
 ROLES = sorted(path.parent.parent for path in (ROOT / "roles").glob("*/meta/argument_specs.yml"))
 MODULES = sorted(
     path.stem
-    for kind in ("vault_*.py", "ca_*.py", "alert*_alert*.py", "alert_*.py", "prometheus_*.py")
-    for path in (ROOT / "plugins" / "modules").glob(kind)
+    for pattern in ("vault_*.py", "ca_*.py", "alert*_alert*.py", "alert_*.py", "prometheus_*.py")
+    for path in (ROOT / "plugins" / "modules").glob(pattern)
     if not (ROOT / "plugins" / "action" / path.name).exists()
 )
 FRAGMENTS = {
@@ -57,24 +57,24 @@ def test_fragments_document_their_options(spec: Spec, text: str) -> None:
 def test_modules_document_their_options(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     specs: list[Spec] = []
 
-    def keep(_self: object, argument_spec: Spec, **_more: object) -> None:
+    def capture_spec(_self: object, argument_spec: Spec, **_kwargs: object) -> None:
         specs.append(argument_spec)
         raise SystemExit
 
-    monkeypatch.setattr(AnsibleModule, "__init__", keep)
+    monkeypatch.setattr(AnsibleModule, "__init__", capture_spec)
     module = importlib.import_module(f"{PACKAGE}.{name}")
     with pytest.raises(SystemExit):
         module.main()
-    used = yaml.safe_load(module.DOCUMENTATION)["extends_documentation_fragment"]
+    fragments = yaml.safe_load(module.DOCUMENTATION)["extends_documentation_fragment"]
     documented = documented_options(module.DOCUMENTATION)
-    for fragment in used:
+    for fragment in fragments:
         documented = {**documented_options(FRAGMENTS.get(fragment, "{}")), **documented}
     assert documented == accepted_options(specs[0])
 
 
 def load(path: Path) -> dict[str, Any]:
-    loaded: dict[str, Any] = yaml.safe_load(path.read_text(encoding="utf-8")) or {}
-    return loaded
+    data: dict[str, Any] = yaml.safe_load(path.read_text(encoding="utf-8")) or {}
+    return data
 
 
 @pytest.mark.parametrize("role", ROLES, ids=lambda path: path.name)
@@ -89,8 +89,8 @@ class TestRole:
 
     def test_variables_start_with_the_name_of_the_role(self, role: Path) -> None:
         assert all(name.startswith(f"{role.name}_") for name in self.options(role))
-        inner = role / "vars" / "main.yml"
-        assert all(name.startswith(f"__{role.name}_") for name in (load(inner) if inner.exists() else {}))
+        vars_file = role / "vars" / "main.yml"
+        assert all(name.startswith(f"__{role.name}_") for name in (load(vars_file) if vars_file.exists() else {}))
 
     def test_documented_defaults_are_the_actual_ones(self, role: Path) -> None:
         defaults = load(role / "defaults" / "main.yml")
@@ -111,8 +111,8 @@ def test_finds_the_roles_and_modules() -> None:
 
 def test_trust_store_does_not_import_the_vault_client() -> None:
     code = f"import sys, {PACKAGE}.trust_store; print({{'hvac', 'requests'}} & set(sys.modules))"
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
-    assert (done.returncode, done.stdout) == (0, "set()\n"), done.stderr
+    process = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=False)
+    assert (process.returncode, process.stdout) == (0, "set()\n"), process.stderr
 
 
 def test_recovery_accepts_all_login_options() -> None:

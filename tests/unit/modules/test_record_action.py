@@ -22,11 +22,11 @@ from unit.modules.runner import accepted_options, documented_options, validated_
 NODES = ["https://vault-1:8200"]
 
 
-def task(check: bool = False, **options: Any) -> dict[str, Any]:
+def run_task(check: bool = False, **options: Any) -> dict[str, Any]:
     """Run the plugin like a task of a playbook."""
-    fake = SimpleNamespace(args=options, check_mode=check, async_val=0, diff=False)
+    fake_task = SimpleNamespace(args=options, check_mode=check, async_val=0, diff=False)
     connection = SimpleNamespace(_shell=SimpleNamespace(tmpdir=None))
-    plugin = vault_recovery_record.ActionModule(fake, connection, None, None, None, None)
+    plugin = vault_recovery_record.ActionModule(fake_task, connection, None, None, None, None)
     result: dict[str, Any] = plugin.run(task_vars={})
     return result
 
@@ -38,38 +38,38 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
 
 
 def test_records_a_recovery_that_fails_and_continues(folder: str) -> None:
-    assert task(directory=folder, state="started", nodes=NODES)["resumed"] is False
-    recorded = task(directory=folder, state="step", step="Restore", facts={"restore": "begun"}, detail={"a": 1})
+    assert run_task(directory=folder, state="started", nodes=NODES)["resumed"] is False
+    recorded = run_task(directory=folder, state="step", step="Restore", facts={"restore": "begun"}, detail={"a": 1})
     (step,) = recorded["journal"]["steps"]
     assert (recorded["journal"]["restore"], step["name"], step["detail"]) == ("begun", "Restore", {"a": 1})
-    given = {"problem": "It broke.", "failed_task": "Restore it", "objective": "60", "rpo_objective": "3600"}
-    failed = task(directory=folder, state="failed", **given)["record"]
+    options = {"problem": "It broke.", "failed_task": "Restore it", "objective": "60", "rpo_objective": "3600"}
+    failed = run_task(directory=folder, state="failed", **options)["record"]
     assert (failed["problem"], failed["failed_task"]) == ("It broke.", "Restore it")
     assert (failed["rto_objective_seconds"], failed["rpo_objective_seconds"]) == (60.0, 3600.0)
-    assert task(directory=folder, state="started", nodes=NODES)["resumed"] is True
-    task(directory=folder, state="step", step="Read the canaries at every node")
-    finished = task(directory=folder, state="finished", versions={"ansible": "2.19"})
+    assert run_task(directory=folder, state="started", nodes=NODES)["resumed"] is True
+    run_task(directory=folder, state="step", step="Read the canaries at every node")
+    finished = run_task(directory=folder, state="finished", versions={"ansible": "2.19"})
     assert read_json(Path(finished["record_files"][0]))["versions"] == {"ansible": "2.19"}
     assert not (Path(folder) / journals.JOURNAL).exists()
 
 
 def test_check_mode_writes_nothing(folder: str) -> None:
-    assert task(True, directory=folder, state="started", nodes=NODES)["changed"] is False
-    task(True, directory=folder, state="step", step="Restore")
-    assert "record_files" not in task(True, directory=folder, state="finished")
+    assert run_task(True, directory=folder, state="started", nodes=NODES)["changed"] is False
+    run_task(True, directory=folder, state="step", step="Restore")
+    assert "record_files" not in run_task(True, directory=folder, state="finished")
     assert not Path(folder).exists()
 
 
 def test_errors_that_an_operator_can_fix_fail_the_task(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
     Path(folder).mkdir()
-    early = task(directory=folder, state="step", step="Restore")
-    assert (early["failed"], early["error_type"]) == (True, "RecoveryError")
-    assert "run the module with state 'started' first" in early["msg"]
-    task(directory=folder, state="started", nodes=NODES)
+    early_result = run_task(directory=folder, state="step", step="Restore")
+    assert (early_result["failed"], early_result["error_type"]) == (True, "RecoveryError")
+    assert "run the module with state 'started' first" in early_result["msg"]
+    run_task(directory=folder, state="started", nodes=NODES)
     monkeypatch.setattr(lock, "current_holder", lambda: lock.Holder(os.getpid(), "now", "controller", "alice"))
-    assert "Another recovery is running" in task(directory=folder, state="started", nodes=NODES)["msg"]
+    assert "Another recovery is running" in run_task(directory=folder, state="started", nodes=NODES)["msg"]
     (Path(folder) / journals.JOURNAL).write_text("{")
-    assert task(directory=folder, state="step", step="x")["error_type"] == "FileError"
+    assert run_task(directory=folder, state="step", step="x")["error_type"] == "FileError"
 
 
 @pytest.mark.parametrize(
@@ -84,10 +84,10 @@ def test_errors_that_an_operator_can_fix_fail_the_task(folder: str, monkeypatch:
 )
 def test_refuses_invalid_options(folder: str, options: dict[str, Any]) -> None:
     with pytest.raises(AnsibleActionFail):
-        task(directory=folder, **options)
+        run_task(directory=folder, **options)
 
 
 def test_accepts_exactly_the_documented_options(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
     validated = validated_spec(monkeypatch)
-    task(True, directory=folder, state="started", nodes=NODES)
+    run_task(True, directory=folder, state="started", nodes=NODES)
     assert documented_options(documented.DOCUMENTATION) == accepted_options(validated)

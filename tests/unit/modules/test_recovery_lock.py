@@ -26,8 +26,8 @@ def test_locks_a_node_for_one_holder(run: Runner, tmp_path: Path) -> None:
     results = run.four_runs()
     assert all(result["locked"] and result["free_bytes"] > 0 for result in results)
     for check in (True, False):
-        refused = run(check=check, holder=BOB)
-        assert (refused["changed"], refused["locked"], refused["other"]) == (False, False, ALICE)
+        refusal = run(check=check, holder=BOB)
+        assert (refusal["changed"], refusal["locked"], refusal["other"]) == (False, False, ALICE)
     predicted = run(check=True, holder=BOB, force_unlock="1")
     assert (predicted["changed"], predicted["locked"], predicted["other"]) == (True, True, None)
     assert run(holder=BOB, force_unlock="1")["locked"] is True

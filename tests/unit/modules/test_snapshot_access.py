@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import approle
 from unit.modules.runner import Runner, for_vault
-from unit.vault.fake import Answer, FakeVault, Seen
+from unit.vault.fake import Answer, FakeVault, RecordedRequest
 
 ROLE = "auth/approle/role/vault-snapshot"
 
@@ -27,17 +27,17 @@ class Server:
             vault.on(method, path, call=self.write)
         vault.on("POST", f"{ROLE}/secret-id", {"data": {"secret_id": "the-secret-id"}})
 
-    def read(self, seen: Seen) -> Answer:
-        if seen.path not in self.kept:
+    def read(self, request: RecordedRequest) -> Answer:
+        if request.path not in self.kept:
             return Answer(404, {"errors": []})
-        return Answer(200, {"data": self.kept[seen.path]})
+        return Answer(200, {"data": self.kept[request.path]})
 
-    def write(self, seen: Seen) -> Answer:
-        if seen.path == "sys/auth/approle":
-            self.kept["sys/auth"]["approle/"] = seen.json
+    def write(self, request: RecordedRequest) -> Answer:
+        if request.path == "sys/auth/approle":
+            self.kept["sys/auth"]["approle/"] = request.json
         else:
-            self.kept.setdefault(seen.path, {}).update(seen.json)
-        if seen.path == ROLE:
+            self.kept.setdefault(request.path, {}).update(request.json)
+        if request.path == ROLE:
             self.kept[f"{ROLE}/role-id"] = {"role_id": "the-role-id"}
         return Answer(204)
 
@@ -71,10 +71,10 @@ def test_creates_policy_and_role(access: Runner, server: Server) -> None:
 )
 def test_corrects_drift(access: Runner, server: Server, path: str, drift: dict[str, Any]) -> None:
     access()
-    good = dict(server.kept[path])
+    original = dict(server.kept[path])
     server.kept[path].update(drift)
     access.four_runs()
-    assert server.kept[path] == good
+    assert server.kept[path] == original
 
 
 def test_ignores_defaults_and_order_in_the_vault_response(access: Runner, server: Server) -> None:
@@ -84,8 +84,8 @@ def test_ignores_defaults_and_order_in_the_vault_response(access: Runner, server
 
 
 def test_hosts_can_enable_the_mount_simultaneously(access: Runner, server: Server, vault: FakeVault) -> None:
-    def enabled_by_another_host(seen: Seen) -> Answer:
-        server.write(seen)
+    def enabled_by_another_host(request: RecordedRequest) -> Answer:
+        server.write(request)
         return Answer(400, {"errors": ["path is already in use at approle/"]})
 
     vault.clear("POST", "sys/auth/approle").on("POST", "sys/auth/approle", call=enabled_by_another_host)
@@ -103,10 +103,10 @@ def test_writes_only_the_policy_without_a_role(access: Runner, server: Server) -
 
 
 def test_returns_a_new_secret_id_only_to_a_task_with_no_log(access: Runner, vault: FakeVault) -> None:
-    refused = access.fails(new_secret_id=True)
-    assert "no_log: true" in refused["msg"]
+    result = access.fails(new_secret_id=True)
+    assert "no_log: true" in result["msg"]
     assert access(new_secret_id=True, no_log=True, check=True)["secret_id"] is None
-    assert not [seen for seen in vault.seen if seen.path.endswith("secret-id")]
+    assert not [request for request in vault.seen if request.path.endswith("secret-id")]
     assert access(new_secret_id=True, no_log=True)["secret_id"] == "the-secret-id"
     assert access()["secret_id"] is None
 

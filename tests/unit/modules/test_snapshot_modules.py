@@ -13,11 +13,11 @@ from typing import Any
 import pytest
 from lab import archives
 from unit.modules.runner import Runner, for_vault
-from unit.vault.fake import URL, Answer, FakeVault, Seen, Stream, errors, node
+from unit.vault.fake import URL, Answer, FakeVault, RecordedRequest, Stream, errors, node
 
 Capture = pytest.CaptureFixture[str]
 API = "sys/storage/raft/snapshot"
-GOOD = archives.archive()
+VALID_ARCHIVE = archives.archive()
 LOGIN: dict[str, Any] = {"auth_method": "approle", "role_id": "r", "secret_id": "theSecretId"}
 
 
@@ -28,11 +28,11 @@ def cluster(vault: FakeVault) -> FakeVault:
     vault.on("GET", "sys/storage/raft/autopilot/state", errors(), 404)
     vault.on("POST", "auth/approle/login", {"auth": {"client_token": "hvs.login"}})
     vault.on("POST", "auth/token/revoke-self", status=204)
-    return vault.on("GET", API, call=lambda _seen: Answer(200, Stream([GOOD])))
+    return vault.on("GET", API, call=lambda _request: Answer(200, Stream([VALID_ARCHIVE])))
 
 
-def revoked(vault: FakeVault) -> list[str | None]:
-    return [seen.token for seen in vault.sent("POST", "auth/token/revoke-self")]
+def get_revoked_tokens(vault: FakeVault) -> list[str | None]:
+    return [request.token for request in vault.sent("POST", "auth/token/revoke-self")]
 
 
 class TestTake:
@@ -43,13 +43,13 @@ class TestTake:
     def test_keeps_a_snapshot_that_is_younger_than_max_age(
         self, run: Runner, cluster: FakeVault, tmp_path: Path
     ) -> None:
-        before, done, _again, after = run.four_runs(max_age=3600)
+        before, applied, _again, after = run.four_runs(max_age=3600)
         assert before["path"] == str(tmp_path)
-        assert Path(done["path"]).read_bytes() == GOOD
-        assert after["path"] == done["path"]
+        assert Path(applied["path"]).read_bytes() == VALID_ARCHIVE
+        assert after["path"] == applied["path"]
         for name in ("taken_at", "verified", "index", "size", "sha256", "key_counts", "vault_version", "cluster_id"):
-            assert after[name] == done[name], name
-        assert (done["index"], done["verified"], done["vault_version"]) == (4711, True, "1.21.0")
+            assert after[name] == applied[name], name
+        assert (applied["index"], applied["verified"], applied["vault_version"]) == (4711, True, "1.21.0")
         assert len(cluster.sent("GET", API)) == 1
         assert "theSecretId" not in run.output
 
@@ -67,19 +67,19 @@ class TestTake:
 
     def test_revokes_the_token_of_its_own_login(self, run: Runner, cluster: FakeVault) -> None:
         run()
-        assert revoked(cluster) == ["hvs.login"]
+        assert get_revoked_tokens(cluster) == ["hvs.login"]
         cluster.clear("GET", API).on("GET", API, errors("permission denied"), 403)
         assert run.fails()["error_type"] == "VaultPermissionError"
-        assert revoked(cluster) == ["hvs.login"] * 2
+        assert get_revoked_tokens(cluster) == ["hvs.login"] * 2
 
     def test_does_not_revoke_the_token_of_the_operator(
         self, cluster: FakeVault, capsys: Capture, tmp_path: Path
     ) -> None:
         for_vault(capsys, "vault_raft_snapshot", dest=str(tmp_path), token="hvs.operator")()
-        assert revoked(cluster) == []
+        assert get_revoked_tokens(cluster) == []
 
     def test_fails_if_the_download_is_incomplete(self, run: Runner, cluster: FakeVault, tmp_path: Path) -> None:
-        cluster.clear("GET", API).on("GET", API, Stream([GOOD[:-1]]))
+        cluster.clear("GET", API).on("GET", API, Stream([VALID_ARCHIVE[:-1]]))
         assert run.fails()["error_type"] == "SnapshotCorruptError"
         assert list(tmp_path.iterdir()) == []
 
@@ -87,45 +87,49 @@ class TestTake:
 class TestVerify:
     def test_info_reports_valid_and_damaged_files(self, capsys: Capture, tmp_path: Path) -> None:
         path = tmp_path / "x.snap"
-        path.write_bytes(GOOD)
+        path.write_bytes(VALID_ARCHIVE)
         run = Runner(capsys, "vault_raft_snapshot_info", path=str(path))
-        good = run()
-        assert (good["changed"], good["verified"], good["index"]) == (False, True, 4711)
-        path.write_bytes(GOOD[:-1])
-        bad = run()
-        assert (bad.get("failed", False), bad["verified"], "index" in bad) == (False, False, False)
+        valid_result = run()
+        assert (valid_result["changed"], valid_result["verified"], valid_result["index"]) == (False, True, 4711)
+        path.write_bytes(VALID_ARCHIVE[:-1])
+        damaged_result = run()
+        assert (damaged_result.get("failed", False), damaged_result["verified"], "index" in damaged_result) == (
+            False,
+            False,
+            False,
+        )
         path.unlink()
         assert run.fails()["error_type"] == "FileError"
 
     def test_find_skips_a_damaged_snapshot(self, capsys: Capture, tmp_path: Path) -> None:
         names = [f"prod-2026112{day}T020000Z.snap" for day in (2, 3, 4)]
-        for name, data in zip(names, (GOOD, GOOD, b"")):
+        for name, data in zip(names, (VALID_ARCHIVE, VALID_ARCHIVE, b"")):
             (tmp_path / name).write_bytes(data)
         run = Runner(capsys, "vault_raft_snapshot_find", path=str(tmp_path))
-        found = run()
-        assert (found["changed"], found["path"]) == (False, str(tmp_path / names[1]))
-        assert [rejected["name"] for rejected in found["rejected"]] == [names[2]]
+        result = run()
+        assert (result["changed"], result["path"]) == (False, str(tmp_path / names[1]))
+        assert [rejected["name"] for rejected in result["rejected"]] == [names[2]]
         assert run.fails(candidates=1)["error_type"] == "SnapshotError"
 
     def test_find_skips_a_snapshot_with_a_damaged_manifest(self, capsys: Capture, tmp_path: Path) -> None:
         old, new = (tmp_path / f"prod-2026112{day}T020000Z.snap" for day in (2, 3))
         for file in (old, new):
-            file.write_bytes(GOOD)
+            file.write_bytes(VALID_ARCHIVE)
         (tmp_path / f"{new.name}.json").write_text("{")
-        found = Runner(capsys, "vault_raft_snapshot_find", path=str(tmp_path))()
-        assert found["path"] == str(old)
-        assert f"{new}.json is damaged" in found["rejected"][0]["problem"]
+        result = Runner(capsys, "vault_raft_snapshot_find", path=str(tmp_path))()
+        assert result["path"] == str(old)
+        assert f"{new}.json is damaged" in result["rejected"][0]["problem"]
 
     def test_find_returns_a_flagged_snapshot_only_by_name(self, capsys: Capture, tmp_path: Path) -> None:
         old, new = (tmp_path / f"prod-2026112{day}T020000Z.snap" for day in (2, 3))
         for file in (old, new):
-            file.write_bytes(GOOD)
+            file.write_bytes(VALID_ARCHIVE)
         sha256 = Runner(capsys, "vault_raft_snapshot_info", path=str(new))()["sha256"]
         (tmp_path / f"{new.name}.json").write_text(json.dumps({"sha256": sha256, "flagged": "it has 3 keys"}))
-        found = Runner(capsys, "vault_raft_snapshot_find", path=str(tmp_path), candidates=1)()
-        assert found["path"] == str(old)
-        assert [rejected["name"] for rejected in found["rejected"]] == [new.name]
-        assert "it has 3 keys" in found["rejected"][0]["problem"]
+        result = Runner(capsys, "vault_raft_snapshot_find", path=str(tmp_path), candidates=1)()
+        assert result["path"] == str(old)
+        assert [rejected["name"] for rejected in result["rejected"]] == [new.name]
+        assert "it has 3 keys" in result["rejected"][0]["problem"]
         assert Runner(capsys, "vault_raft_snapshot_find", path=str(new))()["path"] == str(new)
         old.unlink()
         assert (
@@ -137,9 +141,9 @@ class TestVerify:
 class TestRestore:
     @pytest.fixture
     def run(self, cluster: FakeVault, capsys: Capture, tmp_path: Path) -> Runner:
-        (tmp_path / "x.snap").write_bytes(GOOD)
+        (tmp_path / "x.snap").write_bytes(VALID_ARCHIVE)
 
-        def reload(_seen: Seen) -> Answer:
+        def reload(_request: RecordedRequest) -> Answer:
             cluster.clear("GET", "sys/leader", URL)
             cluster.on("GET", "sys/leader", {"is_self": True, "leader_address": URL, "raft_applied_index": 90})
             return Answer(204)
@@ -153,7 +157,7 @@ class TestRestore:
         vault.on("GET", "sys/storage/raft/configuration", {"data": {"config": {"servers": [peer] * count}}})
 
     def posts(self, vault: FakeVault) -> list[str]:
-        return [seen.path for seen in vault.seen if seen.method == "POST" and seen.path.startswith(API)]
+        return [request.path for request in vault.seen if request.method == "POST" and request.path.startswith(API)]
 
     def test_check_mode_verifies_and_sends_nothing(self, run: Runner, cluster: FakeVault) -> None:
         result = run(check=True, force=True)
@@ -181,7 +185,7 @@ class TestRestore:
 
     def test_does_not_revoke_a_token_that_the_restore_invalidated(self, run: Runner, cluster: FakeVault) -> None:
         run(force=True)
-        assert revoked(cluster) == []
+        assert get_revoked_tokens(cluster) == []
 
     def test_sends_nothing_if_the_file_is_missing(self, run: Runner, cluster: FakeVault, tmp_path: Path) -> None:
         (tmp_path / "x.snap").unlink()
@@ -214,14 +218,14 @@ class TestRestore:
         other = "https://vault-9:8200"
         self.peers(cluster, 2)
         node(cluster, other, status, **values)
-        done = run(force=True, nodes=[URL, other], nodes_timeout=0)
-        assert (done["changed"], done["missed_restore"]) == (True, missed)
+        applied = run(force=True, nodes=[URL, other], nodes_timeout=0)
+        assert (applied["changed"], applied["missed_restore"]) == (True, missed)
         if problem is None:
-            assert done["nodes_problem"] is None
+            assert applied["nodes_problem"] is None
         else:
-            assert f"{other} {problem}" in done["nodes_problem"]
+            assert f"{other} {problem}" in applied["nodes_problem"]
 
 
 def test_taken_at_is_in_utc(cluster: FakeVault, capsys: Capture, tmp_path: Path) -> None:
-    taken = for_vault(capsys, "vault_raft_snapshot", dest=str(tmp_path), **LOGIN)()["taken_at"]
-    assert datetime.fromisoformat(taken).tzinfo == timezone.utc
+    taken_at = for_vault(capsys, "vault_raft_snapshot", dest=str(tmp_path), **LOGIN)()["taken_at"]
+    assert datetime.fromisoformat(taken_at).tzinfo == timezone.utc

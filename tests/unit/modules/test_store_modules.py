@@ -16,7 +16,7 @@ from unit.vault.fake import URL, Answer, FakeVault, Stream, errors, node
 
 Capture = pytest.CaptureFixture[str]
 API = "sys/storage/raft/snapshot"
-GOOD = archives.archive()
+VALID_ARCHIVE = archives.archive()
 
 
 @pytest.fixture
@@ -28,7 +28,7 @@ def stores(tmp_path: Path) -> list[dict[str, Any]]:
 def backup(vault: FakeVault, capsys: Capture, tmp_path: Path, stores: list[dict[str, Any]]) -> Runner:
     node(vault, URL, 200)
     vault.on("GET", "sys/storage/raft/autopilot/state", errors(), 404)
-    vault.on("GET", API, call=lambda _seen: Answer(200, Stream([GOOD])))
+    vault.on("GET", API, call=lambda _request: Answer(200, Stream([VALID_ARCHIVE])))
     options = {"token": "hvs.operator", "stores": stores, "state_directory": str(tmp_path / "state")}
     return for_vault(capsys, "vault_snapshot_backup", **options)
 
@@ -42,22 +42,22 @@ def test_option_spec_matches_the_options_of_all_stores() -> None:
 
 class TestBackup:
     def test_stores_a_snapshot_once_per_interval(self, backup: Runner, tmp_path: Path) -> None:
-        before, done, _again, after = backup.four_runs(min_interval=3600)
-        assert [before["result"], done["result"], after["result"]] == ["success", "success", "skipped"]
+        before, applied, _again, after = backup.four_runs(min_interval=3600)
+        assert [before["result"], applied["result"], after["result"]] == ["success", "success", "skipped"]
         assert "valid snapshot" in after["skipped_because"]
-        name = done["snapshot"]["name"]
-        assert (tmp_path / "a" / name).read_bytes() == (tmp_path / "b" / name).read_bytes() == GOOD
-        assert [one["verified"] for one in done["destinations"]] == [True, True]
+        name = applied["snapshot"]["name"]
+        assert (tmp_path / "a" / name).read_bytes() == (tmp_path / "b" / name).read_bytes() == VALID_ARCHIVE
+        assert [destination["verified"] for destination in applied["destinations"]] == [True, True]
 
     def test_a_partial_failure_reports_the_successful_copies(
         self, backup: Runner, stores: list[dict[str, Any]]
     ) -> None:
-        bad = [stores[0], {"type": "filesystem", "path": "/nowhere/at/all"}]
-        result = backup.fails(stores=bad)
+        partly_broken_stores = [stores[0], {"type": "filesystem", "path": "/nowhere/at/all"}]
+        result = backup.fails(stores=partly_broken_stores)
         assert result["error_type"] == "StoreError"
         assert "/nowhere/at does not exist" in result["msg"]
         assert result["msg"] == result["problem"]
-        assert [one["verified"] for one in result["destinations"]] == [True, False]
+        assert [destination["verified"] for destination in result["destinations"]] == [True, False]
         assert result["changed"] is True
 
     def test_validates_the_retention(self, backup: Runner, stores: list[dict[str, Any]]) -> None:
@@ -72,15 +72,15 @@ class TestStores:
         self, backup: Runner, capsys: Capture, tmp_path: Path, stores: list[dict[str, Any]]
     ) -> None:
         name = backup()["snapshot"]["name"]
-        listed = Runner(capsys, "vault_snapshot_store_info", stores=stores)()
-        assert (listed["changed"], listed["latest"]["name"]) == (False, name)
-        assert len(listed["snapshots"]) == 2
+        listing = Runner(capsys, "vault_snapshot_store_info", stores=stores)()
+        assert (listing["changed"], listing["latest"]["name"]) == (False, name)
+        assert len(listing["snapshots"]) == 2
         fetch = Runner(capsys, "vault_snapshot_fetch", stores=stores, dest=str(tmp_path / "x.snap"))
-        before, done, _again, after = fetch.four_runs()
-        assert [before["verified"], done["verified"], after["verified"]] == [False, True, True]
-        assert after["sha256"] == done["sha256"]
-        (tmp_path / "a" / name).write_bytes(GOOD[:-1])
-        (tmp_path / "b" / name).write_bytes(GOOD[:-1])
+        before, applied, _again, after = fetch.four_runs()
+        assert [before["verified"], applied["verified"], after["verified"]] == [False, True, True]
+        assert after["sha256"] == applied["sha256"]
+        (tmp_path / "a" / name).write_bytes(VALID_ARCHIVE[:-1])
+        (tmp_path / "b" / name).write_bytes(VALID_ARCHIVE[:-1])
         (tmp_path / "x.snap").unlink()
         result = fetch.fails()
         assert result["error_type"] == "SnapshotError"

@@ -32,14 +32,14 @@ def run(
     diagnosed: list[tuple[int, str, str]],
 ) -> Runner:
     monkeypatch.setattr(AnsibleModule, "run_command", lambda _module, _command: diagnosed[-1])
-    me = (os.geteuid(), os.getegid())
-    monkeypatch.setattr(server_files.ServerFiles.__init__, "__defaults__", (me,))
+    owner = (os.geteuid(), os.getegid())
+    monkeypatch.setattr(server_files.ServerFiles.__init__, "__defaults__", (owner,))
     (tmp_path / "vault").touch()
     return Runner(
         capsys,
         "vault_server_config",
         program=str(tmp_path / "vault"),
-        user=pwd.getpwuid(me[0]).pw_name,
+        user=pwd.getpwuid(owner[0]).pw_name,
         config_file=str(tmp_path / "etc/vault.hcl"),
         config="ui = false\n",
         trial_config="ui = false\n",
@@ -57,9 +57,9 @@ def run(
 
 
 def test_check_mode_predicts_the_changes(run: Runner, tmp_path: Path) -> None:
-    predicted, done, _again, last = run.four_runs()
-    assert predicted["changed_paths"] == done["changed_paths"]
-    assert predicted["diff"] == done["diff"]
+    predicted, applied, _again, last = run.four_runs()
+    assert predicted["changed_paths"] == applied["changed_paths"]
+    assert predicted["diff"] == applied["diff"]
     assert last["changed_paths"] == []
     assert not (tmp_path / "etc/ca.pem").exists(), "its content is empty"
     assert (SECRET in run.output, KEY in run.output) == (False, False)

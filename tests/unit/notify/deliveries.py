@@ -24,7 +24,7 @@ class Crashed(BaseException):
     """Simulates a killed process."""
 
 
-def about_delivery(memory: dict[str, Any]) -> list[Finding]:
+def get_delivery_findings(memory: dict[str, Any]) -> list[Finding]:
     """Return the delivery problems that the next scan reports as findings."""
     return [found(*problem, (problem.subject,)) for problem in spool.problems(memory)]
 
@@ -61,7 +61,7 @@ class World:
         self.report: dict[str, Any] = {}
         self._number = 0
 
-    def event(self, severity: str = "high", state: str = "new", finding: str = "", **more: Any) -> dict[str, Any]:
+    def event(self, severity: str = "high", state: str = "new", finding: str = "", **overrides: Any) -> dict[str, Any]:
         """Create an event, by default for a new finding."""
         self._number += 1
         time = datetime.fromtimestamp(self.now, timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
@@ -69,15 +69,15 @@ class World:
             "id": f"e{self._number}", "time": time, "state": state, "host": "web-1", "fingerprint": finding or
             f"f{self._number}", "rule": "process.miner_name", "severity": severity, "technique": "T1496",
             "subject": "/tmp/x", "summary": "A miner.", "evidence": {}, "advice": "Look.", "first_seen": time,
-            "last_seen": time, **more,
+            "last_seen": time, **overrides,
         }  # fmt: skip
 
     def options(self) -> delivery.Options:
-        given = [
+        destinations = [
             {"name": name, "type": self.types.get(name, "webhook"), "url": f"https://{name}.example/secret",
              "token": "secret", "timeout": 10} for name in self.names
         ]  # fmt: skip
-        return delivery.Options.from_config({"destinations": given, **self.config}, "1.0.0")
+        return delivery.Options.from_config({"destinations": destinations, **self.config}, "1.0.0")
 
     def run(self, *events: dict[str, Any], store: str = "unreachable", later: float = 300.0) -> dict[str, Any]:
         """Run the detector once, then advance the time, even after a failure."""
@@ -108,7 +108,7 @@ class World:
                 self.jitter,
                 self._clock,
             )
-            self.findings = about_delivery(memory)
+            self.findings = get_delivery_findings(memory)
         except Crashed:
             self.unsure.update(self._unsaved)
             raise
@@ -149,5 +149,5 @@ class World:
         answer = reply if isinstance(reply, Answer) else Answer(reply)
         if 200 <= answer.status < 300:
             self.took[name].extend(ids)
-            self._unsaved.extend((name, one) for one in ids)
+            self._unsaved.extend((name, event_id) for event_id in ids)
         return answer

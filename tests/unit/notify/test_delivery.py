@@ -12,7 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.errors import
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery, spool
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import Answer
-from unit.notify.deliveries import Crashed, World, about_delivery
+from unit.notify.deliveries import Crashed, World, get_delivery_findings
 
 
 @pytest.fixture
@@ -20,11 +20,11 @@ def world() -> World:
     return World()
 
 
-def reported(world: World) -> list[tuple[str, str]]:
+def list_findings(world: World) -> list[tuple[str, str]]:
     return [(finding.rule, finding.subject) for finding in world.findings]
 
 
-def counts(report: dict[str, Any]) -> tuple[int, int, int, int]:
+def get_counts(report: dict[str, Any]) -> tuple[int, int, int, int]:
     return report["sent"], report["waiting"], report["rejected"], report["dropped"]
 
 
@@ -33,25 +33,25 @@ def counts(report: dict[str, Any]) -> tuple[int, int, int, int]:
 
 @pytest.mark.parametrize("store", ["unready", "unreachable", "blind", "unconfigured"])
 def test_all_events_are_sent_while_the_log_store_is_not_ready(world: World, store: str) -> None:
-    assert counts(world.run(world.event(), world.event(), store=store)) == (2, 0, 0, 0)
+    assert get_counts(world.run(world.event(), world.event(), store=store)) == (2, 0, 0, 0)
     assert world.took == {"a": ["e1", "e2"], "b": []}
 
 
 def test_nothing_is_sent_while_the_log_store_is_ready(world: World) -> None:
-    assert counts(world.run(world.event(), store="ready")) == (0, 1, 0, 0)
+    assert get_counts(world.run(world.event(), store="ready")) == (0, 1, 0, 0)
     assert world.calls == []
 
 
 def test_always_mode_sends_regardless_of_the_log_store() -> None:
     world = World(when="always")
-    assert counts(world.run(world.event(), store="ready")) == (1, 0, 0, 0)
+    assert get_counts(world.run(world.event(), store="ready")) == (1, 0, 0, 0)
 
 
 def test_always_mode_keeps_events_until_a_webhook_accepts_them() -> None:
     world = World(when="always")
     world.replies = {"a": 500, "b": 500}
     world.run(world.event(), store="ready")
-    for _time in range(20):
+    for _iteration in range(20):
         assert world.run(store="ready")["waiting"] == 1
 
 
@@ -100,7 +100,7 @@ def test_clock_that_was_set_back_does_not_delay_events_for_years(world: World) -
 def test_only_severe_events_are_sent(least: str, sent: int) -> None:
     world = World(min_severity=least)
     events = [world.event(severity) for severity in ("info", "low", "medium", "high", "critical")]
-    assert counts(world.run(*events)) == (sent, 0, 0, 0)
+    assert get_counts(world.run(*events)) == (sent, 0, 0, 0)
 
 
 def test_report_about_lost_alerts_is_always_sent() -> None:
@@ -111,7 +111,7 @@ def test_report_about_lost_alerts_is_always_sent() -> None:
 
 def test_without_destinations_no_event_is_kept() -> None:
     world = World(())
-    assert counts(world.run(world.event())) == (0, 0, 0, 0)
+    assert get_counts(world.run(world.event())) == (0, 0, 0, 0)
 
 
 # Destinations
@@ -119,7 +119,7 @@ def test_without_destinations_no_event_is_kept() -> None:
 
 def test_next_destination_gets_events_that_the_previous_one_did_not_accept(world: World) -> None:
     world.replies["a"] = "refuse"
-    assert counts(world.run(world.event())) == (1, 0, 0, 0)
+    assert get_counts(world.run(world.event())) == (1, 0, 0, 0)
     assert world.took == {"a": [], "b": ["e1"]}
     world.replies["a"] = 200
     world.now += 3600
@@ -130,10 +130,10 @@ def test_next_destination_gets_events_that_the_previous_one_did_not_accept(world
 def test_all_mode_sends_each_event_once_to_every_destination() -> None:
     world = World(to="all")
     world.replies["b"] = 503
-    assert counts(world.run(world.event())) == (1, 1, 0, 0)
+    assert get_counts(world.run(world.event())) == (1, 1, 0, 0)
     world.replies["b"] = 200
     world.now += 3600
-    assert counts(world.run()) == (1, 0, 0, 0)
+    assert get_counts(world.run()) == (1, 0, 0, 0)
     assert world.took == {"a": ["e1"], "b": ["e1"]}
 
 
@@ -167,9 +167,9 @@ def test_resolved_event_goes_only_to_the_destination_that_has_the_alert(world: W
 
 
 def test_resolved_event_of_an_unsent_alert_is_not_sent(world: World) -> None:
-    assert counts(world.run(world.event(state="resolved", finding="f"))) == (0, 0, 0, 0)
-    assert counts(world.run(world.event("low", finding="f"))) == (0, 0, 0, 0)
-    assert counts(world.run(world.event("low", state="resolved", finding="f"))) == (0, 0, 0, 0)
+    assert get_counts(world.run(world.event(state="resolved", finding="f"))) == (0, 0, 0, 0)
+    assert get_counts(world.run(world.event("low", finding="f"))) == (0, 0, 0, 0)
+    assert get_counts(world.run(world.event("low", state="resolved", finding="f"))) == (0, 0, 0, 0)
     assert world.calls == []
 
 
@@ -202,7 +202,7 @@ def test_resolved_event_of_a_sent_alert_is_kept_after_the_hold_time(world: World
 
 def test_resolved_event_of_an_alert_in_the_log_store_is_not_sent(world: World) -> None:
     world.run(world.event(finding="f"), store="ready")
-    for _time in range(3):
+    for _iteration in range(3):
         world.run(store="ready")
     world.run(world.event(state="resolved", finding="f"))
     assert world.calls == []
@@ -239,27 +239,27 @@ def test_pagerduty_gets_resolve_actions() -> None:
 
 def test_refused_event_goes_to_the_next_destination_and_is_reported(world: World) -> None:
     world.replies["a"] = 403
-    assert counts(world.run(world.event())) == (1, 0, 1, 0)
+    assert get_counts(world.run(world.event())) == (1, 0, 1, 0)
     assert world.took["b"] == ["e1"]
-    assert reported(world) == [("delivery.rejected", "a")]
+    assert list_findings(world) == [("delivery.rejected", "a")]
     assert world.findings[0].summary == "The webhook a refused 1 alert (HTTP 403)."
     assert world.report["destinations"]["a"]["problem"] == "It returned HTTP 403."
 
 
 def test_event_that_all_destinations_refuse_is_dropped_and_reported(world: World) -> None:
     world.replies = {"a": 401, "b": 404}
-    assert counts(world.run(world.event())) == (0, 0, 1, 0)
-    assert reported(world) == [("delivery.rejected", "a"), ("delivery.rejected", "b")]
+    assert get_counts(world.run(world.event())) == (0, 0, 1, 0)
+    assert list_findings(world) == [("delivery.rejected", "a"), ("delivery.rejected", "b")]
     assert world.run()["waiting"] == 0
     assert world.calls == []
 
 
 def test_one_invalid_event_does_not_block_the_others(world: World) -> None:
     world.replies["a"] = lambda ids: 400 if "e3" in ids else 200
-    assert counts(world.run(*[world.event() for _number in range(5)])) == (5, 0, 1, 0)
+    assert get_counts(world.run(*[world.event() for _number in range(5)])) == (5, 0, 1, 0)
     assert sorted(world.took["a"]) == ["e1", "e2", "e4", "e5"]
     assert world.took["b"] == ["e3"]
-    assert reported(world) == [("delivery.rejected", "a")]
+    assert list_findings(world) == [("delivery.rejected", "a")]
 
 
 def test_wrong_token_costs_one_request_per_batch(world: World) -> None:
@@ -270,19 +270,19 @@ def test_wrong_token_costs_one_request_per_batch(world: World) -> None:
 
 def test_destination_is_skipped_after_the_maximum_number_of_refusals(world: World) -> None:
     world.replies["a"] = 400
-    assert counts(world.run(*[world.event() for _number in range(200)]))[:2] == (200, 0)
+    assert get_counts(world.run(*[world.event() for _number in range(200)]))[:2] == (200, 0)
     assert sum(name == "a" for name, _ids in world.calls) == delivery.MOST_REFUSALS
 
 
 def test_refusal_is_reported_until_the_destination_accepts_all_events(world: World) -> None:
     world.replies["a"] = 403
     world.run(world.event())
-    assert about_delivery(world.disk) == world.findings
+    assert get_delivery_findings(world.disk) == world.findings
     world.run()
-    assert reported(world) == [("delivery.rejected", "a")]
+    assert list_findings(world) == [("delivery.rejected", "a")]
     world.replies["a"] = 200
     world.run(world.event())
-    assert reported(world) == []
+    assert list_findings(world) == []
 
 
 def test_refusal_by_one_destination_is_reported_to_the_others() -> None:
@@ -303,16 +303,16 @@ def test_refusal_by_the_only_destination_is_reported_to_it() -> None:
 def test_refused_refusal_reports_do_not_cause_an_endless_loop() -> None:
     world = World()
     world.replies = {"a": 403, "b": 403}
-    known: set[str] = set()
+    known_fingerprints: set[str] = set()
     events, total = [world.event()], 0
-    for _time in range(20):
+    for _iteration in range(20):
         world.run(*events)
         total += len(events)
-        fresh = [finding for finding in world.findings if finding.fingerprint not in known]
-        known.update(finding.fingerprint for finding in fresh)
+        new_findings = [finding for finding in world.findings if finding.fingerprint not in known_fingerprints]
+        known_fingerprints.update(finding.fingerprint for finding in new_findings)
         events = [
             world.event("medium", rule=finding.rule, subject=finding.subject, finding=finding.fingerprint)
-            for finding in fresh
+            for finding in new_findings
         ]
     assert total == 3
     assert world.disk["queue"] == []
@@ -325,13 +325,13 @@ def test_refused_refusal_reports_do_not_cause_an_endless_loop() -> None:
 def test_temporary_failure_causes_back_off(reply: Any) -> None:
     world = World(("a",))
     world.replies["a"] = reply
-    assert counts(world.run(world.event(), later=1)) == (0, 1, 0, 0)
-    assert reported(world) == []
+    assert get_counts(world.run(world.event(), later=1)) == (0, 1, 0, 0)
+    assert list_findings(world) == []
     world.replies["a"] = 200
-    assert counts(world.run(later=58)) == (0, 1, 0, 0)
+    assert get_counts(world.run(later=58)) == (0, 1, 0, 0)
     assert world.calls == []
     world.now += 3
-    assert counts(world.run()) == (1, 0, 0, 0)
+    assert get_counts(world.run()) == (1, 0, 0, 0)
     assert world.took["a"] == ["e1"]
 
 
@@ -340,7 +340,7 @@ def test_back_off_doubles_up_to_half_an_hour_and_is_reset_by_a_success() -> None
     world.replies["a"] = 500
     waits = []
     world.run(world.event(), later=0)
-    for _time in range(8):
+    for _iteration in range(8):
         waits.append(world.report["destinations"]["a"]["retry_in"])
         world.now += waits[-1] + 1
         world.run(later=0)
@@ -362,10 +362,10 @@ def test_back_off_has_full_jitter() -> None:
         return 0.0
 
     world.jitter = jitter
-    for _time in range(3):
+    for _iteration in range(3):
         world.run(world.event())
     assert ceilings == [60, 120, 240]
-    assert all(0 <= delivery._uniform(60) <= 60 for _time in range(100))
+    assert all(0 <= delivery._uniform(60) <= 60 for _iteration in range(100))
 
 
 @pytest.mark.parametrize(("asked", "waited"), [(600, 600), (86400, 3600)])
@@ -383,14 +383,14 @@ def test_short_retry_after_is_awaited_within_the_delivery() -> None:
     world = World(("a",))
     world.replies["a"] = lambda _ids: replies.pop(0)
     before = world.now
-    assert counts(world.run(world.event(), later=0)) == (1, 0, 0, 0)
+    assert get_counts(world.run(world.event(), later=0)) == (1, 0, 0, 0)
     assert 3 <= world.now - before < 4
 
 
 def test_short_retry_after_is_awaited_at_most_three_times() -> None:
     world = World(("a",))
     world.replies["a"] = Answer(429, b"", 0)
-    assert counts(world.run(world.event())) == (0, 1, 0, 0)
+    assert get_counts(world.run(world.event())) == (0, 1, 0, 0)
     assert len(world.calls) == 4
 
 
@@ -414,11 +414,11 @@ def test_events_beyond_the_time_budget_stay_queued() -> None:
     world = World(("a",), budget=10)
     world.types["a"] = "pagerduty"
 
-    def slowly(_ids: list[str]) -> int:
+    def reply_slowly(_ids: list[str]) -> int:
         world.now += 3
         return 202
 
-    world.replies["a"] = slowly
+    world.replies["a"] = reply_slowly
     report = world.run(*[world.event() for _number in range(10)])
     assert report["sent"] + report["waiting"] == 10
     assert 0 < report["sent"] < 5
@@ -434,7 +434,7 @@ def test_full_spool_drops_the_least_severe_and_oldest_events_and_reports_it() ->
     world = World(spool_max=3)
     world.replies = {"a": 500, "b": 500}
     severities = ("medium", "high", "medium", "critical", "high")
-    assert counts(world.run(*[world.event(severity) for severity in severities])) == (0, 3, 0, 2)
+    assert get_counts(world.run(*[world.event(severity) for severity in severities])) == (0, 3, 0, 2)
     assert [entry["event"]["id"] for entry in world.disk["queue"]] == ["e2", "e4", "e5"]
     assert world.findings[0].summary == "2 findings dropped: no webhook accepted them and the queue was full."
     world.run(world.event())
@@ -445,17 +445,17 @@ def test_number_of_dropped_events_is_kept_until_it_is_reported() -> None:
     world = World(spool_max=1)
     world.replies = {"a": 500, "b": 500}
     world.run(*[world.event() for _number in range(3)])
-    assert reported(world) == [("delivery.dropped", "spool")]
-    news = world.event("medium", rule="delivery.dropped", evidence={"dropped": 2})
-    world.run(news, world.event())
+    assert list_findings(world) == [("delivery.dropped", "spool")]
+    drop_notice = world.event("medium", rule="delivery.dropped", evidence={"dropped": 2})
+    world.run(drop_notice, world.event())
     assert world.findings[0].evidence == {"dropped": 3}
     world.replies["a"] = 200
     world.now += 3600
     world.run()
-    assert news["id"] in world.took["a"]
+    assert drop_notice["id"] in world.took["a"]
     assert world.findings[0].evidence == {"dropped": 1}
     world.run(world.event("medium", rule="delivery.dropped", evidence={"dropped": 1}))
-    assert reported(world) == []
+    assert list_findings(world) == []
 
 
 def test_crash_between_acknowledgement_and_save_repeats_only_unsaved_events() -> None:
@@ -498,7 +498,7 @@ def test_state_of_a_removed_destination_is_deleted(world: World) -> None:
     world.run(world.event())
     world.names = ("b",)
     world.run()
-    assert reported(world) == []
+    assert list_findings(world) == []
     assert set(world.disk["destinations"]) == {"b"}
 
 

@@ -15,15 +15,21 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.notify.receiv
 from hypothesis import given
 from hypothesis import strategies as st
 
-DEFAULTS = {"pagerduty": None, "opsgenie": None, "jsm": None, "webhook": "https://hook/x", "slack": "https://hook/s"}
+DEFAULT_URLS = {
+    "pagerduty": None,
+    "opsgenie": None,
+    "jsm": None,
+    "webhook": "https://hook/x",
+    "slack": "https://hook/s",
+}
 
 
-def destination(kind: str, **options: Any) -> Destination:
-    config = {"name": "one", "type": kind, "url": DEFAULTS[kind], "token": "t0ken", **options}
+def make_destination(kind: str, **options: Any) -> Destination:
+    config = {"name": "one", "type": kind, "url": DEFAULT_URLS[kind], "token": "t0ken", **options}
     return receivers.read_destination(config, "delivery.destinations[0]")
 
 
-def event(number: int = 1, **changes: Any) -> dict[str, Any]:
+def make_event(number: int = 1, **changes: Any) -> dict[str, Any]:
     return {
         "id": f"id-{number}", "time": "2026-06-01T12:00:00Z", "state": "new", "host": "web-1",
         "fingerprint": f"{number:016x}", "rule": "process.miner_name", "severity": "critical", "technique": "T1496",
@@ -32,17 +38,17 @@ def event(number: int = 1, **changes: Any) -> dict[str, Any]:
     }  # fmt: skip
 
 
-def sent(kind: str, *events: dict[str, Any], **options: Any) -> tuple[Request, dict[str, Any]]:
-    request = receivers.request(destination(kind, **options), events or [event()], "1.2.3")
+def build_request(kind: str, *events: dict[str, Any], **options: Any) -> tuple[Request, dict[str, Any]]:
+    request = receivers.request(make_destination(kind, **options), events or [make_event()], "1.2.3")
     return request, json.loads(request.body)
 
 
 def test_webhook_gets_host_version_and_unchanged_events() -> None:
-    request, body = sent("webhook", event(1), event(2))
+    request, body = build_request("webhook", make_event(1), make_event(2))
     assert request.url == "https://hook/x"
     assert request.headers["Authorization"] == "Bearer t0ken"
     assert request.headers["Content-Type"] == "application/json"
-    assert body == {"host": "web-1", "version": "1.2.3", "events": [event(1), event(2)]}
+    assert body == {"host": "web-1", "version": "1.2.3", "events": [make_event(1), make_event(2)]}
 
 
 @pytest.mark.parametrize(
@@ -61,19 +67,21 @@ def test_error_about_a_destination_contains_no_secrets(config: Any) -> None:
 
 
 def test_webhook_needs_no_token() -> None:
-    assert "Authorization" not in sent("webhook", token=None)[0].headers
+    assert "Authorization" not in build_request("webhook", token=None)[0].headers
 
 
 def test_idempotency_key_depends_only_on_the_events() -> None:
     def key(*events: dict[str, Any]) -> str:
-        return sent("webhook", *events)[0].headers["Idempotency-Key"]
+        return build_request("webhook", *events)[0].headers["Idempotency-Key"]
 
-    assert key(event(1), event(2)) == key(event(1), event(2, subject="else"))
-    assert len({key(event(1)), key(event(2)), key(event(1), event(2))}) == 3
+    assert key(make_event(1), make_event(2)) == key(make_event(1), make_event(2, subject="else"))
+    assert len({key(make_event(1)), key(make_event(2)), key(make_event(1), make_event(2))}) == 3
 
 
 def test_slack_gets_only_text_without_mentions() -> None:
-    _request, body = sent("slack", event(1, summary="<!channel> & <http://x|y>"), event(2, state="resolved"))
+    _request, body = build_request(
+        "slack", make_event(1, summary="<!channel> & <http://x|y>"), make_event(2, state="resolved")
+    )
     assert list(body) == ["text"]
     assert body["text"].splitlines() == [
         "web-1: 2 alerts",
@@ -83,10 +91,10 @@ def test_slack_gets_only_text_without_mentions() -> None:
 
 
 def test_pagerduty_gets_a_v2_trigger_event() -> None:
-    request, body = sent("pagerduty")
+    request, body = build_request("pagerduty")
     assert request.url == "https://events.pagerduty.com/v2/enqueue"
     assert "Authorization" not in request.headers
-    assert body["payload"].pop("custom_details") == event()
+    assert body["payload"].pop("custom_details") == make_event()
     assert body == {
         "routing_key": "t0ken",
         "event_action": "trigger",
@@ -104,10 +112,10 @@ def test_pagerduty_gets_a_v2_trigger_event() -> None:
 
 
 def test_pagerduty_resolves_with_the_same_key() -> None:
-    assert sent("pagerduty", event(state="resolved"))[1] == {
+    assert build_request("pagerduty", make_event(state="resolved"))[1] == {
         "routing_key": "t0ken",
         "event_action": "resolve",
-        "dedup_key": sent("pagerduty")[1]["dedup_key"],
+        "dedup_key": build_request("pagerduty")[1]["dedup_key"],
     }
 
 
@@ -122,8 +130,8 @@ def test_pagerduty_resolves_with_the_same_key() -> None:
     ],
 )
 def test_severities_are_mapped_to_those_of_the_receiver(severity: str, pagerduty: str, priority: str) -> None:
-    assert sent("pagerduty", event(severity=severity))[1]["payload"]["severity"] == pagerduty
-    assert sent("opsgenie", event(severity=severity))[1]["priority"] == priority
+    assert build_request("pagerduty", make_event(severity=severity))[1]["payload"]["severity"] == pagerduty
+    assert build_request("opsgenie", make_event(severity=severity))[1]["priority"] == priority
 
 
 @pytest.mark.parametrize(
@@ -134,28 +142,30 @@ def test_severities_are_mapped_to_those_of_the_receiver(severity: str, pagerduty
     ],
 )
 def test_opsgenie_and_jira_get_an_alert_and_a_close_request(kind: str, url: str) -> None:
-    request, body = sent(kind)
+    request, body = build_request(kind)
     assert (request.url, request.headers["Authorization"]) == (url, "GenieKey t0ken")
     assert body["alias"] == "web-1:0000000000000001"
     assert body["message"] == "web-1: A process has a miner's name."
     assert body["details"]["technique"] == "T1496"
-    request, body = sent(kind, event(state="resolved"))
+    request, body = build_request(kind, make_event(state="resolved"))
     assert request.url == f"{url}/web-1%3A0000000000000001/close?identifierType=alias"
     assert set(body) == {"source", "note"}
 
 
 def test_opsgenie_in_the_eu_has_its_own_url() -> None:
-    request, _body = sent("opsgenie", event(state="resolved"), url="https://api.eu.opsgenie.com/v2/alerts/")
+    request, _body = build_request(
+        "opsgenie", make_event(state="resolved"), url="https://api.eu.opsgenie.com/v2/alerts/"
+    )
     assert request.url.startswith("https://api.eu.opsgenie.com/v2/alerts/web-1%3A")
 
 
-LONG = {"summary": "é" * 50_000, "subject": "<&>" * 50_000, "host": "h" * 5000, "advice": "x" * 50_000}
+LONG_FIELDS = {"summary": "é" * 50_000, "subject": "<&>" * 50_000, "host": "h" * 5000, "advice": "x" * 50_000}
 
 
-@pytest.mark.parametrize("kind", sorted(DEFAULTS))
+@pytest.mark.parametrize("kind", sorted(DEFAULT_URLS))
 @pytest.mark.parametrize("state", ["new", "resolved"])
 def test_long_names_stay_within_every_limit(kind: str, state: str) -> None:
-    _request, body = sent(kind, event(**LONG, state=state))
+    _request, body = build_request(kind, make_event(**LONG_FIELDS, state=state))
     if kind == "slack":
         assert len(body["text"]) <= receivers.LONGEST_TEXT
     if kind == "pagerduty":
@@ -163,22 +173,22 @@ def test_long_names_stay_within_every_limit(kind: str, state: str) -> None:
         assert body["dedup_key"].endswith(":0000000000000001")
         assert len(body.get("payload", {}).get("summary", "")) <= 1024
     if kind in ("opsgenie", "jsm"):
-        longest = {"message": 130, "alias": 512, "description": 15000, "source": 100, "entity": 512, "note": 25000}
-        assert all(len(body[name]) <= longest[name] for name in set(body) & set(longest))
+        max_lengths = {"message": 130, "alias": 512, "description": 15000, "source": 100, "entity": 512, "note": 25000}
+        assert all(len(body[name]) <= max_lengths[name] for name in set(body) & set(max_lengths))
 
 
-@pytest.mark.parametrize("kind", sorted(DEFAULTS))
+@pytest.mark.parametrize("kind", sorted(DEFAULT_URLS))
 def test_batches_respect_order_number_and_size(kind: str) -> None:
-    events = [event(number, summary="&" * (number * 20)) for number in range(170)]
+    events = [make_event(number, summary="&" * (number * 20)) for number in range(170)]
     events[100]["evidence"] = {"much": "x" * 200_000}
     events[101]["evidence"] = {"much": "x" * 200_000}
     parts = receivers.batches(kind, events)
-    assert [one for part in parts for one in part] == events
+    assert [item for part in parts for item in part] == events
     if kind == "webhook":
         assert len(parts) < 10
     for part in parts:
         assert len(part) <= (50 if kind in ("webhook", "slack") else 1)
-        request, body = sent(kind, *part)
+        request, body = build_request(kind, *part)
         assert len(request.body) <= receivers.LONGEST_BODY
         assert kind != "slack" or len(body["text"]) <= receivers.LONGEST_TEXT
 
@@ -186,13 +196,15 @@ def test_batches_respect_order_number_and_size(kind: str) -> None:
 names = st.text(st.characters(), max_size=300)
 
 
-@given(st.sampled_from(sorted(DEFAULTS)), st.sampled_from(["new", "reminded", "resolved"]), names, names, names)
+@given(st.sampled_from(sorted(DEFAULT_URLS)), st.sampled_from(["new", "reminded", "resolved"]), names, names, names)
 def test_every_body_is_strict_json_and_headers_and_urls_are_valid(
     kind: str, state: str, host: str, subject: str, summary: str
 ) -> None:
-    hostile = event(state=state, host=host, subject=subject, summary=summary, evidence={"\ud800": [subject, summary]})
-    (batch,) = receivers.batches(kind, [hostile])
-    request, body = sent(kind, *batch)
+    hostile_event = make_event(
+        state=state, host=host, subject=subject, summary=summary, evidence={"\ud800": [subject, summary]}
+    )
+    (batch,) = receivers.batches(kind, [hostile_event])
+    request, body = build_request(kind, *batch)
     assert "\ud800" not in request.body.decode("utf-8")
     assert json.loads(json.dumps(body)) == body
     assert (request.url + "".join(request.headers.values())).isascii()
@@ -203,10 +215,10 @@ def test_every_body_is_strict_json_and_headers_and_urls_are_valid(
 
 
 def test_repr_contains_neither_url_nor_token() -> None:
-    one = destination("webhook")
-    assert repr(one) == "<Destination 'one' (webhook)>"
-    assert "t0ken" not in repr(receivers.request(one, [event()], ""))
-    assert "hook" not in repr(receivers.request(one, [event()], ""))
+    webhook = make_destination("webhook")
+    assert repr(webhook) == "<Destination 'one' (webhook)>"
+    assert "t0ken" not in repr(receivers.request(webhook, [make_event()], ""))
+    assert "hook" not in repr(receivers.request(webhook, [make_event()], ""))
 
 
 @pytest.mark.parametrize(
@@ -235,4 +247,4 @@ def test_invalid_destination_is_rejected_without_its_secrets(options: dict[str, 
 
 
 def test_plain_http_is_only_allowed_for_localhost() -> None:
-    assert destination("webhook", url="http://127.0.0.1:8080/x").url == "http://127.0.0.1:8080/x"
+    assert make_destination("webhook", url="http://127.0.0.1:8080/x").url == "http://127.0.0.1:8080/x"

@@ -22,9 +22,9 @@ from lab.pki import Authority
 from unit.notify.webserver import Server, read_request, serving
 
 OK = b"HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nready"
-SHORT, LONG = 0.5, 10.0
+SHORT_TIMEOUT, LONG_TIMEOUT = 0.5, 10.0
 """Deadlines in seconds: one for requests that should time out, and one for requests that should finish in time."""
-HANGS = 60.0
+HANG_SECONDS = 60.0
 """Seconds for which a hanging server keeps the connection open."""
 
 
@@ -34,50 +34,50 @@ def authority(tmp_path_factory: pytest.TempPathFactory) -> Authority:
 
 
 @contextmanager
-def in_time() -> Iterator[None]:
-    """Check that the deadline ended the request, not the server. A machine under load may be late by some seconds."""
+def assert_ends_in_time() -> Iterator[None]:
+    """Check that the deadline ended the request, not the server. A machine under load may be a few seconds late."""
     started = time.monotonic()
     yield
-    assert time.monotonic() - started < HANGS / 2
+    assert time.monotonic() - started < HANG_SECONDS / 2
 
 
-over = threading.Event()
+stop_servers = threading.Event()
 """Set at the end of each test to stop its server threads, which could otherwise receive signals of other tests."""
 
 
 @pytest.fixture(autouse=True)
 def _servers_end() -> Iterator[None]:
-    over.clear()
+    stop_servers.clear()
     yield
-    over.set()
+    stop_servers.set()
 
 
 def post(url: str, ca_cert: str | None, timeout: float) -> transport.Answer:
     return transport.post(url, b"x", {}, ca_cert, timeout)
 
 
-BOTH = pytest.mark.parametrize("ask", [transport.get, post])
+GET_AND_POST = pytest.mark.parametrize("ask", [transport.get, post])
 
 
-def failure(
+def expect_http_error(
     url: str,
     ca_cert: str | None = None,
-    timeout: float = LONG,
+    timeout: float = LONG_TIMEOUT,
     ask: Callable[[str, str | None, float], transport.Answer] = transport.get,
 ) -> transport.HttpError:
-    with in_time(), pytest.raises(transport.HttpError) as caught:
+    with assert_ends_in_time(), pytest.raises(transport.HttpError) as caught:
         ask(url, ca_cert, timeout)
     assert "secret" not in str(caught.value)
     return caught.value
 
 
-def at(server: Server, scheme: str = "http", host: str = "127.0.0.1") -> str:
+def make_url(server: Server, scheme: str = "http", host: str = "127.0.0.1") -> str:
     return f"{scheme}://{host}:{server.port}/secret/path?token=secret"
 
 
 def test_get_returns_the_status() -> None:
     with serving(OK) as server:
-        assert transport.get(at(server), None, 5) == transport.Answer(200)
+        assert transport.get(make_url(server), None, 5) == transport.Answer(200)
     head = server.requests[0].decode()
     assert head.startswith("GET /secret/path?token=secret HTTP/1.1\r\n")
     assert f"\r\nHost: 127.0.0.1:{server.port}\r\n" in head
@@ -85,7 +85,7 @@ def test_get_returns_the_status() -> None:
 
 def test_post_sends_its_body_and_headers() -> None:
     with serving(b"HTTP/1.1 429 Slow\r\nRetry-After: 7\r\nContent-Length: 0\r\n\r\n") as server:
-        answer = transport.post(at(server), b'{"a": 1}', {"Authorization": "Bearer x"}, None, 5)
+        answer = transport.post(make_url(server), b'{"a": 1}', {"Authorization": "Bearer x"}, None, 5)
     assert (answer.status, answer.retry_after) == (429, 7.0)
     assert b"\r\nAuthorization: Bearer x\r\n" in server.requests[0]
     assert b"\r\nContent-Length: 8\r\n" in server.requests[0]
@@ -94,21 +94,21 @@ def test_post_sends_its_body_and_headers() -> None:
 
 def test_tls_works_with_a_certificate_of_the_configured_ca(authority: Authority) -> None:
     with serving(OK, authority.issue("good")) as server:
-        assert transport.get(at(server, "https"), str(authority.ca_file), 5).status == 200
-        assert transport.get(at(server, "https", "localhost"), str(authority.ca_file), 5).status == 200
+        assert transport.get(make_url(server, "https"), str(authority.ca_file), 5).status == 200
+        assert transport.get(make_url(server, "https", "localhost"), str(authority.ca_file), 5).status == 200
 
 
 def test_invalid_certificates_are_rejected(authority: Authority, tmp_path: Path) -> None:
     ca_file = str(authority.ca_file)
     with serving(OK, authority.issue("good")) as server:
-        error = failure(at(server, "https"), None)
+        error = expect_http_error(make_url(server, "https"), None)
         assert (error.kind, error.certificate, error.expired) == ("tls", True, False)
-        assert failure(at(server, "https"), str(Authority(tmp_path / "other").ca_file)).certificate
+        assert expect_http_error(make_url(server, "https"), str(Authority(tmp_path / "other").ca_file)).certificate
     with serving(OK, authority.issue("elsewhere", ["vault.example"])) as server:
-        error = failure(at(server, "https"), ca_file)
+        error = expect_http_error(make_url(server, "https"), ca_file)
         assert (error.kind, error.certificate, error.expired) == ("tls", True, False)
     with serving(OK, authority.issue("old", expired=True)) as server:
-        error = failure(at(server, "https"), ca_file)
+        error = expect_http_error(make_url(server, "https"), ca_file)
         assert (error.kind, error.certificate, error.expired) == ("tls", True, True)
         assert str(error) == (f"The certificate of 127.0.0.1:{server.port} is invalid: certificate has expired.")
 
@@ -119,8 +119,8 @@ def test_environment_is_ignored(authority: Authority, monkeypatch: pytest.Monkey
     for name in ("http_proxy", "https_proxy", "HTTPS_PROXY", "ALL_PROXY"):
         monkeypatch.setenv(name, "http://127.0.0.1:1")
     with serving(OK, authority.issue("good")) as server:
-        assert failure(at(server, "https"), None).certificate
-        assert transport.get(at(server, "https"), str(authority.ca_file), 5).status == 200
+        assert expect_http_error(make_url(server, "https"), None).certificate
+        assert transport.get(make_url(server, "https"), str(authority.ca_file), 5).status == 200
     assert not (tmp_path / "keys").exists()
 
 
@@ -137,7 +137,7 @@ def test_tls_before_1_2_is_rejected(authority: Authority) -> None:
 def test_invalid_ca_file_is_a_local_error(tmp_path: Path, content: bytes) -> None:
     ca_file = tmp_path / "ca.pem"
     ca_file.write_bytes(content)
-    error = failure("https://127.0.0.1:1/", str(ca_file))
+    error = expect_http_error("https://127.0.0.1:1/", str(ca_file))
     assert error.kind == "ca"
     assert str(ca_file) in str(error)
 
@@ -146,69 +146,69 @@ def test_missing_ca_file_or_fifo_is_a_local_error(tmp_path: Path) -> None:
     import os
 
     os.mkfifo(tmp_path / "fifo")
-    assert failure("https://127.0.0.1:1/", str(tmp_path / "none")).kind == "ca"
-    assert failure("https://127.0.0.1:1/", str(tmp_path / "fifo")).kind == "ca"
+    assert expect_http_error("https://127.0.0.1:1/", str(tmp_path / "none")).kind == "ca"
+    assert expect_http_error("https://127.0.0.1:1/", str(tmp_path / "fifo")).kind == "ca"
 
 
 def test_redirect_is_not_followed() -> None:
     with serving(b"HTTP/1.1 307 Over there\r\nLocation: http://127.0.0.1:1/\r\nContent-Length: 0\r\n\r\n") as server:
-        assert transport.get(at(server), None, 5).status == 307
+        assert transport.get(make_url(server), None, 5).status == 307
     assert len(server.requests) == 1
 
 
 def test_port_without_a_listener_refuses_the_connection() -> None:
     with socket.socket() as sock:
         sock.bind(("127.0.0.1", 0))
-        error = failure(f"http://127.0.0.1:{sock.getsockname()[1]}/secret")
+        error = expect_http_error(f"http://127.0.0.1:{sock.getsockname()[1]}/secret")
     assert error.kind == "refused"
     assert "Connection refused" in str(error)
 
 
-def silent(_sock: socket.socket) -> None:
-    over.wait(HANGS)
+def never_respond(_sock: socket.socket) -> None:
+    stop_servers.wait(HANG_SECONDS)
 
 
-def drip(piece: bytes, head: bytes = b"") -> object:
-    def treat(sock: socket.socket) -> None:
+def make_trickle_handler(piece: bytes, head: bytes = b"") -> object:
+    def handle(sock: socket.socket) -> None:
         read_request(sock)
         sock.sendall(head)
-        while not over.wait(0.02):
+        while not stop_servers.wait(0.02):
             sock.sendall(piece)
 
-    return treat
+    return handle
 
 
 @pytest.mark.parametrize(
     "treatment",
     [
-        pytest.param(silent, id="says nothing"),
-        pytest.param(drip(b"x"), id="drips its status line"),
-        pytest.param(drip(b"HTTP/1.1 100 Continue\r\n\r\n"), id="goes on and on with 100 Continue"),
+        pytest.param(never_respond, id="says nothing"),
+        pytest.param(make_trickle_handler(b"x"), id="drips its status line"),
+        pytest.param(make_trickle_handler(b"HTTP/1.1 100 Continue\r\n\r\n"), id="goes on and on with 100 Continue"),
     ],
 )
-@BOTH
+@GET_AND_POST
 def test_unresponsive_server_does_not_block_beyond_the_deadline(treatment: Any, ask: Any) -> None:
     with serving(treatment) as server:
-        assert failure(at(server), timeout=SHORT, ask=ask).kind in ("timeout", "protocol")
+        assert expect_http_error(make_url(server), timeout=SHORT_TIMEOUT, ask=ask).kind in ("timeout", "protocol")
 
 
 def test_endless_headers_fail_a_post_but_not_a_probe() -> None:
-    treatment: Any = drip(b"X-Header: 1\r\n", b"HTTP/1.1 200 OK\r\n")
-    with serving(treatment) as server:
-        assert failure(at(server), timeout=SHORT, ask=post).kind in ("timeout", "protocol")
-    with serving(treatment) as server, in_time():
-        assert transport.get(at(server), None, 4 * SHORT).status == 200
+    handler: Any = make_trickle_handler(b"X-Header: 1\r\n", b"HTTP/1.1 200 OK\r\n")
+    with serving(handler) as server:
+        assert expect_http_error(make_url(server), timeout=SHORT_TIMEOUT, ask=post).kind in ("timeout", "protocol")
+    with serving(handler) as server, assert_ends_in_time():
+        assert transport.get(make_url(server), None, 4 * SHORT_TIMEOUT).status == 200
 
 
 def test_server_that_hangs_in_the_handshake_does_not_block() -> None:
-    with serving(silent) as server:
-        error = failure(at(server, "https"), timeout=SHORT)
+    with serving(never_respond) as server:
+        error = expect_http_error(make_url(server, "https"), timeout=SHORT_TIMEOUT)
     assert error.kind == "timeout"
 
 
 def test_server_that_does_not_read_the_request_does_not_block() -> None:
-    with serving(silent) as server, in_time(), pytest.raises(transport.HttpError) as caught:
-        transport.post(at(server), b"x" * (16 << 20), {}, None, SHORT)
+    with serving(never_respond) as server, assert_ends_in_time(), pytest.raises(transport.HttpError) as caught:
+        transport.post(make_url(server), b"x" * (16 << 20), {}, None, SHORT_TIMEOUT)
     assert caught.value.kind == "timeout"
 
 
@@ -222,46 +222,46 @@ def test_server_that_does_not_read_the_request_does_not_block() -> None:
         b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n",
     ],
 )
-@BOTH
+@GET_AND_POST
 def test_answer_with_an_endless_body_is_valid(head: bytes, ask: Any) -> None:
-    def treat(sock: socket.socket) -> None:
+    def handle(sock: socket.socket) -> None:
         read_request(sock)
         sock.sendall(head)
-        over.wait(HANGS)
+        stop_servers.wait(HANG_SECONDS)
 
-    with serving(treat) as server, in_time():
-        assert ask(at(server), None, 4 * SHORT).status == 200
+    with serving(handle) as server, assert_ends_in_time():
+        assert ask(make_url(server), None, 4 * SHORT_TIMEOUT).status == 200
 
 
 def test_body_is_read_up_to_a_limit() -> None:
-    sent = []
+    sent_sizes = []
 
-    def treat(sock: socket.socket) -> None:
+    def handle(sock: socket.socket) -> None:
         read_request(sock)
         sock.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 9999999999\r\n\r\n")
         while True:
-            sent.append(sock.send(b"x" * 65536))
+            sent_sizes.append(sock.send(b"x" * 65536))
 
-    with serving(treat) as server:
-        assert post(at(server), None, 5).body == b"x" * transport.LONGEST_BODY
-    assert sum(sent) < 16 << 20
+    with serving(handle) as server:
+        assert post(make_url(server), None, 5).body == b"x" * transport.LONGEST_BODY
+    assert sum(sent_sizes) < 16 << 20
 
 
 @pytest.mark.parametrize(
     "garbage",
     [b"", b"\0\xff\r\n\r\n", b"HTTP/1.1 abc\r\n\r\n", b"HTTP/1.1 2000 OK\r\n\r\n", b"x" * 100_000],
 )
-@BOTH
+@GET_AND_POST
 def test_error_for_an_invalid_response_omits_its_content(garbage: bytes, ask: Any) -> None:
     with serving(garbage) as server:
-        error = failure(at(server), ask=ask)
+        error = expect_http_error(make_url(server), ask=ask)
     assert error.kind == "protocol"
     assert len(str(error)) < 200
     assert str(error).isprintable()
 
 
 def test_early_refusal_is_received_although_the_request_was_not_read_completely() -> None:
-    def treat(sock: socket.socket) -> None:
+    def handle(sock: socket.socket) -> None:
         sock.recv(1000)
         sock.sendall(b"HTTP/1.1 413 Too large\r\nContent-Length: 0\r\nConnection: close\r\n\r\n")
         sock.shutdown(socket.SHUT_WR)
@@ -269,22 +269,22 @@ def test_early_refusal_is_received_although_the_request_was_not_read_completely(
         while sock.recv(1 << 20):
             pass
 
-    with serving(treat) as server:
-        assert transport.post(at(server), b"x" * 200_000, {}, None, 5).status == 413
+    with serving(handle) as server:
+        assert transport.post(make_url(server), b"x" * 200_000, {}, None, 5).status == 413
 
 
 def test_name_server_that_hangs_does_not_block(monkeypatch: pytest.MonkeyPatch) -> None:
-    real, never = socket.getaddrinfo, threading.Event()
+    real_getaddrinfo, unblock = socket.getaddrinfo, threading.Event()
 
     def look_up(host: str, *arguments: object, **options: object) -> object:
         if options.get("flags"):
-            return real(host, *arguments, **options)  # type: ignore[arg-type]
-        never.wait(HANGS)
+            return real_getaddrinfo(host, *arguments, **options)  # type: ignore[arg-type]
+        unblock.wait(HANG_SECONDS)
         raise OSError
 
     monkeypatch.setattr(socket, "getaddrinfo", look_up)
-    error = failure("https://vault.example:8200/secret", timeout=SHORT)
-    never.set()
+    error = expect_http_error("https://vault.example:8200/secret", timeout=SHORT_TIMEOUT)
+    unblock.set()
     assert error.kind == "dns"
     assert "vault.example:8200" in str(error)
 
@@ -294,48 +294,48 @@ def test_unknown_host_name_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
         raise socket.gaierror(socket.EAI_NONAME, "Name or service not known")
 
     monkeypatch.setattr(socket, "getaddrinfo", look_up)
-    error = failure("http://nowhere.example/secret")
+    error = expect_http_error("http://nowhere.example/secret")
     assert (error.kind, str(error)) == (
         "dns",
         "Cannot resolve the name of nowhere.example:80: Name or service not known.",
     )
     monkeypatch.undo()
-    assert failure(f"http://{'a' * 200}/").kind == "dns"
+    assert expect_http_error(f"http://{'a' * 200}/").kind == "dns"
 
 
 def test_next_address_is_tried_if_one_does_not_respond(monkeypatch: pytest.MonkeyPatch) -> None:
-    with serving(OK) as server, socket.socket() as deaf:
-        deaf.bind(("127.0.0.1", 0))
-        both = [
+    with serving(OK) as server, socket.socket() as closed_port:
+        closed_port.bind(("127.0.0.1", 0))
+        addresses = [
             (socket.AF_INET, socket.SOCK_STREAM, 6, "", ("127.0.0.1", port))
-            for port in (deaf.getsockname()[1], server.port)
+            for port in (closed_port.getsockname()[1], server.port)
         ]
-        monkeypatch.setattr(socket, "getaddrinfo", lambda *_arguments, **_options: both)
-        assert transport.get(at(server, host="two.example"), None, 5).status == 200
+        monkeypatch.setattr(socket, "getaddrinfo", lambda *_arguments, **_options: addresses)
+        assert transport.get(make_url(server, host="two.example"), None, 5).status == 200
 
 
-def proxied(server: Server, authority: Authority, via: str) -> transport.Answer:
-    return transport.post(at(server, "https"), b"x", {}, str(authority.ca_file), 2, proxy=via)
+def post_via_proxy(server: Server, authority: Authority, proxy_url: str) -> transport.Answer:
+    return transport.post(make_url(server, "https"), b"x", {}, str(authority.ca_file), 2, proxy=proxy_url)
 
 
 def test_proxy_gets_connect_and_sees_nothing_of_the_request(authority: Authority) -> None:
-    seen = []
+    proxy_requests = []
 
     def proxy(sock: socket.socket) -> None:
         head = read_request(sock)
-        seen.append(head)
+        proxy_requests.append(head)
         target = head.split()[1].decode().rsplit(":", 1)
-        with socket.create_connection((target[0], int(target[1]))) as beyond:
+        with socket.create_connection((target[0], int(target[1]))) as upstream:
             sock.sendall(b"HTTP/1.1 200 Connection established\r\n\r\n")
-            pipe = threading.Thread(target=copy, args=(beyond, sock), daemon=True)
+            pipe = threading.Thread(target=copy, args=(upstream, sock), daemon=True)
             pipe.start()
-            copy(sock, beyond)
+            copy(sock, upstream)
             pipe.join(2)
 
-    with serving(OK, authority.issue("good")) as server, serving(proxy) as via:
-        assert proxied(server, authority, f"http://127.0.0.1:{via.port}").status == 200
-    assert seen[0].startswith(f"CONNECT 127.0.0.1:{server.port} HTTP/1.1\r\n".encode())
-    assert b"secret" not in seen[0]
+    with serving(OK, authority.issue("good")) as server, serving(proxy) as proxy_server:
+        assert post_via_proxy(server, authority, f"http://127.0.0.1:{proxy_server.port}").status == 200
+    assert proxy_requests[0].startswith(f"CONNECT 127.0.0.1:{server.port} HTTP/1.1\r\n".encode())
+    assert b"secret" not in proxy_requests[0]
 
 
 def copy(source: socket.socket, sink: socket.socket) -> None:
@@ -348,13 +348,13 @@ def copy(source: socket.socket, sink: socket.socket) -> None:
 
 def test_error_names_the_proxy_that_refused(authority: Authority) -> None:
     with serving(OK, authority.issue("good")) as server:
-        with serving(b"HTTP/1.1 403 No\r\n\r\n") as via, pytest.raises(transport.HttpError) as caught:
-            proxied(server, authority, f"http://127.0.0.1:{via.port}")
+        with serving(b"HTTP/1.1 403 No\r\n\r\n") as proxy_server, pytest.raises(transport.HttpError) as caught:
+            post_via_proxy(server, authority, f"http://127.0.0.1:{proxy_server.port}")
         assert str(caught.value) == (
-            f"The proxy 127.0.0.1:{via.port} returned HTTP 403 for CONNECT 127.0.0.1:{server.port}."
+            f"The proxy 127.0.0.1:{proxy_server.port} returned HTTP 403 for CONNECT 127.0.0.1:{server.port}."
         )
-        with serving(b"") as via, pytest.raises(transport.HttpError, match="did not answer CONNECT"):
-            proxied(server, authority, f"http://127.0.0.1:{via.port}")
+        with serving(b"") as proxy_server, pytest.raises(transport.HttpError, match="did not answer CONNECT"):
+            post_via_proxy(server, authority, f"http://127.0.0.1:{proxy_server.port}")
 
 
 @pytest.mark.parametrize(

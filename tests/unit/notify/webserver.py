@@ -13,7 +13,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Optional, Union
 
-Treatment = Callable[[socket.socket], None]
+Handler = Callable[[socket.socket], None]
 
 
 class Server:
@@ -45,7 +45,7 @@ def read_request(sock: socket.socket) -> bytes:
 
 
 @contextmanager
-def serving(treatment: Union[bytes, Treatment], tls: Optional[tuple[Path, Path]] = None) -> Iterator[Server]:
+def serving(handler: Union[bytes, Handler], tls: Optional[tuple[Path, Path]] = None) -> Iterator[Server]:
     """Answer each request with these bytes, or call the function with each connection; over TLS if files are given."""
     server = Server()
     context = None
@@ -54,26 +54,26 @@ def serving(treatment: Union[bytes, Treatment], tls: Optional[tuple[Path, Path]]
         context.load_cert_chain(*tls)
 
     def answer(sock: socket.socket) -> None:
-        if callable(treatment):
-            treatment(sock)
+        if callable(handler):
+            handler(sock)
         else:
             server.requests.append(read_request(sock))
-            sock.sendall(treatment)
+            sock.sendall(handler)
 
-    def treat(sock: socket.socket) -> None:
+    def handle(sock: socket.socket) -> None:
         with suppress(OSError), sock:
             if context is None:
                 answer(sock)
             else:
-                with context.wrap_socket(sock, server_side=True) as secured:
-                    answer(secured)
+                with context.wrap_socket(sock, server_side=True) as tls_socket:
+                    answer(tls_socket)
 
     def accept() -> None:
         with suppress(OSError):
             while True:
                 sock, _peer = server.listener.accept()
                 sock.settimeout(10)
-                threading.Thread(target=treat, args=(sock,), daemon=True).start()
+                threading.Thread(target=handle, args=(sock,), daemon=True).start()
 
     thread = threading.Thread(target=accept, daemon=True)
     thread.start()

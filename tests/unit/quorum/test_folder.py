@@ -21,18 +21,18 @@ from hypothesis import strategies as st
 from unit.modules.runner import Runner
 
 # Vault 1.21.0 wrote this data. In the older entry, the third peer is still a non-voter.
-NEW = (
+NEW_CONFIG = (
     b"latest_config\x08\xaa\x02\x12\x13\x12\x03q-1\x1a\x0c10.0.0.1:820"
     b"\x12\x14\x12\x03q-2\x1a\x0d10.0.0.2:8201latest_indexes"
 )
-OLD = b"latest_config\x08)\x12\x16\x08\x01\x12\x03q-3\x1a\x0d10.0.0.3:8201latest_indexes\x08\x03\x10)"
+OLD_CONFIG = b"latest_config\x08)\x12\x16\x08\x01\x12\x03q-3\x1a\x0d10.0.0.3:8201latest_indexes\x08\x03\x10)"
 
 
 @pytest.fixture
 def data(tmp_path: Path) -> Path:
     path = tmp_path / "data"
     (path / "raft" / "snapshots").mkdir(parents=True)
-    (path / "vault.db").write_bytes(b"\0" * 4096 + OLD + b"\0" * 999 + NEW + b"\0" * 10 + OLD)
+    (path / "vault.db").write_bytes(b"\0" * 4096 + OLD_CONFIG + b"\0" * 999 + NEW_CONFIG + b"\0" * 10 + OLD_CONFIG)
     (path / "raft" / "raft.db").write_bytes(b"log")
     (path / "vault.db").chmod(0o600)
     return path
@@ -48,12 +48,12 @@ def test_the_configuration_with_the_highest_index_is_used(data: Path) -> None:
 
 
 def test_non_voter_peer(tmp_path: Path) -> None:
-    (tmp_path / "vault.db").write_bytes(OLD.replace(b"\x12\x16", b"\x12\x16"))
+    (tmp_path / "vault.db").write_bytes(OLD_CONFIG.replace(b"\x12\x16", b"\x12\x16"))
     assert folder.read_peers(tmp_path / "vault.db")[1] == [{"id": "q-3", "address": "10.0.0.3:8201", "non_voter": True}]
 
 
 @pytest.mark.parametrize(
-    "content", [b"", b"latest_config", b"latest_config\x08", NEW[:30], b"latest_config\x08\x01\x12\xff"]
+    "content", [b"", b"latest_config", b"latest_config\x08", NEW_CONFIG[:30], b"latest_config\x08\x01\x12\xff"]
 )
 def test_a_file_without_a_complete_configuration(tmp_path: Path, content: bytes) -> None:
     (tmp_path / "vault.db").write_bytes(content)
@@ -62,19 +62,19 @@ def test_a_file_without_a_complete_configuration(tmp_path: Path, content: bytes)
 
 @given(st.binary(max_size=200))
 def test_random_data_is_parsed_without_an_error(noise: bytes) -> None:
-    found = folder._configuration(noise)
-    assert found is None or all(peer["id"] and peer["address"] for peer in found[1])
+    result = folder._configuration(noise)
+    assert result is None or all(peer["id"] and peer["address"] for peer in result[1])
 
 
 def test_the_survey_of_a_data_folder(data: Path) -> None:
-    found = folder.survey(data)
-    assert (found["present"], found["in_use"], len(found["peers"])) == (True, False, 2)
+    result = folder.survey(data)
+    assert (result["present"], result["in_use"], len(result["peers"])) == (True, False, 2)
     size = (data / "vault.db").stat().st_size + 3
-    assert found["data_bytes"] == size
+    assert result["data_bytes"] == size
     folder.keep_aside(data, "stamp", move=False)
     (data / "aside-killed.partial").mkdir()
-    again = folder.survey(data)
-    assert (again["data_bytes"], again["aside"]) == (size, ["aside-stamp"])
+    second_result = folder.survey(data)
+    assert (second_result["data_bytes"], second_result["aside"]) == (size, ["aside-stamp"])
     assert folder.survey(data / "raft")["present"] is False
     with pytest.raises(FileError, match=r"Cannot read Vault's data folder .*/nowhere: No such file or directory"):
         folder.survey(data / "nowhere")
@@ -82,7 +82,7 @@ def test_the_survey_of_a_data_folder(data: Path) -> None:
 
 def test_addresses_that_accept_a_connection() -> None:
     with socket.create_server(("127.0.0.1", 0)) as server, socket.create_server(("127.0.0.1", 0)) as closed:
-        reachable, refused = (f"127.0.0.1:{one.getsockname()[1]}" for one in (server, closed))
+        reachable, refused = (f"127.0.0.1:{listener.getsockname()[1]}" for listener in (server, closed))
         closed.close()
         peers = [{"address": reachable}, {"address": refused}, {"address": "[broken"}]
         urls = [f"https://{reachable}", f"https://{refused}"]
@@ -105,40 +105,40 @@ def test_a_running_vault_is_detected_by_its_lock(data: Path) -> None:
 # ---- copy or move data aside
 
 
-def files(path: Path) -> dict[str, bytes]:
+def read_files(path: Path) -> dict[str, bytes]:
     return {str(file.relative_to(path)): file.read_bytes() for file in path.rglob("*") if file.is_file()}
 
 
 def test_a_copy_is_complete_and_is_made_only_once(data: Path) -> None:
-    before = files(data)
+    before = read_files(data)
     assert folder.keep_aside(data, "s", move=False) == (True, data / "aside-s")
-    assert files(data / "aside-s") == before
+    assert read_files(data / "aside-s") == before
     assert (data / "aside-s" / "vault.db").stat().st_mode & 0o777 == 0o600
     (data / "vault.db").write_bytes(b"later")
     assert folder.keep_aside(data, "s", move=False) == (False, data / "aside-s")
-    assert files(data / "aside-s") == before
+    assert read_files(data / "aside-s") == before
 
 
 def test_an_interrupted_copy_starts_from_the_beginning(data: Path) -> None:
-    before = files(data)
+    before = read_files(data)
     (data / "aside-s.partial").mkdir()
     (data / "aside-s.partial" / "rest").write_bytes(b"half")
     folder.keep_aside(data, "s", move=False)
-    assert files(data / "aside-s") == before
+    assert read_files(data / "aside-s") == before
     assert not (data / "aside-s.partial").exists()
 
 
 def test_a_move_moves_all_data_and_loses_none(data: Path) -> None:
-    before = files(data)
+    before = read_files(data)
     (data / "lost+found").mkdir()
     assert folder.keep_aside(data, "s", move=True)[0]
     assert sorted(entry.name for entry in data.iterdir()) == ["aside-s", "lost+found"]
-    assert files(data / "aside-s") == before
+    assert read_files(data / "aside-s") == before
     assert not folder.keep_aside(data, "s", move=True)[0]
     # Vault was restarted in between, so its new data is kept next to the data that was moved earlier.
     (data / "vault.db").write_bytes(b"second")
     assert folder.keep_aside(data, "s", move=True)[0]
-    assert files(data / "aside-s") == {**before, "vault.db.1": b"second"}
+    assert read_files(data / "aside-s") == {**before, "vault.db.1": b"second"}
     with pytest.raises(FileError, match="No such file or directory"):
         folder.keep_aside(data / "nowhere", "s", move=True)
 
@@ -156,7 +156,7 @@ def test_folder_without_vault_data_is_not_changed(tmp_path: Path, move: bool) ->
 
 
 def test_a_link_that_replaces_the_aside_folder_is_not_followed(data: Path, tmp_path: Path) -> None:
-    elsewhere, before = tmp_path / "elsewhere", files(data)
+    elsewhere, before = tmp_path / "elsewhere", read_files(data)
     elsewhere.mkdir(mode=0o711)
     (data / "aside-s").symlink_to(elsewhere)
     with pytest.raises(
@@ -165,7 +165,7 @@ def test_a_link_that_replaces_the_aside_folder_is_not_followed(data: Path, tmp_p
         folder.keep_aside(data, "s", move=True)
     (data / "aside-t.partial").symlink_to(elsewhere)
     folder.keep_aside(data, "t", move=False)
-    assert files(data / "aside-t") == before
+    assert read_files(data / "aside-t") == before
     assert (list(elsewhere.iterdir()), elsewhere.stat().st_mode & 0o777) == ([], 0o711)
 
 
@@ -173,7 +173,7 @@ def test_a_link_that_replaces_the_aside_folder_is_not_followed(data: Path, tmp_p
 def test_the_copy_does_not_write_through_a_planted_link(
     data: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, planted: str
 ) -> None:
-    elsewhere, before, mkdir = tmp_path / "elsewhere", files(data), os.mkdir
+    elsewhere, before, mkdir = tmp_path / "elsewhere", read_files(data), os.mkdir
     elsewhere.mkdir()
     (elsewhere / "file").write_bytes(b"of root")
 
@@ -185,8 +185,8 @@ def test_the_copy_does_not_write_through_a_planted_link(
     monkeypatch.setattr(os, "mkdir", mkdir_and_plant)
     with pytest.raises(FileError, match=r"Cannot save the data of .* in .*: File exists"):
         folder.keep_aside(data, "s", move=False)
-    assert files(elsewhere) == {"file": b"of root"}
-    assert files(data) == before
+    assert read_files(elsewhere) == {"file": b"of root"}
+    assert read_files(data) == before
 
 
 def test_the_copy_does_not_follow_a_link_in_the_data(data: Path, tmp_path: Path) -> None:
@@ -215,8 +215,8 @@ def test_the_modules(data: Path, capsys: pytest.CaptureFixture[str]) -> None:
     Runner(capsys, "vault_raft_peers_json", path=str(data), peers=peers).four_runs()
     assert json.loads((data / "raft" / "peers.json").read_text())[0]["non_voter"] is False
     non_voters = [{**peers[0], "non_voter": True}]
-    refused = Runner(capsys, "vault_raft_peers_json", path=str(data), peers=non_voters).fails()
-    assert refused["error_type"] == "QuorumError"
+    refusal = Runner(capsys, "vault_raft_peers_json", path=str(data), peers=non_voters).fails()
+    assert refusal["error_type"] == "QuorumError"
     aside = Runner(capsys, "vault_raft_data_aside", path=str(data), stamp="20261124T053000Z")
     aside.four_runs()
     assert "The stamp '../../etc' is invalid" in aside.fails(stamp="../../etc")["msg"]

@@ -21,8 +21,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 PEERS = [{"id": f"vault-{number}", "address": f"10.0.0.{number}:8201", "non_voter": False} for number in (1, 2, 3)]
-KNOWN = "vault-1 at 10.0.0.1:8201, vault-2 at 10.0.0.2:8201, vault-3 at 10.0.0.3:8201"
-COPY = "aside-20261218T000000Z"
+NODES = "vault-1 at 10.0.0.1:8201, vault-2 at 10.0.0.2:8201, vault-3 at 10.0.0.3:8201"
+ASIDE_FOLDER = "aside-20261218T000000Z"
 DATA = {
     "present": True,
     "in_use": True,
@@ -30,7 +30,7 @@ DATA = {
     "peers": PEERS,
     "data_bytes": 100,
     "free_bytes": 1000,
-    "aside": [COPY],
+    "aside": [ASIDE_FOLDER],
     "answering": [],
 }
 STATES: dict[str, dict[str, Any]] = {
@@ -45,8 +45,8 @@ STATES: dict[str, dict[str, Any]] = {
 def node(number: int, state: str, *, connected: bool = True, url: str = "", node_id: str = "", **data: Any) -> Node:
     facts = {"reachable": True, "seal": {"type": "shamir"}, **STATES[state]}
     address = url or f"https://10.0.0.{number}:8200"
-    found = {**DATA, "in_use": state != "dead", **data} if connected else {}
-    return Node(f"vault-{number}", address, connected, found, NodeHealth(url=address, **facts).to_dict(), node_id)
+    survey = {**DATA, "in_use": state != "dead", **data} if connected else {}
+    return Node(f"vault-{number}", address, connected, survey, NodeHealth(url=address, **facts).to_dict(), node_id)
 
 
 def cluster(*states: str) -> list[Node]:
@@ -58,19 +58,19 @@ EARLIER_PLAN = {
     "lost": ["vault-2", "vault-3"],
     "peers": PEERS[:1],
     "seal_type": "shamir",
-    "stamp": COPY.removeprefix("aside-"),
+    "stamp": ASIDE_FOLDER.removeprefix("aside-"),
 }
 LOST = ["vault-3", "vault-2"]
 
 
 @pytest.mark.parametrize("state", ["standby", "sealed"])
 def test_one_of_three_survives(state: str) -> None:
-    decided = plan(cluster(state, "dead", "dead"), LOST, None)
-    assert (decided.action, decided.problems) == (RECOVER, [])
-    assert (decided.survivors, decided.lost) == (["vault-1"], ["vault-2", "vault-3"])
-    assert decided.peers == PEERS[:1]
-    assert (decided.aside, decided.rejoin, decided.remarks) == (["vault-2", "vault-3"], ["vault-2", "vault-3"], [])
-    assert decided.seal_type == "shamir"
+    decision = plan(cluster(state, "dead", "dead"), LOST, None)
+    assert (decision.action, decision.problems) == (RECOVER, [])
+    assert (decision.survivors, decision.lost) == (["vault-1"], ["vault-2", "vault-3"])
+    assert decision.peers == PEERS[:1]
+    assert (decision.aside, decision.rejoin, decision.remarks) == (["vault-2", "vault-3"], ["vault-2", "vault-3"], [])
+    assert decision.seal_type == "shamir"
 
 
 def test_auto_unseal_of_unknown_type_is_not_mistaken_for_shamir() -> None:
@@ -80,9 +80,9 @@ def test_auto_unseal_of_unknown_type_is_not_mistaken_for_shamir() -> None:
 
 
 def test_an_unreachable_lost_host_causes_a_warning() -> None:
-    decided = plan([*cluster("standby", "dead"), node(3, "dead", connected=False)], LOST, None)
-    assert (decided.action, decided.aside, decided.rejoin) == (RECOVER, ["vault-2"], ["vault-2"])
-    [remark] = decided.remarks
+    decision = plan([*cluster("standby", "dead"), node(3, "dead", connected=False)], LOST, None)
+    assert (decision.action, decision.aside, decision.rejoin) == (RECOVER, ["vault-2"], ["vault-2"])
+    [remark] = decision.remarks
     assert remark.startswith("vault-3 is unreachable: make sure that Vault never starts there again")
 
 
@@ -112,37 +112,39 @@ def test_an_unreachable_lost_host_causes_a_warning() -> None:
     ],
 )
 def test_the_recovery_is_refused(nodes: list[Node], lost: list[str], why: str) -> None:
-    decided = plan(nodes, lost, None)
-    assert why in " ".join(decided.problems)
-    assert (decided.aside, decided.rejoin) == ([], [])
+    decision = plan(nodes, lost, None)
+    assert why in " ".join(decision.problems)
+    assert (decision.aside, decision.rejoin) == ([], [])
 
 
-MIXED = [
+MIXED_PEERS = [
     *PEERS,
     *({"id": f"vault-{number}", "address": f"10.0.0.{number}:8201", "non_voter": True} for number in (4, 5)),
 ]
 
 
-def mixed(*states: str) -> list[Node]:
-    return [node(number, state, peers=MIXED) for number, state in enumerate(states, 1)]
+def make_mixed_cluster(*states: str) -> list[Node]:
+    return [node(number, state, peers=MIXED_PEERS) for number, state in enumerate(states, 1)]
 
 
 def test_non_voters_do_not_count_for_the_majority_and_stay_non_voters() -> None:
-    decided = plan(mixed("standby", "dead", "dead", "standby", "standby"), LOST, None)
-    assert (decided.action, decided.problems) == (RECOVER, [])
-    assert decided.peers == [MIXED[0], *MIXED[3:]]
-    assert decided.survivors == ["vault-1", "vault-4", "vault-5"]
+    decision = plan(make_mixed_cluster("standby", "dead", "dead", "standby", "standby"), LOST, None)
+    assert (decision.action, decision.problems) == (RECOVER, [])
+    assert decision.peers == [MIXED_PEERS[0], *MIXED_PEERS[3:]]
+    assert decision.survivors == ["vault-1", "vault-4", "vault-5"]
 
 
 def test_non_voters_become_voters_if_no_voter_survives() -> None:
-    decided = plan(mixed("dead", "dead", "dead", "standby", "sealed"), ["vault-1", *LOST], None)
-    assert decided.problems == []
-    assert [(peer["id"], peer["non_voter"]) for peer in decided.peers] == [("vault-4", False), ("vault-5", False)]
+    decision = plan(make_mixed_cluster("dead", "dead", "dead", "standby", "sealed"), ["vault-1", *LOST], None)
+    assert decision.problems == []
+    assert [(peer["id"], peer["non_voter"]) for peer in decision.peers] == [("vault-4", False), ("vault-5", False)]
 
 
 def test_losing_non_voters_does_not_lose_the_quorum() -> None:
-    decided = plan(mixed("standby", "standby", "dead", "dead", "dead"), ["vault-3", "vault-4", "vault-5"], None)
-    assert "A majority of the 3 voters is alive (vault-1 is standby, vault-2 is standby)" in decided.problems[0]
+    decision = plan(
+        make_mixed_cluster("standby", "standby", "dead", "dead", "dead"), ["vault-3", "vault-4", "vault-5"], None
+    )
+    assert "A majority of the 3 voters is alive (vault-1 is standby, vault-2 is standby)" in decision.problems[0]
 
 
 def test_a_lost_node_without_a_host_is_named_by_its_node_id() -> None:
@@ -150,13 +152,17 @@ def test_a_lost_node_without_a_host_is_named_by_its_node_id() -> None:
     [problem] = plan(nodes, [], None).problems
     assert "list them in vault_quorum_lost" in problem
     assert "-e " not in problem
-    decided = plan(nodes, LOST, None)
-    assert (decided.action, decided.problems, decided.lost) == (RECOVER, [], ["vault-2", "vault-3"])
-    assert (decided.aside, decided.rejoin, decided.peers) == (["vault-2"], ["vault-2"], PEERS[:1])
-    assert decided.remarks[0].startswith("vault-3 has no host in the inventory: make sure that Vault never starts")
-    earlier_plan = {**EARLIER_PLAN, "survivors": decided.survivors, "lost": decided.lost, "peers": decided.peers}
-    again = plan(cluster("active", "dead"), LOST, earlier_plan)
-    assert (again.action, again.rejoin, again.remarks) == (REJOIN, ["vault-2"], decided.remarks)
+    decision = plan(nodes, LOST, None)
+    assert (decision.action, decision.problems, decision.lost) == (RECOVER, [], ["vault-2", "vault-3"])
+    assert (decision.aside, decision.rejoin, decision.peers) == (["vault-2"], ["vault-2"], PEERS[:1])
+    assert decision.remarks[0].startswith("vault-3 has no host in the inventory: make sure that Vault never starts")
+    earlier_plan = {**EARLIER_PLAN, "survivors": decision.survivors, "lost": decision.lost, "peers": decision.peers}
+    second_decision = plan(cluster("active", "dead"), LOST, earlier_plan)
+    assert (second_decision.action, second_decision.rejoin, second_decision.remarks) == (
+        REJOIN,
+        ["vault-2"],
+        decision.remarks,
+    )
 
 
 @pytest.mark.parametrize(
@@ -166,12 +172,12 @@ def test_a_lost_node_without_a_host_is_named_by_its_node_id() -> None:
         (
             [node(1, "standby"), Node("db", "https://10.0.0.9:8200", False, {}, {"reachable": False})],
             ["db"],
-            f"Cannot match the host db to one of Vault's nodes: {KNOWN}. Set vault_quorum_node_id",
+            f"Cannot match the host db to one of Vault's nodes: {NODES}. Set vault_quorum_node_id",
         ),
         (
             [*cluster("standby", "dead", "dead"), Node("db", "https://db:8200", False, {}, {"reachable": False})],
             [*LOST, "db"],
-            f"the host db to one of Vault's nodes: {KNOWN}. Set vault_quorum_node_id of that host to the node_id in ",
+            f"the host db to one of Vault's nodes: {NODES}. Set vault_quorum_node_id of that host to the node_id in ",
         ),
         (
             [node(1, "standby"), node(2, "dead"), node(3, "dead", node_id="vault-2")],
@@ -197,14 +203,14 @@ def test_serving_cluster_needs_no_action() -> None:
 
 
 def test_survivors_that_an_earlier_run_stopped_are_not_lost() -> None:
-    decided = plan(cluster("dead", "dead", "dead"), LOST, EARLIER_PLAN)
-    assert (decided.action, decided.survivors, decided.peers) == (RECOVER, ["vault-1"], PEERS[:1])
-    assert decided.seal_type == "shamir"
+    decision = plan(cluster("dead", "dead", "dead"), LOST, EARLIER_PLAN)
+    assert (decision.action, decision.survivors, decision.peers) == (RECOVER, ["vault-1"], PEERS[:1])
+    assert decision.seal_type == "shamir"
 
 
 def test_lost_nodes_only_rejoin_once_the_survivors_have_a_leader() -> None:
-    decided = plan(cluster("active", "sealed", "dead"), LOST, EARLIER_PLAN)
-    assert (decided.action, decided.aside, decided.rejoin) == (REJOIN, ["vault-3"], ["vault-2", "vault-3"])
+    decision = plan(cluster("active", "sealed", "dead"), LOST, EARLIER_PLAN)
+    assert (decision.action, decision.aside, decision.rejoin) == (REJOIN, ["vault-3"], ["vault-2", "vault-3"])
     # A node that has joined can become the leader later.
     assert plan(cluster("serving", "active", "dead"), LOST, EARLIER_PLAN, served=True).action == REJOIN
 
@@ -227,16 +233,16 @@ def test_lost_nodes_only_rejoin_once_the_survivors_have_a_leader() -> None:
     ],
 )
 def test_refuses_to_resume_an_earlier_run(nodes: list[Node], lost: list[str], why: str) -> None:
-    decided = plan(nodes, lost, EARLIER_PLAN)
-    assert why in " ".join(decided.problems)
-    assert decided.aside == []
+    decision = plan(nodes, lost, EARLIER_PLAN)
+    assert why in " ".join(decision.problems)
+    assert decision.aside == []
 
 
 def test_no_second_peers_json_if_lost_nodes_may_vote_or_answer_again() -> None:
-    decided = plan(cluster("sealed", "sealed", "sealed"), LOST, EARLIER_PLAN, served=True)
-    assert "Another peers.json could create a second cluster" in " ".join(decided.problems)
-    decided = plan(cluster("sealed", "standby", "dead"), LOST, EARLIER_PLAN)
-    assert "vault-2, which an earlier run declared lost, answers again" in " ".join(decided.problems)
+    decision = plan(cluster("sealed", "sealed", "sealed"), LOST, EARLIER_PLAN, served=True)
+    assert "Another peers.json could create a second cluster" in " ".join(decision.problems)
+    decision = plan(cluster("sealed", "standby", "dead"), LOST, EARLIER_PLAN)
+    assert "vault-2, which an earlier run declared lost, answers again" in " ".join(decision.problems)
 
 
 @pytest.mark.parametrize("earlier_plan", [None, EARLIER_PLAN])
@@ -244,9 +250,9 @@ def test_a_lost_host_joins_with_an_empty_data_folder_but_not_without_one(earlier
     empty = node(3, "dead", present=False, index=0, peers=[], aside=[])
     assert plan([*cluster("standby", "dead"), empty], LOST, earlier_plan).rejoin == ["vault-2", "vault-3"]
     missing = replace(empty, data={"problem": "Cannot read Vault's data folder /nowhere: No such file or directory."})
-    decided = plan([*cluster("standby", "dead"), missing], LOST, earlier_plan)
-    assert "vault-3 is reachable, but its data was not found: Cannot read Vault's data" in " ".join(decided.problems)
-    assert (decided.aside, decided.rejoin) == ([], [])
+    decision = plan([*cluster("standby", "dead"), missing], LOST, earlier_plan)
+    assert "vault-3 is reachable, but its data was not found: Cannot read Vault's data" in " ".join(decision.problems)
+    assert (decision.aside, decision.rejoin) == ([], [])
 
 
 # ---- the cluster is alive, but the controller cannot reach it
@@ -254,8 +260,11 @@ def test_a_lost_host_joins_with_an_empty_data_folder_but_not_without_one(earlier
 
 @pytest.mark.parametrize("seen", ["https://10.0.0.3:8200", "10.0.0.3:8201"])
 def test_node_declared_lost_is_alive_if_a_survivor_reaches_it(seen: str) -> None:
-    away = [node(number, "dead", connected=False) for number in (2, 3)]
-    for nodes in ([node(1, "standby", answering=[seen]), *away], [node(1, "standby", answering=[seen]), away[0]]):
+    unreachable_nodes = [node(number, "dead", connected=False) for number in (2, 3)]
+    for nodes in (
+        [node(1, "standby", answering=[seen]), *unreachable_nodes],
+        [node(1, "standby", answering=[seen]), unreachable_nodes[0]],
+    ):
         if len(nodes) == 2 and seen.startswith("https"):
             continue  # The API address of a node without a host is not known.
         [problem] = plan(nodes, LOST, None).problems
@@ -278,27 +287,27 @@ def test_node_declared_lost_is_alive_if_a_survivor_reaches_it(seen: str) -> None
 )
 def test_an_earlier_run_was_killed_before_it_changed_data(states: tuple[str, ...], why: str) -> None:
     nodes = [node(number, state, aside=[]) for number, state in enumerate(states, 1)]
-    decided = plan(nodes, LOST, EARLIER_PLAN)
-    assert why in " ".join(decided.problems)
-    assert (decided.aside, decided.rejoin) == ([], [])
+    decision = plan(nodes, LOST, EARLIER_PLAN)
+    assert why in " ".join(decision.problems)
+    assert (decision.aside, decision.rejoin) == ([], [])
     assert plan(
         [node(number, "serving", aside=[]) for number in (2, 3)] + [node(1, "active", aside=[])], [], EARLIER_PLAN
     ) == (plan(cluster("active", "serving", "serving"), [], None))
 
 
 def test_nodes_of_two_clusters_are_refused() -> None:
-    def of(one: Node, cluster_id: str) -> Node:
-        return replace(one, health={**one.health, "cluster_id": cluster_id})
+    def with_cluster_id(member: Node, cluster_id: str) -> Node:
+        return replace(member, health={**member.health, "cluster_id": cluster_id})
 
-    leads, follows = node(1, "active"), node(2, "serving")
+    leader, follower = node(1, "active"), node(2, "serving")
     for nodes in (
-        [of(leads, "a"), of(node(2, "active"), "b")],
-        [leads, node(2, "active")],
-        [of(leads, "a"), of(follows, "b")],
+        [with_cluster_id(leader, "a"), with_cluster_id(node(2, "active"), "b")],
+        [leader, node(2, "active")],
+        [with_cluster_id(leader, "a"), with_cluster_id(follower, "b")],
     ):
         [problem] = plan(nodes, [], None).problems
         assert problem.startswith("These are not the nodes of one cluster with one active node: vault-1 is active in ")
-    assert plan([of(leads, "a"), of(follows, "a")], [], None).action == NOTHING
+    assert plan([with_cluster_id(leader, "a"), with_cluster_id(follower, "a")], [], None).action == NOTHING
 
 
 # ---- every combination of states
@@ -309,9 +318,9 @@ def test_moves_data_only_on_unreachable_nodes_declared_lost(states: list[str], n
     lost = [f"vault-{number}" for number in named]
     nodes = cluster(*states)
     for earlier_plan in (None, EARLIER_PLAN):
-        decided = plan(nodes, lost, earlier_plan)
-        assert set(decided.aside) <= set(lost)
-        assert not any(one.answers for one in nodes if one.name in decided.aside)
+        decision = plan(nodes, lost, earlier_plan)
+        assert set(decision.aside) <= set(lost)
+        assert not any(member.answers for member in nodes if member.name in decision.aside)
     if sum(state != "dead" for state in states) > 1:
         assert plan(nodes, lost, None).action != RECOVER or plan(nodes, lost, None).problems
 
@@ -339,5 +348,5 @@ def test_the_node_id_of_an_ipv6_host() -> None:
 
 
 def test_a_shared_address_does_not_identify_a_node() -> None:
-    same = [{**peer, "address": f"127.0.0.1:{number}"} for number, peer in enumerate(PEERS, 1)]
-    assert own_id(Node("db", "https://127.0.0.1:8200", True, {}, {}), same) is None
+    same_host_peers = [{**peer, "address": f"127.0.0.1:{number}"} for number, peer in enumerate(PEERS, 1)]
+    assert own_id(Node("db", "https://127.0.0.1:8200", True, {}, {}), same_host_peers) is None

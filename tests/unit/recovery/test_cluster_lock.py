@@ -23,98 +23,98 @@ NODES = ["https://vault-1:8200", "https://vault-2:8200"]
 LOCKED = {"item": "vault-1", "path": "/run/l", "locked": True, "other": None, "problem": ""}
 
 
-def recovery(identity: str, **changed: Any) -> dict[str, Any]:
+def make_holder(identity: str, **overrides: Any) -> dict[str, Any]:
     since = datetime.now(timezone.utc).isoformat(timespec="seconds")
-    known = {"id": identity, "user": "alice", "host": "ops-1", "since": since, "directory": "/home/alice/recovery"}
-    return {**known, **changed}
+    defaults = {"id": identity, "user": "alice", "host": "ops-1", "since": since, "directory": "/home/alice/recovery"}
+    return {**defaults, **overrides}
 
 
 def lock(holder: dict[str, Any], *results: dict[str, Any], **options: Any) -> dict[str, Any]:
-    given = {"nodes": NODES, "store": {}, "force_unlock": "", "writes": True, **options}
-    return lock_cluster(holder, results=results, **given)
+    arguments = {"nodes": NODES, "store": {}, "force_unlock": "", "writes": True, **options}
+    return lock_cluster(holder, results=results, **arguments)
 
 
 def test_error_names_the_holder_the_nodes_and_a_solution() -> None:
-    other = recovery("5d0c1f7a", since="2026-11-24T03:00:00+00:00")
-    held = [{**LOCKED, "item": host, "locked": False, "other": other} for host in ("vault-2", "vault-3")]
-    with pytest.raises(RecoveryError) as refused:
-        lock(recovery("1"), LOCKED, *held)
-    for word in (
+    other = make_holder("5d0c1f7a", since="2026-11-24T03:00:00+00:00")
+    held_locks = [{**LOCKED, "item": host, "locked": False, "other": other} for host in ("vault-2", "vault-3")]
+    with pytest.raises(RecoveryError) as caught:
+        lock(make_holder("1"), LOCKED, *held_locks)
+    for phrase in (
         "by alice on the controller ops-1, since 2026-11-24T03:00:00+00:00",
         "/run/l on vault-2, vault-3",
         "journal.json in /home/alice/recovery",
         "Wait until that recovery has ended",
         "set vault_recovery_force_unlock to the ID of its lock, 5d0c1f7a.",
     ):
-        assert word in str(refused.value)
+        assert phrase in str(caught.value)
     # A damaged lock has only an ID.
     with pytest.raises(RecoveryError, match="by not known on the controller not known"):
-        lock(recovery("1"), {**held[0], "other": {"id": "2"}})
+        lock(make_holder("1"), {**held_locks[0], "other": {"id": "2"}})
 
 
 def test_warns_if_the_nodes_or_the_store_cannot_be_locked() -> None:
     unreachable = {"item": "vault-2", "unreachable": True, "msg": "Failed to connect to the host via ssh."}
-    assert lock(recovery("1"), unreachable, LOCKED) == {"store": False}
-    (warning,) = lock(recovery("1"), LOCKED, store={"type": "filesystem", "path": "/nowhere"})["warnings"]
+    assert lock(make_holder("1"), unreachable, LOCKED) == {"store": False}
+    (warning,) = lock(make_holder("1"), LOCKED, store={"type": "filesystem", "path": "/nowhere"})["warnings"]
     assert "from a controller without SSH access to the nodes: /nowhere does not exist" in warning
-    (warning,) = lock(recovery("1"), unreachable)["warnings"]
+    (warning,) = lock(make_holder("1"), unreachable)["warnings"]
     assert warning == (
         "Cannot lock the cluster against a recovery from another controller: vault-2: Failed to connect to the host "
         "via ssh. The recovery continues. Make sure that no colleague starts a second one."
     )
-    (warning,) = lock(recovery("1"), store={"type": "filesystem", "path": "/nowhere/store"})["warnings"]
+    (warning,) = lock(make_holder("1"), store={"type": "filesystem", "path": "/nowhere/store"})["warnings"]
     assert "no node is a host of the inventory group 'vault'; " in warning
     assert "/nowhere" in warning
 
 
 def test_locks_the_snapshot_store_if_no_node_is_a_host(tmp_path: Path) -> None:
     store = {"type": "filesystem", "path": str(tmp_path)}
-    lock(recovery("1"), store=store, writes=False)
+    lock(make_holder("1"), store=store, writes=False)
     assert not list(tmp_path.iterdir())
-    assert lock(recovery("1"), store=store) == lock(recovery("1"), store=store) == {"store": True}
+    assert lock(make_holder("1"), store=store) == lock(make_holder("1"), store=store) == {"store": True}
     assert FilesystemStore(str(tmp_path)).listing() == []
     for writes in (False, True):
         with pytest.raises(RecoveryError, match=f"Its lock is {tmp_path}/recovery-lock-1.snap.json. "):
-            lock(recovery("2"), store=store, nodes=NODES[1:], writes=writes)
+            lock(make_holder("2"), store=store, nodes=NODES[1:], writes=writes)
     assert [path.name for path in tmp_path.iterdir()] == ["recovery-lock-1.snap.json"]
     # The lock does not apply to another cluster, or after force_unlock.
-    assert lock(recovery("3"), store=store, nodes=["https://other:8200"]) == {"store": True}
-    assert lock(recovery("2"), store=store, force_unlock="1") == {"store": True}
-    assert lock(recovery("2"), store=store) == {"store": True}
+    assert lock(make_holder("3"), store=store, nodes=["https://other:8200"]) == {"store": True}
+    assert lock(make_holder("2"), store=store, force_unlock="1") == {"store": True}
+    assert lock(make_holder("2"), store=store) == {"store": True}
     for identity in "23":
-        unlock_cluster(recovery(identity), store, writes=True)
+        unlock_cluster(make_holder(identity), store, writes=True)
     assert not list(tmp_path.iterdir())
 
 
 def test_lock_in_the_store_expires(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     store = {"type": "filesystem", "path": str(tmp_path)}
-    old = recovery("1", since=(datetime.now(timezone.utc) - timedelta(hours=25)).isoformat())
+    old = make_holder("1", since=(datetime.now(timezone.utc) - timedelta(hours=25)).isoformat())
     lock(old, store=store)
-    assert lock(recovery("2"), store=store) == {"store": True}
+    assert lock(make_holder("2"), store=store) == {"store": True}
 
     def refuse(*_: object) -> None:
         raise FileError("AccessDenied")
 
     # Credentials with write access that cannot delete.
     monkeypatch.setattr(FilesystemStore, "delete", refuse)
-    assert unlock_cluster(recovery("2"), store, writes=True) == {}
+    assert unlock_cluster(make_holder("2"), store, writes=True) == {}
     assert json.loads((tmp_path / "recovery-lock-2.snap.json").read_text()) == {}
-    assert lock(recovery("3"), store=store) == {"store": True}
+    assert lock(make_holder("3"), store=store) == {"store": True}
     monkeypatch.setattr(FilesystemStore, "write_manifest", refuse)
-    assert "expires after 24 hours: AccessDenied" in unlock_cluster(recovery("3"), store, writes=True)["warnings"][0]
+    assert "expires after 24 hours: AccessDenied" in unlock_cluster(make_holder("3"), store, writes=True)["warnings"][0]
 
 
 def test_controllers_with_and_without_ssh_lock_each_other_out(tmp_path: Path) -> None:
     store = {"type": "filesystem", "path": str(tmp_path)}
     for first, second in (([LOCKED], []), ([], [LOCKED])):
-        lock(recovery("1"), *first, store=store)
+        lock(make_holder("1"), *first, store=store)
         with pytest.raises(RecoveryError, match="another recovery of this cluster is in progress"):
-            lock(recovery("2"), *second, store=store)
-        unlock_cluster(recovery("1"), store, writes=True)
+            lock(make_holder("2"), *second, store=store)
+        unlock_cluster(make_holder("1"), store, writes=True)
 
 
 @pytest.mark.parametrize("changed", [{"since": "x"}, {"since": "2999-01-01T00:00:00+00:00"}, {"nodes": 1}, {"id": "y"}])
 def test_invalid_lock_in_the_store_does_not_prevent_a_recovery(tmp_path: Path, changed: dict[str, Any]) -> None:
-    (tmp_path / "recovery-lock-x.snap.json").write_text(json.dumps({**recovery("x"), "nodes": NODES, **changed}))
+    (tmp_path / "recovery-lock-x.snap.json").write_text(json.dumps({**make_holder("x"), "nodes": NODES, **changed}))
     (tmp_path / "recovery-lock-z.snap.json").write_text("not JSON")
-    assert lock(recovery("1"), store={"type": "filesystem", "path": str(tmp_path)}) == {"store": True}
+    assert lock(make_holder("1"), store={"type": "filesystem", "path": str(tmp_path)}) == {"store": True}

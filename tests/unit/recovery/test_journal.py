@@ -24,18 +24,18 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
 
 NODES = ["https://vault-1:8200", "https://vault-2:8200"]
 START = datetime(2026, 11, 24, 3, 0, tzinfo=timezone.utc)
-ME = Holder(os.getpid(), "now", "controller", "root")
-READ = {"path": "secret/a", "node": NODES[0], "readable": True, "problem": None, "fields": ["a"]}
-UNREAD = {**READ, "readable": False, "problem": "There is nothing."}
+CURRENT_HOLDER = Holder(os.getpid(), "now", "controller", "root")
+READABLE_CANARY = {"path": "secret/a", "node": NODES[0], "readable": True, "problem": None, "fields": ["a"]}
+UNREADABLE_CANARY = {**READABLE_CANARY, "readable": False, "problem": "There is nothing."}
 
 
-def at(seconds: float) -> datetime:
+def time_at(seconds: float) -> datetime:
     return START + timedelta(seconds=seconds)
 
 
 @pytest.fixture(autouse=True)
 def holder(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(lock, "current_holder", lambda: ME)
+    monkeypatch.setattr(lock, "current_holder", lambda: CURRENT_HOLDER)
 
 
 @pytest.fixture
@@ -56,39 +56,39 @@ class TestJournal:
         journal = Journal.new(tmp_path, NODES, START)
         assert not (tmp_path / JOURNAL).exists()
         changes: list[Callable[[], None]] = [
-            lambda: journal.begin_run(at(1)),
+            lambda: journal.begin_run(time_at(1)),
             lambda: journal.note(restore="begun"),
-            lambda: journal.add("Restore", {"leader": "v"}, at(3)),
+            lambda: journal.add("Restore", {"leader": "v"}, time_at(3)),
         ]
         for change in changes:
             change()
-            left = Journal.load(tmp_path)
-            assert left is not None
-            assert left.data == journal.data
+            saved_journal = Journal.load(tmp_path)
+            assert saved_journal is not None
+            assert saved_journal.data == journal.data
 
     def test_step_starts_at_the_end_of_the_previous_one(self, tmp_path: Path) -> None:
         journal = Journal.new(tmp_path, NODES, START)
-        journal.begin_run(at(1))
-        journal.add("One", {}, at(3.5))
-        journal.add("Two", {"a": 1}, at(4))
-        one, two = journal.data["steps"]
-        assert (one["name"], one["seconds"], one["run"]) == ("One", 2.5, 1)
-        assert (two["seconds"], two["detail"], two["started_at"]) == (
+        journal.begin_run(time_at(1))
+        journal.add("One", {}, time_at(3.5))
+        journal.add("Two", {"a": 1}, time_at(4))
+        first, second = journal.data["steps"]
+        assert (first["name"], first["seconds"], first["run"]) == ("One", 2.5, 1)
+        assert (second["seconds"], second["detail"], second["started_at"]) == (
             0.5,
             {"a": 1},
-            at(3.5).isoformat(timespec="milliseconds"),
+            time_at(3.5).isoformat(timespec="milliseconds"),
         )
 
     def test_time_between_runs_belongs_to_no_step(self, tmp_path: Path) -> None:
         journal = Journal.new(tmp_path, NODES, START)
-        journal.begin_run(at(1))
-        journal.add("One", {}, at(2))
-        again = Journal.load(tmp_path)
-        assert again is not None
-        again.begin_run(at(1000))
-        again.add("Two", {}, at(1003))
-        assert [(step["seconds"], step["run"]) for step in again.data["steps"]] == [(1.0, 1), (3.0, 2)]
-        assert again.data["started_at"].startswith("2026-11-24T03:00:00.000")
+        journal.begin_run(time_at(1))
+        journal.add("One", {}, time_at(2))
+        reloaded = Journal.load(tmp_path)
+        assert reloaded is not None
+        reloaded.begin_run(time_at(1000))
+        reloaded.add("Two", {}, time_at(1003))
+        assert [(step["seconds"], step["run"]) for step in reloaded.data["steps"]] == [(1.0, 1), (3.0, 2)]
+        assert reloaded.data["started_at"].startswith("2026-11-24T03:00:00.000")
 
     @pytest.mark.parametrize(("value", "expected"), [(None, None), ("", None), ("begun", "begun"), ("done", "done")])
     def test_has_the_state_of_the_restore(self, tmp_path: Path, value: Any, expected: Any) -> None:
@@ -127,8 +127,8 @@ class TestStart:
 
     def test_continues_a_killed_run(self, recovery: Recovery) -> None:
         recovery.start(NODES, START)
-        recovery.step("Restore", {}, {"restore": "begun"}, at(5))
-        result = recovery.start(NODES, at(60))
+        recovery.step("Restore", {}, {"restore": "begun"}, time_at(5))
+        result = recovery.start(NODES, time_at(60))
         assert (result["resumed"], result["journal"]["runs"], result["journal"]["restore"]) == (True, 2, "begun")
         assert result["journal"]["started_at"].startswith("2026-11-24T03:00:00.000")
 
@@ -138,48 +138,48 @@ class TestStart:
         self, folder: Path, hours: float, resumed: bool, writes: bool
     ) -> None:
         Recovery(folder, writes=True).start(NODES, START)
-        Recovery(folder, writes=True).step("Restore", {}, {"restore": "done"}, at(60))
+        Recovery(folder, writes=True).step("Restore", {}, {"restore": "done"}, time_at(60))
         (folder / INIT).write_text("{}")
-        result = Recovery(folder, writes=writes).start(NODES, at(60 + hours * 3600))
+        result = Recovery(folder, writes=writes).start(NODES, time_at(60 + hours * 3600))
         assert (result["resumed"], "restore" in result["journal"]) == (resumed, resumed)
-        aside = folder / "journal-20261124T030000Z.json"
-        assert aside.exists() is (writes and not resumed)
+        archived_journal = folder / "journal-20261124T030000Z.json"
+        assert archived_journal.exists() is (writes and not resumed)
         # The keys stay, because only they show which cluster they belong to.
         assert (folder / INIT).exists()
-        assert read_json(aside if aside.exists() else folder / JOURNAL)["restore"] == "done"
+        assert read_json(archived_journal if archived_journal.exists() else folder / JOURNAL)["restore"] == "done"
 
     @pytest.mark.parametrize("nodes", [["https://vault-9:8200"], [*NODES, "https://vault-9:8200"], NODES[::-1], []])
     def test_refuses_the_journal_of_another_cluster(self, recovery: Recovery, folder: Path, nodes: list[str]) -> None:
         recovery.start(NODES, START)
-        recovery.step("Initialize", {}, {"temporary_cluster_id": "id-1"}, at(1))
+        recovery.step("Initialize", {}, {"temporary_cluster_id": "id-1"}, time_at(1))
         before = (folder / JOURNAL).read_bytes()
         with pytest.raises(RecoveryError, match=f"unfinished recovery of {', '.join(NODES)}"):
-            recovery.start(nodes, at(60))
+            recovery.start(nodes, time_at(60))
         assert (folder / JOURNAL).read_bytes() == before
 
     def test_run_without_changes_does_not_block_another_recovery(self, recovery: Recovery, folder: Path) -> None:
         recovery.start(NODES, START)
-        recovery.step("Preflight", {}, {"checks": []}, at(1))
-        started = recovery.start(["https://vault-9:8200"], at(60))
-        assert (started["resumed"], started["journal"]["nodes"]) == (False, ["https://vault-9:8200"])
+        recovery.step("Preflight", {}, {"checks": []}, time_at(1))
+        result = recovery.start(["https://vault-9:8200"], time_at(60))
+        assert (result["resumed"], result["journal"]["nodes"]) == (False, ["https://vault-9:8200"])
 
     @pytest.mark.parametrize("facts", [{"restore": "begun"}, {"safety_snapshot": "/x"}, {"temporary_cluster_id": "i"}])
     def test_continues_without_a_node_that_failed(
         self, recovery: Recovery, folder: Path, facts: dict[str, str]
     ) -> None:
         recovery.start(NODES, START)
-        recovery.step("x", {}, facts, at(1))
-        started = recovery.start(NODES[1:], at(60))
-        assert (started["resumed"], started["journal"]["nodes"]) == (True, NODES[1:])
+        recovery.step("x", {}, facts, time_at(1))
+        result = recovery.start(NODES[1:], time_at(60))
+        assert (result["resumed"], result["journal"]["nodes"]) == (True, NODES[1:])
         # The node cannot return to this recovery. It joins the recovered cluster later.
         with pytest.raises(RecoveryError, match="You may leave out nodes that failed since"):
-            recovery.start(NODES, at(120))
+            recovery.start(NODES, time_at(120))
 
     def test_initialization_counts_as_a_change(self, recovery: Recovery, folder: Path) -> None:
         recovery.start(NODES, START)
-        recovery.step("Begin to initialize", {}, {"initializing": True}, at(1))
+        recovery.step("Begin to initialize", {}, {"initializing": True}, time_at(1))
         with pytest.raises(RecoveryError, match="unfinished recovery"):
-            recovery.start(["https://vault-9:8200"], at(60))
+            recovery.start(["https://vault-9:8200"], time_at(60))
 
     def test_refuses_a_simultaneous_recovery(
         self, recovery: Recovery, folder: Path, monkeypatch: pytest.MonkeyPatch
@@ -187,7 +187,7 @@ class TestStart:
         recovery.start(NODES, START)
         monkeypatch.setattr(lock, "current_holder", lambda: Holder(os.getpid(), "now", "controller", "alice"))
         with pytest.raises(HeldError, match="Another recovery is running"):
-            recovery.start(NODES, at(1))
+            recovery.start(NODES, time_at(1))
         assert read_json(folder / JOURNAL)["runs"] == 1
 
     def test_refuses_a_damaged_journal(self, recovery: Recovery, folder: Path) -> None:
@@ -210,40 +210,40 @@ class TestStep:
 
     def test_records_when_the_canaries_were_readable(self, recovery: Recovery) -> None:
         recovery.start(NODES, START)
-        journal = recovery.step("Read", {}, {"secrets": [READ, READ]}, at(14))["journal"]
-        assert journal["readable_at"] == at(14).isoformat(timespec="milliseconds")
+        journal = recovery.step("Read", {}, {"secrets": [READABLE_CANARY, READABLE_CANARY]}, time_at(14))["journal"]
+        assert journal["readable_at"] == time_at(14).isoformat(timespec="milliseconds")
 
-    @pytest.mark.parametrize("secrets", [[], [READ, UNREAD]])
+    @pytest.mark.parametrize("secrets", [[], [READABLE_CANARY, UNREADABLE_CANARY]])
     def test_records_no_time_if_a_canary_is_missing(self, recovery: Recovery, secrets: list[Any]) -> None:
         recovery.start(NODES, START)
-        assert recovery.step("Read", {}, {"secrets": secrets}, at(14))["journal"]["readable_at"] is None
+        assert recovery.step("Read", {}, {"secrets": secrets}, time_at(14))["journal"]["readable_at"] is None
 
-    @pytest.mark.parametrize("secrets", [[], [READ, UNREAD]])
+    @pytest.mark.parametrize("secrets", [[], [READABLE_CANARY, UNREADABLE_CANARY]])
     def test_a_later_failed_read_removes_the_time(self, recovery: Recovery, secrets: list[Any]) -> None:
         recovery.start(NODES, START)
-        recovery.step("Read", {}, {"secrets": [READ]}, at(14))
-        assert recovery.step("Other", {}, {"restore": "done"}, at(15))["journal"]["readable_at"] is not None
-        assert recovery.step("Read", {}, {"secrets": secrets}, at(16))["journal"]["readable_at"] is None
+        recovery.step("Read", {}, {"secrets": [READABLE_CANARY]}, time_at(14))
+        assert recovery.step("Other", {}, {"restore": "done"}, time_at(15))["journal"]["readable_at"] is not None
+        assert recovery.step("Read", {}, {"secrets": secrets}, time_at(16))["journal"]["readable_at"] is None
 
     def test_reports_a_full_disk(self, recovery: Recovery, monkeypatch: pytest.MonkeyPatch) -> None:
-        def full(_handle: int) -> None:
+        def raise_disk_full(_handle: int) -> None:
             raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
         recovery.start(NODES, START)
-        monkeypatch.setattr(os, "fsync", full)
+        monkeypatch.setattr(os, "fsync", raise_disk_full)
         with pytest.raises(FileError, match="No space left"):
-            recovery.step("One", {}, {}, at(1))
+            recovery.step("One", {}, {}, time_at(1))
 
 
 class TestEnd:
     def start(self, recovery: Recovery, folder: Path) -> None:
         recovery.start(NODES, START)
         (folder / INIT).write_text('{"root_token": "hvs.t"}')
-        recovery.step(PROOF, {}, {"secrets": [READ], "initializing": True}, at(14.25))
+        recovery.step(PROOF, {}, {"secrets": [READABLE_CANARY], "initializing": True}, time_at(14.25))
 
     def test_success_writes_the_record_and_removes_the_journal(self, recovery: Recovery, folder: Path) -> None:
         self.start(recovery, folder)
-        result = recovery.end(Ending(RECOVERED, 900, versions={"ansible": "2.19"}), at(20))
+        result = recovery.end(Ending(RECOVERED, 900, versions={"ansible": "2.19"}), time_at(20))
         names = [f"recovery-20261124T030020Z.{kind}" for kind in ("json", "md", "html")]
         assert result["record_files"] == [str(folder / name) for name in names]
         assert sorted(path.name for path in folder.iterdir()) == sorted(["recovery.lock", *names])
@@ -255,17 +255,17 @@ class TestEnd:
 
     def test_failure_keeps_journal_and_keys_for_the_next_run(self, recovery: Recovery, folder: Path) -> None:
         self.start(recovery, folder)
-        result = recovery.end(Ending(FAILED, 900, problem="The leader refused."), at(20))
+        result = recovery.end(Ending(FAILED, 900, problem="The leader refused."), time_at(20))
         assert (result["record"]["status"], result["record"]["problem"]) == ("failed", "The leader refused.")
         assert {JOURNAL, INIT} <= {path.name for path in folder.iterdir()}
-        assert recovery.start(NODES, at(60))["resumed"] is True
+        assert recovery.start(NODES, time_at(60))["resumed"] is True
 
     def test_refuses_success_if_the_canaries_were_not_read(self, recovery: Recovery, folder: Path) -> None:
         """This happens with --start-at-task, --tags and --skip-tags."""
         self.start(recovery, folder)
-        recovery.start(NODES, at(16))
+        recovery.start(NODES, time_at(16))
         with pytest.raises(RecoveryError, match="this run did not read the canaries"):
-            recovery.end(Ending(RECOVERED, 900), at(20))
+            recovery.end(Ending(RECOVERED, 900), time_at(20))
         assert {JOURNAL, INIT} <= {path.name for path in folder.iterdir()}
 
     def test_refuses_success_of_a_run_that_was_not_started(
@@ -274,25 +274,25 @@ class TestEnd:
         self.start(recovery, folder)
         monkeypatch.setattr(lock, "current_holder", lambda: Holder(os.getpid(), "later", "controller", "root"))
         with pytest.raises(RecoveryError, match="--start-at-task"):
-            recovery.end(Ending(RECOVERED, 900), at(20))
+            recovery.end(Ending(RECOVERED, 900), time_at(20))
 
     @pytest.mark.parametrize("status", [RECOVERED, FAILED])
     def test_releases_the_lock(
         self, recovery: Recovery, folder: Path, monkeypatch: pytest.MonkeyPatch, status: str
     ) -> None:
         self.start(recovery, folder)
-        recovery.end(Ending(status, 900), at(20))
+        recovery.end(Ending(status, 900), time_at(20))
         monkeypatch.setattr(lock, "current_holder", lambda: Holder(os.getpid(), "now", "controller", "alice"))
-        recovery.start(NODES, at(60))
+        recovery.start(NODES, time_at(60))
 
 
 class TestCheckMode:
     def test_complete_recovery_writes_nothing(self, folder: Path) -> None:
         recovery = Recovery(folder, writes=False)
         assert recovery.start(NODES, START)["journal"]["nodes"] == NODES
-        recovery.step("One", {}, {"restore": "begun", "secrets": [READ]}, at(1))
+        recovery.step("One", {}, {"restore": "begun", "secrets": [READABLE_CANARY]}, time_at(1))
         for status in (FAILED, RECOVERED):
-            result = recovery.end(Ending(status, 900), at(2))
+            result = recovery.end(Ending(status, 900), time_at(2))
             assert result["record"]["steps"] == []
             assert "record_files" not in result
         assert not folder.exists()
@@ -301,7 +301,7 @@ class TestCheckMode:
         Recovery(folder, writes=True).start(NODES, START)
         before = {path.name: path.read_bytes() for path in folder.iterdir()}
         recovery = Recovery(folder, writes=False)
-        assert recovery.start(NODES, at(60))["resumed"] is True
-        recovery.step("One", {}, {"restore": "begun"}, at(61))
-        recovery.end(Ending(RECOVERED, 900), at(62))
+        assert recovery.start(NODES, time_at(60))["resumed"] is True
+        recovery.step("One", {}, {"restore": "begun"}, time_at(61))
+        recovery.end(Ending(RECOVERED, 900), time_at(62))
         assert {path.name: path.read_bytes() for path in folder.iterdir()} == before

@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery impo
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_lock import acquire, find
 
 
-def recovery(identity: str) -> dict[str, Any]:
+def make_holder(identity: str) -> dict[str, Any]:
     return {"id": identity, "user": "alice", "host": f"ops-{identity}"}
 
 
@@ -34,25 +34,25 @@ def unlock(path: str, identity: str) -> None:
 
 def test_one_recovery_holds_the_lock_until_it_ends(path: str) -> None:
     assert find(path) is None
-    assert acquire(path, recovery("1")) is None
-    assert acquire(path, recovery("1")) is None
-    assert acquire(path, recovery("2")) == find(path) == recovery("1")
+    assert acquire(path, make_holder("1")) is None
+    assert acquire(path, make_holder("1")) is None
+    assert acquire(path, make_holder("2")) == find(path) == make_holder("1")
     unlock(path, "2")
-    assert find(path) == recovery("1")
+    assert find(path) == make_holder("1")
     unlock(path, "1")
-    assert acquire(path, recovery("2")) is None
+    assert acquire(path, make_holder("2")) is None
     assert [str(file) for file in Path(path).parent.iterdir()] == [path]
 
 
 def test_force_unlock_requires_the_id_of_the_lock(path: str, tmp_path: Path) -> None:
-    keep = tmp_path / "keep"
-    keep.touch()
-    acquire(path, recovery("1"))
-    for other in ("3", "../keep", str(keep), "."):
-        assert acquire(path, recovery("2"), force_unlock=other) == recovery("1")
-    assert keep.exists()
-    assert acquire(path, recovery("2"), force_unlock="1") is None
-    assert find(path) == recovery("2")
+    unrelated_file = tmp_path / "keep"
+    unrelated_file.touch()
+    acquire(path, make_holder("1"))
+    for other in ("3", "../keep", str(unrelated_file), "."):
+        assert acquire(path, make_holder("2"), force_unlock=other) == make_holder("1")
+    assert unrelated_file.exists()
+    assert acquire(path, make_holder("2"), force_unlock="1") is None
+    assert find(path) == make_holder("2")
 
 
 def test_exactly_one_of_many_simultaneous_recoveries_gets_the_lock(path: str, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -61,28 +61,28 @@ def test_exactly_one_of_many_simultaneous_recoveries_gets_the_lock(path: str, mo
 
     def race(identity: int) -> bool:
         start.wait()
-        return acquire(path, recovery(str(identity))) is None
+        return acquire(path, make_holder(str(identity))) is None
 
     for _attempt in range(20):
         with ThreadPoolExecutor(8) as pool:
-            won = list(pool.map(race, range(8)))
-        assert won.count(True) == 1
-        assert find(path) == recovery(str(won.index(True)))
-        unlock(path, str(won.index(True)))
+            outcomes = list(pool.map(race, range(8)))
+        assert outcomes.count(True) == 1
+        assert find(path) == make_holder(str(outcomes.index(True)))
+        unlock(path, str(outcomes.index(True)))
 
 
 def test_one_recovery_continues_if_two_lock_different_nodes(tmp_path: Path) -> None:
     first, second = str(tmp_path / "node-1"), str(tmp_path / "node-2")
-    assert acquire(first, recovery("1")) is None
-    assert acquire(second, recovery("2")) is None
+    assert acquire(first, make_holder("1")) is None
+    assert acquire(second, make_holder("2")) is None
     with ThreadPoolExecutor(1) as pool:
-        waiting = pool.submit(acquire, second, recovery("1"))
+        future = pool.submit(acquire, second, make_holder("1"))
         # The recovery with the higher ID fails immediately and removes its locks.
-        assert acquire(first, recovery("2")) == recovery("1")
-        assert not waiting.done()
+        assert acquire(first, make_holder("2")) == make_holder("1")
+        assert not future.done()
         unlock(second, "2")
-        assert waiting.result(timeout=10) is None
-    assert find(first) == find(second) == recovery("1")
+        assert future.result(timeout=10) is None
+    assert find(first) == find(second) == make_holder("1")
 
 
 def test_ignores_incomplete_locks_of_killed_runs(path: str, tmp_path: Path) -> None:
@@ -90,20 +90,20 @@ def test_ignores_incomplete_locks_of_killed_runs(path: str, tmp_path: Path) -> N
     (tmp_path / ".recovery.lock.1").mkdir()
     (tmp_path / ".recovery.lock.1" / "1").write_text("{")
     assert find(path) is None
-    assert acquire(path, recovery("1")) is None
+    assert acquire(path, make_holder("1")) is None
     # A lock with a damaged file still counts.
     Path(path, "1").write_text("{")
-    assert acquire(path, recovery("2")) == {"id": "1"}
+    assert acquire(path, make_holder("2")) == {"id": "1"}
 
 
 def test_refuses_a_folder_that_other_users_can_write(path: str, tmp_path: Path) -> None:
     tmp_path.chmod(0o777)
     with pytest.raises(FileError, match="other users can write"):
-        acquire(path, recovery("1"))
+        acquire(path, make_holder("1"))
     tmp_path.chmod(0o700)
     (tmp_path / "link").symlink_to(tmp_path)
     with pytest.raises(FileError, match="Cannot lock"):
-        acquire(str(tmp_path / "link" / "recovery.lock"), recovery("1"))
+        acquire(str(tmp_path / "link" / "recovery.lock"), make_holder("1"))
     Path(path).write_text("a file")
     with pytest.raises(FileError, match=f"Cannot lock {path}"):
-        acquire(path, recovery("1"))
+        acquire(path, make_holder("1"))

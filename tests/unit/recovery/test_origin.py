@@ -45,7 +45,7 @@ def serving(answer: bytes, context: ssl.SSLContext | None = None) -> Iterator[in
     thread.join(10)
 
 
-def http(status: str, body: object) -> bytes:
+def make_http_response(status: str, body: object) -> bytes:
     content = json.dumps(body).encode()
     return b"HTTP/1.1 %s\r\nContent-Length: %d\r\n\r\n%s" % (status.encode(), len(content), content)
 
@@ -61,7 +61,7 @@ def http(status: str, body: object) -> bytes:
     ],
 )
 def test_reads_the_cluster_from_a_response_with_any_status(status: str, body: Any, known: tuple[Any, ...]) -> None:
-    with serving(http(status, body)) as port:
+    with serving(make_http_response(status, body)) as port:
         answer = ask(f"http://127.0.0.1:{port}", None, 10)
     assert answer["reachable"] is True
     assert (answer["cluster_id"], answer["cluster_name"], answer["sealed"]) == known
@@ -70,7 +70,7 @@ def test_reads_the_cluster_from_a_response_with_any_status(status: str, body: An
 
 @pytest.mark.parametrize("body", [[1], "text", 7, None])
 def test_reports_a_response_that_is_not_from_vault(body: object) -> None:
-    with serving(http("200 OK", body)) as port:
+    with serving(make_http_response("200 OK", body)) as port:
         answer = ask(f"http://127.0.0.1:{port}", None, 10)
     assert (answer["cluster_id"], answer["problem"]) == (None, "its response is not from a Vault server")
 
@@ -96,44 +96,49 @@ def test_invalid_address_is_unreachable(url: str) -> None:
 
 
 def test_reports_a_response_with_an_invalid_certificate(tmp_path: Path) -> None:
-    ours, other = (Authority(tmp_path / name) for name in ("ours", "other"))
+    trusted_ca, other_ca = (Authority(tmp_path / name) for name in ("ours", "other"))
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(*ours.issue("vault"))
-    body = http("200 OK", {"cluster_id": ID, "sealed": False})
-    for ca, problem in ((ours, "None"), (other, "its certificate does not verify")):
+    context.load_cert_chain(*trusted_ca.issue("vault"))
+    body = make_http_response("200 OK", {"cluster_id": ID, "sealed": False})
+    for ca, problem in ((trusted_ca, "None"), (other_ca, "its certificate does not verify")):
         with serving(body, context) as port:
             answer = ask(f"https://127.0.0.1:{port}", ca.ca_file.read_text(), 10)
         assert (answer["reachable"], answer["cluster_id"]) == (True, ID)
         assert str(answer["problem"]).startswith(problem)
 
 
-def answer(**facts: Any) -> dict[str, Any]:
-    known = {"reachable": True, "cluster_id": None, "cluster_name": None, "sealed": False, "problem": None}
-    return {"url": URL, "from": "vault-9", **known, **facts}
+def make_answer(**facts: Any) -> dict[str, Any]:
+    defaults = {"reachable": True, "cluster_id": None, "cluster_name": None, "sealed": False, "problem": None}
+    return {"url": URL, "from": "vault-9", **defaults, **facts}
 
 
 @pytest.mark.parametrize(
     ("answers", "facts", "result", "expected"),
     [
-        ([answer(cluster_id=ID)], {}, "failed", f"{URL} (queried from vault-9) reports its cluster ID {ID}"),
-        ([answer(reachable=False), answer(cluster_id=ID)], {}, "failed", "is still running"),
-        ([answer(cluster_id=ID)], {"isolated": True}, "passed", "vault_recovery_origin_isolated is set"),
-        ([answer(cluster_id="another")], {}, "passed", "No node of the origin cluster answers"),
-        ([answer(reachable=False)], {}, "passed", "(queried from vault-9)"),
-        ([answer(sealed=True)], {}, "not checked", f"{URL} is sealed"),
-        ([answer(problem="its certificate does not verify: x")], {}, "not checked", "does not verify: x"),
+        ([make_answer(cluster_id=ID)], {}, "failed", f"{URL} (queried from vault-9) reports its cluster ID {ID}"),
+        ([make_answer(reachable=False), make_answer(cluster_id=ID)], {}, "failed", "is still running"),
+        ([make_answer(cluster_id=ID)], {"isolated": True}, "passed", "vault_recovery_origin_isolated is set"),
+        ([make_answer(cluster_id="another")], {}, "passed", "No node of the origin cluster answers"),
+        ([make_answer(reachable=False)], {}, "passed", "(queried from vault-9)"),
+        ([make_answer(sealed=True)], {}, "not checked", f"{URL} is sealed"),
+        ([make_answer(problem="its certificate does not verify: x")], {}, "not checked", "does not verify: x"),
         # An unverified response can stop a recovery, but it cannot allow one.
-        ([answer(cluster_id="another", problem="its certificate does not verify: x")], {}, "not checked", "verify: x"),
-        ([answer(cluster_id=ID, problem="its certificate does not verify: x")], {}, "failed", "is still running"),
-        ([answer()], {}, "not checked", "reports no ID"),
-        ([answer(cluster_id=ID)], {"cluster_id": None}, "not checked", "the manifest has no cluster ID"),
+        (
+            [make_answer(cluster_id="another", problem="its certificate does not verify: x")],
+            {},
+            "not checked",
+            "verify: x",
+        ),
+        ([make_answer(cluster_id=ID, problem="its certificate does not verify: x")], {}, "failed", "is still running"),
+        ([make_answer()], {}, "not checked", "reports no ID"),
+        ([make_answer(cluster_id=ID)], {"cluster_id": None}, "not checked", "the manifest has no cluster ID"),
         ([], {}, "not checked", "could not be queried"),
         ([], {"asked": [], "cluster_id": None}, "not checked", "the snapshot has no manifest"),
         ([], {"asked": []}, "passed", "no known address except those of the nodes to recover"),
     ],
 )
 def test_verdict(answers: list[dict[str, Any]], facts: dict[str, Any], result: str, expected: str) -> None:
-    given = {"asked": [URL], "cluster_id": ID, "isolated": False, **facts}
-    verdict = judge(answers, given["asked"], given["cluster_id"], given["isolated"])
+    arguments = {"asked": [URL], "cluster_id": ID, "isolated": False, **facts}
+    verdict = judge(answers, arguments["asked"], arguments["cluster_id"], arguments["isolated"])
     assert verdict[0] == result
     assert expected in verdict[1]

@@ -37,33 +37,35 @@ NODES = [f"https://vault-{number}:8200" for number in (1, 2, 3)]
 SHA256 = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"
 
 
-def at(seconds: float) -> str:
+def time_at(seconds: float) -> str:
     return (START + timedelta(seconds=seconds)).isoformat(timespec="milliseconds")
 
 
-def step(name: str, began: float, seconds: float, run: int = 1, **detail: Any) -> dict[str, Any]:
-    return {"name": name, "run": run, "started_at": at(began), "seconds": seconds, "detail": detail}
+def make_step(name: str, start: float, seconds: float, run: int = 1, **detail: Any) -> dict[str, Any]:
+    return {"name": name, "run": run, "started_at": time_at(start), "seconds": seconds, "detail": detail}
 
 
-def read(path: str, node: str, kind: str | None = "kv2", problem: str | None = None, **more: Any) -> dict[str, Any]:
+def make_canary(
+    path: str, node: str, kind: str | None = "kv2", problem: str | None = None, **overrides: Any
+) -> dict[str, Any]:
     proof = {"path": path, "node": node, "readable": problem is None, "problem": problem, "kind": kind}
-    return {"fields": ["value"], "values": None, "lease_id": None, **proof, **more}
+    return {"fields": ["value"], "values": None, "lease_id": None, **proof, **overrides}
 
 
-DYNAMIC = read(
+DYNAMIC_CANARY = make_canary(
     "database/creds/readonly", NODES[0], "dynamic", lease_id="database/creds/readonly/L1", lease_revoked=True
 )
 DATA: dict[str, Any] = {
-    "started_at": at(0),
+    "started_at": time_at(0),
     "nodes": NODES,
     "runs": 1,
     "steps": [
-        step("Choose the snapshot", 0, 2, passed_over=["prod-newer.snap"]),
-        step("Restore the snapshot", 2, 8, peers=3.25, leader=NODES[0]),
-        step("Tolerates the loss of a node", 10, 10, problem=""),
+        make_step("Choose the snapshot", 0, 2, passed_over=["prod-newer.snap"]),
+        make_step("Restore the snapshot", 2, 8, peers=3.25, leader=NODES[0]),
+        make_step("Tolerates the loss of a node", 10, 10, problem=""),
     ],
     "restore": "done",
-    "readable_at": at(10),
+    "readable_at": time_at(10),
     "server_versions": ["1.21.0"],
     "snapshot": {
         "path": "/recovery/prod-20261124T020000Z.snap",
@@ -76,7 +78,7 @@ DATA: dict[str, Any] = {
         "rejected": [],
     },
     "checks": [{"name": "every node answers", "result": "passed", "detail": "3 nodes"}],
-    "secrets": [*(read("secret/dr/canary", node) for node in NODES), DYNAMIC],
+    "secrets": [*(make_canary("secret/dr/canary", node) for node in NODES), DYNAMIC_CANARY],
     "dynamic_canaries": ["database/creds/readonly"],
     "redundant": True,
 }
@@ -98,18 +100,22 @@ class Page(HTMLParser):
         self.tags.append((tag, dict(attrs)))
 
 
-def record(status: str = RECOVERED, *, ended: float = 20, objective: float = 900, **changed: Any) -> dict[str, Any]:
-    about = {"problem": "The leader refused.", "failed_task": "Restore the snapshot"} if status == FAILED else {}
-    ending = Ending(status, objective, 93600, versions={"ansible": "2.19.0"}, **about)
-    return build_record(Journal(Path("/x"), {**DATA, **changed}), ending, START + timedelta(seconds=ended))
+def make_record(
+    status: str = RECOVERED, *, ended: float = 20, objective: float = 900, **overrides: Any
+) -> dict[str, Any]:
+    failure_details = (
+        {"problem": "The leader refused.", "failed_task": "Restore the snapshot"} if status == FAILED else {}
+    )
+    ending = Ending(status, objective, 93600, versions={"ansible": "2.19.0"}, **failure_details)
+    return build_record(Journal(Path("/x"), {**DATA, **overrides}), ending, START + timedelta(seconds=ended))
 
 
-def page(status: str = RECOVERED, **changed: Any) -> str:
-    return Page(html(record(status, **changed), "/var/lib/recovery")).text
+def render_text(status: str = RECOVERED, **overrides: Any) -> str:
+    return Page(html(make_record(status, **overrides), "/var/lib/recovery")).text
 
 
 def test_successful_recovery() -> None:
-    text = page()
+    text = render_text()
     for expected in (
         "Vault recovery of prod",
         "2026-11-24 03:00:00 UTC by",
@@ -132,7 +138,7 @@ def test_successful_recovery() -> None:
 
 
 def test_failed_recovery_has_the_task_the_reason_and_the_next_step() -> None:
-    text = page(FAILED, readable_at=None, secrets=[], redundant=None, steps=DATA["steps"][:1], restore="begun")
+    text = render_text(FAILED, readable_at=None, secrets=[], redundant=None, steps=DATA["steps"][:1], restore="begun")
     assert (
         '✗ FAILED The task "Restore the snapshot" failed after the step "Choose the snapshot", 20 s after the '
         "start. The restore started, but its result is unknown. The leader refused. What to do Fix the cause, then run "
@@ -147,28 +153,28 @@ def test_failed_recovery_has_the_task_the_reason_and_the_next_step() -> None:
     ("restore", "expected"), [(None, "No snapshot was restored."), ("done", "The snapshot is restored.")]
 )
 def test_failed_recovery_has_the_state_of_the_restore(restore: str | None, expected: str) -> None:
-    assert expected in page(FAILED, restore=restore)
+    assert expected in render_text(FAILED, restore=restore)
 
 
 def test_failed_recovery_does_not_claim_that_no_dynamic_canary_is_configured() -> None:
-    text = page(FAILED, secrets=DATA["secrets"][:3], dynamic_canaries=[])
+    text = render_text(FAILED, secrets=DATA["secrets"][:3], dynamic_canaries=[])
     assert "The playbook failed before it issued any dynamic canary" in text
     assert "No dynamic canary was issued" not in text
 
 
-SKEWED = {**DATA["snapshot"], "taken_at": at(60)}
-UNDATED = {**DATA["snapshot"], "taken_at": None}
+FUTURE_SNAPSHOT = {**DATA["snapshot"], "taken_at": time_at(60)}
+UNDATED_SNAPSHOT = {**DATA["snapshot"], "taken_at": None}
 
 
 @pytest.mark.parametrize(
     ("status", "changed", "rto", "rpo", "headline"),
     [
         (RECOVERED, {}, "10 s 15 min ✓ met", "1 h 1 d 2 h ✓ met", "after the start. The snapshot was 1 h old."),
-        (RECOVERED, {"snapshot": SKEWED}, "10 s 15 min ✓ met", "- 1 d 2 h - not known: the clocks differ",
+        (RECOVERED, {"snapshot": FUTURE_SNAPSHOT}, "10 s 15 min ✓ met", "- 1 d 2 h - not known: the clocks differ",
          "The age of the snapshot is not known: the clocks differ."),
-        (RECOVERED, {"snapshot": UNDATED}, "10 s 15 min ✓ met", "- 1 d 2 h - not known",
+        (RECOVERED, {"snapshot": UNDATED_SNAPSHOT}, "10 s 15 min ✓ met", "- 1 d 2 h - not known",
          "The age of the snapshot is not known."),
-        (RECOVERED, {"snapshot": UNDATED, "secrets": [], "readable_at": None}, "- 15 min - not measured",
+        (RECOVERED, {"snapshot": UNDATED_SNAPSHOT, "secrets": [], "readable_at": None}, "- 15 min - not measured",
          "- 1 d 2 h - not known", "are readable. The age of the snapshot is not known."),
         # Static canaries were readable once, and then a dynamic one or a later run failed.
         (FAILED, {}, "- 15 min - not measured", "1 h 1 d 2 h ✓ met", "The leader refused."),
@@ -181,23 +187,25 @@ UNDATED = {**DATA["snapshot"], "taken_at": None}
 def test_all_formats_of_the_record_have_the_same_verdicts(
     status: str, changed: dict[str, Any], rto: str, rpo: str, headline: str
 ) -> None:
-    result = record(status, **changed)
-    text = page(status, **changed)
+    result = make_record(status, **changed)
+    text = render_text(status, **changed)
     assert f"until every node could read every canary {rto} " in text
     assert f"changes in this period are lost {rpo} " in text
     assert headline in text
-    for name, shown in (("rto", rto), ("rpo", rpo)):
+    for name, cell_text in (("rto", rto), ("rpo", rpo)):
         word = verdict(result, name)
-        assert shown.endswith(word)
+        assert cell_text.endswith(word)
         assert result[f"{name}_met"] is {"met": True, "missed": False}.get(word.split(",")[0])
-        assert (result[f"{name}_seconds"] is None) is shown.startswith("- ")
-        (line,) = (one for one in summary_lines(result) if f"({name.upper()}): " in one)
+        assert (result[f"{name}_seconds"] is None) is cell_text.startswith("- ")
+        (line,) = (candidate for candidate in summary_lines(result) if f"({name.upper()}): " in candidate)
         assert word.replace("missed", "MISSED") in line
         assert line.split("): ")[1] in markdown(result)
 
 
 def test_recovery_that_failed_before_its_first_step() -> None:
-    text = page(FAILED, steps=[], snapshot=None, checks=[], secrets=[], redundant=None, restore=None, readable_at=None)
+    text = render_text(
+        FAILED, steps=[], snapshot=None, checks=[], secrets=[], redundant=None, restore=None, readable_at=None
+    )
     assert "before its first step ended" in text
     assert "No step ended." in text
     assert "Vault recovery of a Vault cluster" in text
@@ -211,7 +219,7 @@ def test_recovery_that_failed_before_its_first_step() -> None:
         ({"snapshot": {**DATA["snapshot"], "taken_at": "2026-11-20T00:00:00+00:00"}}, "The snapshot was older than"),
         ({"redundant": False}, "does not tolerate the loss of a node yet"),
         ({"secrets": []}, "No secret was read."),
-        ({"steps": [step("Wait", 0, 1, problem="2 voters of 3")]}, "Step 'Wait': 2 voters of 3"),
+        ({"steps": [make_step("Wait", 0, 1, problem="2 voters of 3")]}, "Step 'Wait': 2 voters of 3"),
         (
             {"snapshot": {**DATA["snapshot"], "manifest": {"flagged": "the index went back"}}},
             "flagged when it was taken: the index went back",
@@ -220,11 +228,14 @@ def test_recovery_that_failed_before_its_first_step() -> None:
             {"snapshot": {**DATA["snapshot"], "rejected": [{"store": "s3://b", "name": "n", "problem": "cut short"}]}},
             "A newer snapshot could not be used: s3://b/n: cut short",
         ),
-        ({"secrets": [{**DYNAMIC, "lease_revoked": False}]}, "issued by database/creds/readonly was not revoked"),
+        (
+            {"secrets": [{**DYNAMIC_CANARY, "lease_revoked": False}]},
+            "issued by database/creds/readonly was not revoked",
+        ),
     ],
 )
 def test_warnings(changed: dict[str, Any], expected: str) -> None:
-    text = page(**changed)
+    text = render_text(**changed)
     assert "! RECOVERED with " in text
     assert expected in text
 
@@ -239,55 +250,64 @@ def test_warnings(changed: dict[str, Any], expected: str) -> None:
     ],
 )
 def test_lists_checks_that_were_not_done(changed: dict[str, Any], expected: str) -> None:
-    text = page(**changed)
+    text = render_text(**changed)
     assert expected in text
     assert "Every check was done" not in text
 
 
 def test_canary_that_is_unreadable_at_one_node() -> None:
-    secrets = [read("secret/a", NODES[0]), read("secret/a", NODES[1], None, "permission denied"), read("b", NODES[1])]
-    text = page(secrets=secrets, readable_at=None)
+    secrets = [
+        make_canary("secret/a", NODES[0]),
+        make_canary("secret/a", NODES[1], None, "permission denied"),
+        make_canary("b", NODES[1]),
+    ]
+    text = render_text(secrets=secrets, readable_at=None)
     assert "b kv2, fields: value - not read ✓ readable secret/a" in text
     assert "✓ readable ✗ not readable permission denied" in text
 
 
 def test_lists_a_dynamic_canary_that_was_not_issued() -> None:
-    secrets = [read("database/creds/readonly", NODES[0], None, "the database refused")]
-    text = page(secrets=secrets, dynamic_canaries=["/database/creds/readonly/"], readable_at=None)
+    secrets = [make_canary("database/creds/readonly", NODES[0], None, "the database refused")]
+    text = render_text(secrets=secrets, dynamic_canaries=["/database/creds/readonly/"], readable_at=None)
     assert "database/creds/readonly https://vault-1:8200 ✗ not issued the database refused" in text
     assert "Canaries at every node No canary was read." in text
 
 
 def test_hides_secrets() -> None:
-    secrets = [read("secret/a", NODES[0], values={"value": "hunter2"}), {**DYNAMIC, "values": {"password": "hunter2"}}]
-    content = html(record(secrets=secrets), "/x")
+    secrets = [
+        make_canary("secret/a", NODES[0], values={"value": "hunter2"}),
+        {**DYNAMIC_CANARY, "values": {"password": "hunter2"}},
+    ]
+    content = html(make_record(secrets=secrets), "/x")
     assert "hunter2" not in content
     assert "readonly/L1" not in content
 
 
-def bars(content: str) -> list[tuple[str | None, float, float]]:
+def parse_bars(content: str) -> list[tuple[str | None, float, float]]:
     (drawing,) = re.findall(r"<svg.*?</svg>", content)
     root = ElementTree.fromstring(drawing)  # noqa: S314
-    rects = [one for one in root if (one.tag or "").endswith("rect")]
-    return [(one.get("class"), float(one.get("x", "0")), float(one.get("width", "0"))) for one in rects]
+    rects = [element for element in root if (element.tag or "").endswith("rect")]
+    return [(element.get("class"), float(element.get("x", "0")), float(element.get("width", "0"))) for element in rects]
 
 
 def test_timeline_is_to_scale() -> None:
-    drawn = bars(html(record(), "/x"))
-    assert [kind for kind, _x, _width in drawn] == ["passed"] * 3
-    (_one, left, choose), (_two, begin, restore), (_three, _x, redundant) = drawn
-    assert (restore, redundant, begin - left) == pytest.approx((4 * choose, 5 * choose, choose), abs=0.2)
+    timeline = parse_bars(html(make_record(), "/x"))
+    assert [kind for kind, _x, _width in timeline] == ["passed"] * 3
+    (_kind1, first_x, choose_width), (_kind2, second_x, restore_width), (_kind3, _x, redundant_width) = timeline
+    assert (restore_width, redundant_width, second_x - first_x) == pytest.approx(
+        (4 * choose_width, 5 * choose_width, choose_width), abs=0.2
+    )
 
 
 def test_timeline_shows_aborted_runs_and_the_time_between_runs() -> None:
-    steps = [step("One", 0, 1), step("Two", 8, 1, run=2, problem="slow")]
-    drawn = bars(html(record(FAILED, ended=10, runs=2, steps=steps, readable_at=None), "/x"))
-    assert [kind for kind, _x, _width in drawn] == ["passed", "skipped", "aborted", "failed"]
-    assert drawn[1][2] == pytest.approx(7 * drawn[0][2], abs=0.5)
+    steps = [make_step("One", 0, 1), make_step("Two", 8, 1, run=2, problem="slow")]
+    timeline = parse_bars(html(make_record(FAILED, ended=10, runs=2, steps=steps, readable_at=None), "/x"))
+    assert [kind for kind, _x, _width in timeline] == ["passed", "skipped", "aborted", "failed"]
+    assert timeline[1][2] == pytest.approx(7 * timeline[0][2], abs=0.5)
 
 
 def test_page_loads_no_other_resources() -> None:
-    content = html(record(), "/x")
+    content = html(make_record(), "/x")
     assert {tag for tag, _attrs in Page(content).tags} & {"script", "link", "img", "iframe", "object", "a"} == set()
     assert not re.search(r"url\(|@import|src=", content)
 
@@ -296,8 +316,8 @@ def test_page_loads_no_other_resources() -> None:
 def test_escapes_all_values(text: str) -> None:
     hostile = f"</td></pre><script>alert(1)</script>{text}<img src=x onerror=y>\" onload='z' \u202e\ud800"
     secrets = [
-        {**read(hostile, hostile, hostile, hostile), "fields": [hostile]},
-        {**DYNAMIC, "path": hostile, "node": hostile},
+        {**make_canary(hostile, hostile, hostile, hostile), "fields": [hostile]},
+        {**DYNAMIC_CANARY, "path": hostile, "node": hostile},
     ]
     manifest = {
         "cluster_name": {hostile: hostile},
@@ -305,8 +325,8 @@ def test_escapes_all_values(text: str) -> None:
         "taken_by": {"user": hostile},
         "flagged": hostile,
     }
-    given_record = {
-        **record(FAILED),
+    hostile_record = {
+        **make_record(FAILED),
         "problem": hostile,
         "failed_task": hostile,
         "operator": hostile,
@@ -317,9 +337,9 @@ def test_escapes_all_values(text: str) -> None:
         "rejected_snapshots": [{"path": hostile, "problem": hostile}],
         "checks": [{"name": hostile, "result": hostile, "detail": hostile}],
         "secrets": secrets,
-        "steps": [{**step(hostile, 0, 1), "detail": {hostile: hostile, "problem": hostile}}],
+        "steps": [{**make_step(hostile, 0, 1), "detail": {hostile: hostile, "problem": hostile}}],
     }
-    content = html(given_record, hostile)
+    content = html(hostile_record, hostile)
     tags = Page(content).tags
     assert {tag for tag, _attrs in tags} & {"script", "img"} == set()
     assert not any(name.startswith("on") for _tag, attrs in tags for name in attrs)
@@ -364,10 +384,10 @@ class TestUnwritablePage:
         recovery.start(NODES, START + timedelta(seconds=60))
 
     def test_template_error_is_a_warning(self, recovery: process.Recovery, monkeypatch: pytest.MonkeyPatch) -> None:
-        def broken(_record: Any, _directory: str) -> str:
+        def fail_to_render(_record: Any, _directory: str) -> str:
             raise ImportError("No module named 'jinja2'")
 
-        monkeypatch.setattr(process, "html", broken)
+        monkeypatch.setattr(process, "html", fail_to_render)
         result = self.end(recovery, RECOVERED)
         assert "No module named 'jinja2'" in result["warnings"][0]
         assert not result.get("failed")

@@ -35,19 +35,19 @@ def node(url: str = URL, **facts: Any) -> dict[str, Any]:
     return NodeHealth(**{"url": url, "reachable": True, "version": "1.21.0", "seal": SEAL, **facts}).to_dict()
 
 
-def fresh(url: str = URL, **facts: Any) -> dict[str, Any]:
+def fresh_node(url: str = URL, **facts: Any) -> dict[str, Any]:
     return node(url, **{"http_status": 501, "initialized": False, "sealed": True, **facts})
 
 
-def sealed(url: str = URL) -> dict[str, Any]:
+def sealed_node(url: str = URL) -> dict[str, Any]:
     return node(url, http_status=503, initialized=True, sealed=True)
 
 
-def serving(url: str = URL, name: str | None = "prod", cluster_id: str | None = "id-1") -> dict[str, Any]:
+def serving_node(url: str = URL, name: str | None = "prod", cluster_id: str | None = "id-1") -> dict[str, Any]:
     return node(url, http_status=200, initialized=True, sealed=False, cluster_name=name, cluster_id=cluster_id)
 
 
-def dead(url: str = URL) -> dict[str, Any]:
+def dead_node(url: str = URL) -> dict[str, Any]:
     return node(url, reachable=False, problem=f"{url}: connection refused.", version=None, seal=None)
 
 
@@ -57,46 +57,50 @@ SNAPSHOT: dict[str, Any] = {
     "state_size": 100 * 2**20,
     "manifest": {"vault_version": "1.21.0", "seal_type": "awskms"},
 }
-GOOD = Situation([fresh(URL), fresh(OTHER), fresh(THIRD)], SNAPSHOT)
+BASE_SITUATION = Situation([fresh_node(URL), fresh_node(OTHER), fresh_node(THIRD)], SNAPSHOT)
 STARTED: dict[str, Any] = {"restore": "begun"}
 KEYS: dict[str, Any] = {"has_init_file": True}
 SNAPSHOT_OF_ID_2 = {"snapshot": {**SNAPSHOT, "manifest": {**SNAPSHOT["manifest"], "cluster_id": "id-2"}}}
 
 
 def decide(nodes: list[dict[str, Any]], **facts: Any) -> Plan:
-    return plan(replace(GOOD, nodes=nodes, **facts))
+    return plan(replace(BASE_SITUATION, nodes=nodes, **facts))
 
 
 @pytest.mark.parametrize(
     ("nodes", "facts", "action"),
     [
-        ([fresh(), fresh(OTHER)], {}, INITIALIZE),
+        ([fresh_node(), fresh_node(OTHER)], {}, INITIALIZE),
         # An earlier attempt left its keys and its journal, but its nodes were emptied.
-        ([fresh(), fresh(OTHER)], {**KEYS, "restore": "done"}, INITIALIZE),
+        ([fresh_node(), fresh_node(OTHER)], {**KEYS, "restore": "done"}, INITIALIZE),
         # The run was killed between initialization and restore. The token identifies the cluster, unless it is sealed.
-        ([serving(), serving(OTHER)], {**KEYS, "own_token": True}, CONTINUE),
-        ([serving(), fresh(OTHER)], {**KEYS, "own_token": True}, CONTINUE),
-        ([sealed(), fresh(OTHER)], KEYS, CONTINUE),
+        ([serving_node(), serving_node(OTHER)], {**KEYS, "own_token": True}, CONTINUE),
+        ([serving_node(), fresh_node(OTHER)], {**KEYS, "own_token": True}, CONTINUE),
+        ([sealed_node(), fresh_node(OTHER)], KEYS, CONTINUE),
         # The run was killed during the restore. While the temporary token is valid, nothing was restored yet.
-        ([serving()], {**KEYS, **STARTED, "own_token": True}, CONTINUE),
-        ([serving()], {**KEYS, **STARTED, "own_token": False}, VERIFY),
-        ([sealed()], {**KEYS, **STARTED}, VERIFY),
-        ([sealed()], STARTED, VERIFY),
+        ([serving_node()], {**KEYS, **STARTED, "own_token": True}, CONTINUE),
+        ([serving_node()], {**KEYS, **STARTED, "own_token": False}, VERIFY),
+        ([sealed_node()], {**KEYS, **STARTED}, VERIFY),
+        ([sealed_node()], STARTED, VERIFY),
         # After a restore, the nodes were emptied and initialized again. The token identifies the cluster.
-        ([serving()], {**KEYS, "own_token": True, "restore": "done"}, CONTINUE),
+        ([serving_node()], {**KEYS, "own_token": True, "restore": "done"}, CONTINUE),
         # The run was killed after the restore.
-        ([serving()], {"restore": "done"}, VERIFY),
-        ([sealed()], {**KEYS, "restore": "done"}, VERIFY),
-        ([serving()], {"restore": "done", "confirm": "prod"}, VERIFY),
-        ([serving()], {**SNAPSHOT_OF_ID_2, "restore": "done", "temporary_cluster_id": "id-1"}, VERIFY),
-        ([serving(cluster_id="id-2")], {**SNAPSHOT_OF_ID_2, "restore": "done", "temporary_cluster_id": "id-1"}, VERIFY),
+        ([serving_node()], {"restore": "done"}, VERIFY),
+        ([sealed_node()], {**KEYS, "restore": "done"}, VERIFY),
+        ([serving_node()], {"restore": "done", "confirm": "prod"}, VERIFY),
+        ([serving_node()], {**SNAPSHOT_OF_ID_2, "restore": "done", "temporary_cluster_id": "id-1"}, VERIFY),
+        (
+            [serving_node(cluster_id="id-2")],
+            {**SNAPSHOT_OF_ID_2, "restore": "done", "temporary_cluster_id": "id-1"},
+            VERIFY,
+        ),
         # The cluster has data, and the operator confirmed its name.
-        ([serving()], {**SNAPSHOT_OF_ID_2, "restore": "done", "confirm": "prod"}, REPLACE),
-        ([serving(), serving(OTHER)], {"confirm": "prod"}, REPLACE),
-        ([serving()], {**KEYS, "own_token": False, "confirm": "prod"}, REPLACE),
-        ([serving()], {**STARTED, "confirm": "prod"}, REPLACE),
-        ([serving(name=None)], {"confirm": "vault"}, REPLACE),
-        ([sealed(), serving(OTHER)], {"confirm": "prod"}, REPLACE),
+        ([serving_node()], {**SNAPSHOT_OF_ID_2, "restore": "done", "confirm": "prod"}, REPLACE),
+        ([serving_node(), serving_node(OTHER)], {"confirm": "prod"}, REPLACE),
+        ([serving_node()], {**KEYS, "own_token": False, "confirm": "prod"}, REPLACE),
+        ([serving_node()], {**STARTED, "confirm": "prod"}, REPLACE),
+        ([serving_node(name=None)], {"confirm": "vault"}, REPLACE),
+        ([sealed_node(), serving_node(OTHER)], {"confirm": "prod"}, REPLACE),
     ],
 )
 def test_selects_the_action(nodes: list[dict[str, Any]], facts: dict[str, Any], action: str) -> None:
@@ -109,36 +113,48 @@ def test_selects_the_action(nodes: list[dict[str, Any]], facts: dict[str, Any], 
 @pytest.mark.parametrize(
     ("nodes", "facts", "expected"),
     [
-        ([serving()], {}, f"{URL} is initialized and holds the data of the cluster 'prod'. To replace that data"),
-        ([serving()], {"confirm": "production"}, "vault_recovery_confirm is 'production'"),
-        ([serving()], {"confirm": "PROD"}, "with the cluster's name in vault_recovery_confirm"),
-        ([serving()], {"confirm": " prod"}, "The playbook takes a safety snapshot first"),
-        ([serving()], {"confirm": "*"}, "run the playbook again with"),
-        ([serving(name=None)], {"confirm": ""}, "the cluster 'vault'. To replace that data"),
-        ([serving(), fresh(OTHER)], {}, "holds the data of the cluster"),
+        ([serving_node()], {}, f"{URL} is initialized and holds the data of the cluster 'prod'. To replace that data"),
+        ([serving_node()], {"confirm": "production"}, "vault_recovery_confirm is 'production'"),
+        ([serving_node()], {"confirm": "PROD"}, "with the cluster's name in vault_recovery_confirm"),
+        ([serving_node()], {"confirm": " prod"}, "The playbook takes a safety snapshot first"),
+        ([serving_node()], {"confirm": "*"}, "run the playbook again with"),
+        ([serving_node(name=None)], {"confirm": ""}, "the cluster 'vault'. To replace that data"),
+        ([serving_node(), fresh_node(OTHER)], {}, "holds the data of the cluster"),
         # The keys belong to another cluster.
-        ([serving()], {**KEYS, "own_token": False}, "holds the data of the cluster"),
-        ([serving()], STARTED, "holds the data of the cluster"),
+        ([serving_node()], {**KEYS, "own_token": False}, "holds the data of the cluster"),
+        ([serving_node()], STARTED, "holds the data of the cluster"),
         # A restore was recorded, but the nodes are neither in the origin cluster nor in the temporary one.
-        ([serving()], {**SNAPSHOT_OF_ID_2, "restore": "done"}, "holds the data of the cluster"),
-        ([serving()], {**SNAPSHOT_OF_ID_2, **KEYS, **STARTED, "own_token": False}, "holds the data of the cluster"),
-        # Two clusters can have the same name.
-        ([serving(), serving(OTHER, cluster_id="id-2")], {"confirm": "prod"}, "with the name 'prod' (IDs id-1, id-2)"),
-        ([serving(cluster_id=None)], {"confirm": "prod"}, "no node reports its cluster ID"),
-        ([serving(), serving(OTHER, "test")], {"confirm": "prod"}, "belong to different clusters (prod, test)"),
-        ([sealed()], {"lost_init": True}, "If the cluster may hold data, do not empty it: remove init.json"),
-        ([serving()], {"lost_init": True, "confirm": "prod"}, "init.json in the recovery folder has no keys"),
-        ([sealed()], {}, "initialized but sealed: it may hold data"),
-        ([sealed()], {"confirm": "prod"}, "initialized but sealed"),
-        ([sealed(), fresh(OTHER)], {"confirm": "prod"}, "initialized but sealed"),
-        ([fresh(), dead(OTHER)], {}, f"{OTHER}: connection refused."),
-        ([dead()], {"restore": "done"}, "connection refused"),
-        ([fresh(), fresh(OTHER, removed_from_cluster=True)], {}, f"{OTHER} was removed from its cluster"),
-        ([fresh(version="1.20.9")], {}, f"{URL} runs Vault 1.20.9, but the snapshot is from Vault 1.21.0"),
-        ([fresh(seal={"type": "shamir"})], {}, "sealed with 'awskms', but the nodes have a 'shamir' seal"),
-        ([fresh(), fresh(OTHER, seal={"type": "shamir"})], {}, "have different seal types (awskms, shamir)"),
+        ([serving_node()], {**SNAPSHOT_OF_ID_2, "restore": "done"}, "holds the data of the cluster"),
         (
-            [fresh()],
+            [serving_node()],
+            {**SNAPSHOT_OF_ID_2, **KEYS, **STARTED, "own_token": False},
+            "holds the data of the cluster",
+        ),
+        # Two clusters can have the same name.
+        (
+            [serving_node(), serving_node(OTHER, cluster_id="id-2")],
+            {"confirm": "prod"},
+            "with the name 'prod' (IDs id-1, id-2)",
+        ),
+        ([serving_node(cluster_id=None)], {"confirm": "prod"}, "no node reports its cluster ID"),
+        (
+            [serving_node(), serving_node(OTHER, "test")],
+            {"confirm": "prod"},
+            "belong to different clusters (prod, test)",
+        ),
+        ([sealed_node()], {"lost_init": True}, "If the cluster may hold data, do not empty it: remove init.json"),
+        ([serving_node()], {"lost_init": True, "confirm": "prod"}, "init.json in the recovery folder has no keys"),
+        ([sealed_node()], {}, "initialized but sealed: it may hold data"),
+        ([sealed_node()], {"confirm": "prod"}, "initialized but sealed"),
+        ([sealed_node(), fresh_node(OTHER)], {"confirm": "prod"}, "initialized but sealed"),
+        ([fresh_node(), dead_node(OTHER)], {}, f"{OTHER}: connection refused."),
+        ([dead_node()], {"restore": "done"}, "connection refused"),
+        ([fresh_node(), fresh_node(OTHER, removed_from_cluster=True)], {}, f"{OTHER} was removed from its cluster"),
+        ([fresh_node(version="1.20.9")], {}, f"{URL} runs Vault 1.20.9, but the snapshot is from Vault 1.21.0"),
+        ([fresh_node(seal={"type": "shamir"})], {}, "sealed with 'awskms', but the nodes have a 'shamir' seal"),
+        ([fresh_node(), fresh_node(OTHER, seal={"type": "shamir"})], {}, "have different seal types (awskms, shamir)"),
+        (
+            [fresh_node()],
             {"free": {"vault-1": 300 * 2**20 - 1}},
             "vault-1 has 299 MiB free for Vault's data, but the restore needs 300 MiB",
         ),
@@ -152,7 +168,7 @@ def test_refuses(nodes: list[dict[str, Any]], facts: dict[str, Any], expected: s
 
 
 def test_reports_all_problems_together() -> None:
-    decision = decide([serving(), node(OTHER, version="1.2.0", seal={"type": "shamir"})], free={"a": 0, "b": 0})
+    decision = decide([serving_node(), node(OTHER, version="1.2.0", seal={"type": "shamir"})], free={"a": 0, "b": 0})
     assert len(decision.problems) == 5
 
 
@@ -169,15 +185,17 @@ def test_reports_all_problems_together() -> None:
 )
 def test_compares_versions_as_numbers(version: str | None, wanted: str, passes: bool) -> None:
     snapshot = {**SNAPSHOT, "manifest": {"vault_version": wanted, "seal_type": "awskms"}}
-    assert (decide([fresh(version=version)], snapshot=snapshot).action is not None) is passes
+    assert (decide([fresh_node(version=version)], snapshot=snapshot).action is not None) is passes
 
 
 def test_refuses_if_the_origin_is_running() -> None:
-    alive = decide([fresh()], origin=("failed", "It is alive."))
+    alive = decide([fresh_node()], origin=("failed", "It is alive."))
     assert (alive.action, alive.problems) == (None, ["It is alive."])
-    unknown = decide([fresh()], origin=("not checked", "It is sealed."))
+    unknown = decide([fresh_node()], origin=("not checked", "It is sealed."))
     assert unknown.action == INITIALIZE
-    assert "Not checked: the origin cluster is not running (It is sealed.)" in describe_plan(GOOD, unknown, NOW)
+    assert "Not checked: the origin cluster is not running (It is sealed.)" in describe_plan(
+        BASE_SITUATION, unknown, NOW
+    )
 
 
 OPENBAO = {"version": "2.6.2", "product": "OpenBao"}
@@ -186,15 +204,15 @@ OPENBAO = {"version": "2.6.2", "product": "OpenBao"}
 @pytest.mark.parametrize(
     ("target", "facts", "refused"),
     [
-        (fresh(**OPENBAO), {"proof_by_shares": True}, True),
-        (fresh(**OPENBAO), {"proof_by_shares": True, "generate_root_enabled": True}, False),
-        (fresh(**OPENBAO), {"replace_by_shares": True}, False),
-        (fresh(), {"proof_by_shares": True}, False),
-        (serving(), {"replace_by_shares": True, "confirm": "prod"}, False),
-        (serving(), {"replace_by_shares": True, "confirm": "prod", "generate_root": True}, False),
-        (serving(), {"replace_by_shares": True, "confirm": "prod", "generate_root": False}, True),
-        (serving(), {"confirm": "prod", "generate_root": False}, False),
-        (serving(), {"restore": "done", "replace_by_shares": True, "generate_root": False}, False),
+        (fresh_node(**OPENBAO), {"proof_by_shares": True}, True),
+        (fresh_node(**OPENBAO), {"proof_by_shares": True, "generate_root_enabled": True}, False),
+        (fresh_node(**OPENBAO), {"replace_by_shares": True}, False),
+        (fresh_node(), {"proof_by_shares": True}, False),
+        (serving_node(), {"replace_by_shares": True, "confirm": "prod"}, False),
+        (serving_node(), {"replace_by_shares": True, "confirm": "prod", "generate_root": True}, False),
+        (serving_node(), {"replace_by_shares": True, "confirm": "prod", "generate_root": False}, True),
+        (serving_node(), {"confirm": "prod", "generate_root": False}, False),
+        (serving_node(), {"restore": "done", "replace_by_shares": True, "generate_root": False}, False),
     ],
 )
 def test_refuses_if_a_required_root_token_cannot_be_generated(
@@ -208,11 +226,17 @@ def test_refuses_if_a_required_root_token_cannot_be_generated(
 @pytest.mark.parametrize(
     ("nodes", "restarted"),
     [
-        ([fresh(**OPENBAO), fresh(OTHER, **OPENBAO)], True),
-        ([fresh(**OPENBAO)], False),
-        ([fresh(version="2.4.4", product="OpenBao"), fresh(OTHER, version="2.4.4", product="OpenBao")], False),
-        ([fresh(version="2.6.0", product="Vault"), fresh(OTHER, version="2.6.0", product="Vault")], False),
-        ([fresh(**OPENBAO, seal={"type": "shamir"}), fresh(OTHER, **OPENBAO, seal={"type": "shamir"})], False),
+        ([fresh_node(**OPENBAO), fresh_node(OTHER, **OPENBAO)], True),
+        ([fresh_node(**OPENBAO)], False),
+        (
+            [fresh_node(version="2.4.4", product="OpenBao"), fresh_node(OTHER, version="2.4.4", product="OpenBao")],
+            False,
+        ),
+        ([fresh_node(version="2.6.0", product="Vault"), fresh_node(OTHER, version="2.6.0", product="Vault")], False),
+        (
+            [fresh_node(**OPENBAO, seal={"type": "shamir"}), fresh_node(OTHER, **OPENBAO, seal={"type": "shamir"})],
+            False,
+        ),
     ],
 )
 def test_restarts_openbao_if_standbys_answer_reads(nodes: list[dict[str, Any]], restarted: bool) -> None:
@@ -222,17 +246,17 @@ def test_restarts_openbao_if_standbys_answer_reads(nodes: list[dict[str, Any]], 
     assert any("restart OpenBao on every node" in step for step in decision.steps) is restarted
 
 
-OLD = {"type": None, "recovery_seal": True}
+UNTYPED_AUTO_SEAL = {"type": None, "recovery_seal": True}
 
 
 @pytest.mark.parametrize(
     ("seals", "wanted", "result"),
     [
         # Vault up to 1.14 reports an auto-unseal, but not its type.
-        ([OLD], "awskms", "not checked"),
-        ([OLD, SEAL], "awskms", "passed"),
-        ([OLD], "shamir", "failed"),
-        ([OLD, {"type": "shamir"}], "awskms", "failed"),
+        ([UNTYPED_AUTO_SEAL], "awskms", "not checked"),
+        ([UNTYPED_AUTO_SEAL, SEAL], "awskms", "passed"),
+        ([UNTYPED_AUTO_SEAL], "shamir", "failed"),
+        ([UNTYPED_AUTO_SEAL, {"type": "shamir"}], "awskms", "failed"),
         ([SEAL, {"type": "gcpckms"}], "awskms", "failed"),
         ([{"type": "gcpckms"}], "awskms", "failed"),
         ([SEAL], None, "not checked"),
@@ -240,7 +264,7 @@ OLD = {"type": None, "recovery_seal": True}
 )
 def test_unknown_seal_type(seals: list[dict[str, Any]], wanted: str | None, result: str) -> None:
     manifest = {"vault_version": "1.21.0", "seal_type": wanted}
-    nodes = [fresh(f"https://vault-{number}:8200", seal=seal) for number, seal in enumerate(seals)]
+    nodes = [fresh_node(f"https://vault-{number}:8200", seal=seal) for number, seal in enumerate(seals)]
     decision = decide(nodes, snapshot={**SNAPSHOT, "manifest": manifest})
     (check,) = [check for check in decision.checks if check["name"] == "the nodes have the snapshot's seal type"]
     assert check["result"] == result
@@ -248,38 +272,52 @@ def test_unknown_seal_type(seals: list[dict[str, Any]], wanted: str | None, resu
 
 def test_does_not_trust_the_seal_type_shamir_in_old_manifests() -> None:
     manifest = {"vault_version": "1.14.8", "seal_type": "shamir"}
-    assert decide([fresh()], snapshot={**SNAPSHOT, "manifest": manifest}).action == INITIALIZE
+    assert decide([fresh_node()], snapshot={**SNAPSHOT, "manifest": manifest}).action == INITIALIZE
 
 
 def test_plan_has_the_id_of_the_confirmed_cluster() -> None:
-    assert decide([serving(), fresh(OTHER)], confirm="prod").cluster_id == "id-1"
-    assert decide([fresh()]).cluster_id is None
+    assert decide([serving_node(), fresh_node(OTHER)], confirm="prod").cluster_id == "id-1"
+    assert decide([fresh_node()]).cluster_id is None
 
 
-def results(decision: Plan) -> list[str]:
+def get_check_results(decision: Plan) -> list[str]:
     return [check["result"] for check in decision.checks]
 
 
 def test_incomplete_checks_are_reported_as_not_checked() -> None:
-    assert results(plan(GOOD)) == ["passed", "passed", "passed", "not checked", "passed", "not checked", "passed"]
-    assert results(plan(replace(GOOD, free={"vault-1": 2**40}))) == [*["passed"] * 5, "not checked", "passed"]
+    assert get_check_results(plan(BASE_SITUATION)) == [
+        "passed",
+        "passed",
+        "passed",
+        "not checked",
+        "passed",
+        "not checked",
+        "passed",
+    ]
+    assert get_check_results(plan(replace(BASE_SITUATION, free={"vault-1": 2**40}))) == [
+        *["passed"] * 5,
+        "not checked",
+        "passed",
+    ]
     for snapshot in ({**SNAPSHOT, "manifest": None}, {"path": "x", "state_size": 1}):
-        assert results(plan(replace(GOOD, snapshot=snapshot)))[1:3] == ["not checked"] * 2
-    assert results(decide([dead()])) == ["failed", *["not checked"] * 4, "passed"]
+        assert get_check_results(plan(replace(BASE_SITUATION, snapshot=snapshot)))[1:3] == ["not checked"] * 2
+    assert get_check_results(decide([dead_node()])) == ["failed", *["not checked"] * 4, "passed"]
 
 
 def test_accepts_the_minimum_free_space() -> None:
-    needed = ROOM * SNAPSHOT["state_size"]
-    assert decide([fresh()], free={"vault-1": needed}).action == INITIALIZE
+    required_bytes = ROOM * SNAPSHOT["state_size"]
+    assert decide([fresh_node()], free={"vault-1": required_bytes}).action == INITIALIZE
 
 
 def test_plan_has_the_seal_type() -> None:
-    assert plan(GOOD).seal_type == "awskms"
-    assert plan(GOOD).to_dict() == asdict(plan(GOOD))
+    assert plan(BASE_SITUATION).seal_type == "awskms"
+    assert plan(BASE_SITUATION).to_dict() == asdict(plan(BASE_SITUATION))
 
 
 NODES = st.lists(
-    st.sampled_from([fresh(), sealed(), serving(), serving(name="other"), serving(name=None), dead()]),
+    st.sampled_from(
+        [fresh_node(), sealed_node(), serving_node(), serving_node(name="other"), serving_node(name=None), dead_node()]
+    ),
     min_size=1,
     max_size=5,
 )
@@ -298,10 +336,10 @@ SITUATIONS = st.builds(
 @given(SITUATIONS)
 def test_random_situations_never_lose_unconfirmed_data(situation: Situation) -> None:
     decision = plan(situation)
-    names = [one["cluster_name"] or "vault" for one in situation.nodes if one["initialized"]]
+    names = [health["cluster_name"] or "vault" for health in situation.nodes if health["initialized"]]
     # A plan has an action or problems, and no action if a node is unreachable.
     assert (decision.action is None) is bool(decision.problems)
-    if not all(one["reachable"] for one in situation.nodes):
+    if not all(health["reachable"] for health in situation.nodes):
         assert decision.action is None
     if decision.action == REPLACE:
         assert {situation.confirm} >= {name for name in names if name != "vault"}
@@ -333,7 +371,7 @@ def test_random_situations_never_lose_unconfirmed_data(situation: Situation) -> 
 def test_refuses_a_snapshot_of_the_other_product(
     manifest: dict[str, str], server: tuple[str, str], expected: str
 ) -> None:
-    nodes, snapshot = [fresh(product=server[0], version=server[1])], {**SNAPSHOT, "manifest": manifest}
+    nodes, snapshot = [fresh_node(product=server[0], version=server[1])], {**SNAPSHOT, "manifest": manifest}
     (problem,) = decide(nodes, snapshot=snapshot).problems
     assert expected in problem
     assert decide(nodes, snapshot=snapshot, other_product=True).action == INITIALIZE
@@ -349,18 +387,18 @@ def test_refuses_a_snapshot_of_the_other_product(
     ],
 )
 def test_refuses_a_login_that_cannot_work(method: str, options: dict[str, bool], expected: str) -> None:
-    (problem,) = decide([fresh()], login_method=method, login_options=options).problems
+    (problem,) = decide([fresh_node()], login_method=method, login_options=options).problems
     assert expected in problem
 
 
 @pytest.mark.parametrize(
     ("nodes", "confirm", "action"),
     [
-        ([serving()], "", NOTHING),
-        ([serving()], "prod", REPLACE),
-        ([fresh()], "", INITIALIZE),
-        ([serving(cluster_id="id-2")], "", None),
-        ([serving(), sealed(OTHER)], "", None),
+        ([serving_node()], "", NOTHING),
+        ([serving_node()], "prod", REPLACE),
+        ([fresh_node()], "", INITIALIZE),
+        ([serving_node(cluster_id="id-2")], "", None),
+        ([serving_node(), sealed_node(OTHER)], "", None),
     ],
 )
 def test_nothing_to_do_only_while_the_recovered_cluster_serves(
@@ -371,7 +409,7 @@ def test_nothing_to_do_only_while_the_recovered_cluster_serves(
 
 def test_summary_has_the_age_the_rejected_snapshots_and_the_required_throughput() -> None:
     snapshot = {**SNAPSHOT, "size": 900_000_000, "rejected": [{"name": "newer.snap", "problem": "it is truncated"}]}
-    situation = replace(GOOD, snapshot=snapshot, login_method="approle")
+    situation = replace(BASE_SITUATION, snapshot=snapshot, login_method="approle")
     text = "\n".join(describe_plan(situation, plan(situation), NOW))
     for expected in ("1 h 30 min ago", "Passed over newer.snap: it is truncated", "30 MB/s", THIRD, "Login: approle"):
         assert expected in text

@@ -29,10 +29,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
 START = datetime(2026, 11, 24, 3, 0, tzinfo=timezone.utc)
 NODES = ["https://vault-1:8200", "https://vault-2:8200"]
 SNAPSHOT = {"path": "/b/x.snap", "taken_at": "2026-11-24T02:00:00+00:00", "index": 7, "rejected": []}
-READ = {"path": "secret/dr/canary", "node": NODES[0], "readable": True, "problem": None, "fields": ["value"]}
+READABLE_CANARY = {"path": "secret/dr/canary", "node": NODES[0], "readable": True, "problem": None, "fields": ["value"]}
 
 
-def at(seconds: float) -> datetime:
+def time_at(seconds: float) -> datetime:
     return START + timedelta(seconds=seconds)
 
 
@@ -46,10 +46,10 @@ def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 def complete_recovery(folder: Path, **facts: Any) -> dict[str, Any]:
     """Run a complete recovery that takes 20 seconds, and return its result."""
     recovery = Recovery(folder, writes=True)
-    recovery.start(NODES, at(0))
-    recovery.step("Choose the snapshot", {}, {"snapshot": SNAPSHOT, "initializing": True}, at(2))
-    recovery.step(PROOF, {}, {"secrets": [READ], **facts}, at(12))
-    return recovery.end(Ending(RECOVERED, 900, versions={"ansible": "2.19"}), at(20))
+    recovery.start(NODES, time_at(0))
+    recovery.step("Choose the snapshot", {}, {"snapshot": SNAPSHOT, "initializing": True}, time_at(2))
+    recovery.step(PROOF, {}, {"secrets": [READABLE_CANARY], **facts}, time_at(12))
+    return recovery.end(Ending(RECOVERED, 900, versions={"ansible": "2.19"}), time_at(20))
 
 
 class TestRun:
@@ -60,14 +60,16 @@ class TestRun:
 
     def test_reports_a_missed_objective(self, folder: Path) -> None:
         recovery = Recovery(folder, writes=True)
-        recovery.start(NODES, at(0))
-        recovery.step(PROOF, {}, {"secrets": [READ]}, at(12))
-        ended = recovery.end(Ending(RECOVERED, 10), at(20))
-        assert ended["record"]["rto_met"] is False
-        assert any("MISSED" in line for line in ended["summary"])
+        recovery.start(NODES, time_at(0))
+        recovery.step(PROOF, {}, {"secrets": [READABLE_CANARY]}, time_at(12))
+        result = recovery.end(Ending(RECOVERED, 10), time_at(20))
+        assert result["record"]["rto_met"] is False
+        assert any("MISSED" in line for line in result["summary"])
 
     def test_has_no_recovery_time_if_a_canary_is_unreadable(self, folder: Path) -> None:
-        record = complete_recovery(folder, secrets=[{**READ, "readable": False, "problem": "nothing there"}])["record"]
+        record = complete_recovery(
+            folder, secrets=[{**READABLE_CANARY, "readable": False, "problem": "nothing there"}]
+        )["record"]
         assert record["rto_seconds"] is None
 
     def test_keeps_only_the_record_after_a_success(self, folder: Path) -> None:
@@ -82,46 +84,46 @@ class TestRun:
 
     def test_continues_after_a_failure(self, folder: Path) -> None:
         recovery = Recovery(folder, writes=True)
-        recovery.start(NODES, at(0))
-        recovery.step("Begin the restore", {}, {"restore": "begun"}, at(5))
-        failed = recovery.end(Ending(FAILED, 900, problem="the leader went away"), at(9))
+        recovery.start(NODES, time_at(0))
+        recovery.step("Begin the restore", {}, {"restore": "begun"}, time_at(5))
+        failed = recovery.end(Ending(FAILED, 900, problem="the leader went away"), time_at(9))
         assert (failed["record"]["status"], failed["record"]["problem"]) == ("failed", "the leader went away")
-        resumed = Recovery(folder, writes=True).start(NODES, at(60))
+        resumed = Recovery(folder, writes=True).start(NODES, time_at(60))
         assert resumed["resumed"] is True
         assert resumed["journal"]["restore"] == "begun"
         assert resumed["journal"]["runs"] == 2
 
     def test_recovery_time_includes_the_time_between_runs(self, folder: Path) -> None:
-        Recovery(folder, writes=True).start(NODES, at(0))
+        Recovery(folder, writes=True).start(NODES, time_at(0))
         recovery = Recovery(folder, writes=True)
-        recovery.start(NODES, at(100))
-        recovery.step(PROOF, {}, {"secrets": [READ]}, at(103))
-        record = recovery.end(Ending(RECOVERED, 900), at(104))["record"]
+        recovery.start(NODES, time_at(100))
+        recovery.step(PROOF, {}, {"secrets": [READABLE_CANARY]}, time_at(103))
+        record = recovery.end(Ending(RECOVERED, 900), time_at(104))["record"]
         assert [step["seconds"] for step in record["steps"]] == [3]
         assert record["rto_seconds"] == 103
 
     def test_refuses_the_folder_of_another_cluster(self, folder: Path) -> None:
-        Recovery(folder, writes=True).start(NODES, at(0))
-        Recovery(folder, writes=True).step("x", {}, {"restore": "begun"}, at(1))
+        Recovery(folder, writes=True).start(NODES, time_at(0))
+        Recovery(folder, writes=True).step("x", {}, {"restore": "begun"}, time_at(1))
         with pytest.raises(RecoveryError, match="unfinished recovery of https://vault-1:8200"):
-            Recovery(folder, writes=True).start(["https://other:8200"], at(1))
+            Recovery(folder, writes=True).start(["https://other:8200"], time_at(1))
 
     def test_steps_require_a_started_recovery(self, folder: Path) -> None:
         with pytest.raises(RecoveryError, match="run the module with state 'started' first"):
-            Recovery(folder, writes=True).step("x", {}, {}, at(0))
+            Recovery(folder, writes=True).step("x", {}, {}, time_at(0))
 
     def test_reports_a_damaged_journal(self, folder: Path) -> None:
         folder.mkdir()
         (folder / JOURNAL).write_text("{")
         with pytest.raises(FileError, match=r"journal\.json is damaged"):
-            Recovery(folder, writes=True).start(NODES, at(0))
+            Recovery(folder, writes=True).start(NODES, time_at(0))
 
 
 def test_check_mode_writes_nothing(folder: Path) -> None:
     recovery = Recovery(folder, writes=False)
-    assert recovery.start(NODES, at(0))["resumed"] is False
-    recovery.step("Preflight", {}, {"checks": []}, at(1))
-    assert "record_files" not in recovery.end(Ending(RECOVERED, 900), at(2))
+    assert recovery.start(NODES, time_at(0))["resumed"] is False
+    recovery.step("Preflight", {}, {"checks": []}, time_at(1))
+    assert "record_files" not in recovery.end(Ending(RECOVERED, 900), time_at(2))
     assert not folder.exists()
 
 

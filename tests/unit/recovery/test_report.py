@@ -50,7 +50,7 @@ DATA: dict[str, Any] = {
 }
 
 
-def record(
+def make_record(
     status: str = RECOVERED,
     objective: float = 900,
     problem: str | None = None,
@@ -63,13 +63,16 @@ def record(
 
 
 def test_record_has_all_fields() -> None:
-    result = record()
+    result = make_record()
     assert result["snapshot"] == {name: DATA["snapshot"][name] for name in SNAPSHOT}
     assert result["rejected_snapshots"] == [{"path": "/backups/newer.snap", "problem": "it is cut | short"}]
     assert result["operator"] == f"{getpass.getuser()}@{platform.node()}"
     assert result["finished_at"] == "2026-11-24T03:01:00.000+00:00"
     assert result["versions"] == {"ansible": "2.19.0"}
-    assert record(server_versions=["1.21.0", "1.21.1"])["versions"] == {"ansible": "2.19.0", "server": "1.21.0, 1.21.1"}
+    assert make_record(server_versions=["1.21.0", "1.21.1"])["versions"] == {
+        "ansible": "2.19.0",
+        "server": "1.21.0, 1.21.1",
+    }
     for name in ("started_at", "nodes", "runs", "steps", "checks", "secrets", "redundant"):
         assert result[name] == DATA[name]
 
@@ -89,7 +92,7 @@ def test_record_has_all_fields() -> None:
 def test_recovery_time_and_age_of_the_snapshot(
     change: dict[str, Any], rto: float | None, rpo: float | None, met: bool | None
 ) -> None:
-    result = record(**change)
+    result = make_record(**change)
     assert (result["rto_seconds"], result["rpo_seconds"], result["rto_met"]) == (rto, rpo, met)
 
 
@@ -103,7 +106,7 @@ def test_recovery_time_and_age_of_the_snapshot(
     ],
 )
 def test_compares_the_age_of_the_snapshot_with_its_objective(change: dict[str, Any], met: bool | None) -> None:
-    result = record(**change)
+    result = make_record(**change)
     assert (result["rpo_objective_seconds"], result["rpo_met"]) == (change["rpo_objective"], met)
 
 
@@ -128,7 +131,7 @@ def test_duration(seconds: float | None, text: str) -> None:
 
 class TestSummary:
     def test_successful_recovery(self) -> None:
-        lines = summary_lines(record())
+        lines = summary_lines(make_record())
         assert "Status: recovered" in lines
         assert "secret/a at https://vault-1:8200: readable" in lines
         assert "Recovery time (RTO): 14.2 s (objective 15 min 0 s, met)" in lines
@@ -161,16 +164,16 @@ class TestSummary:
         ],
     )
     def test_verdicts(self, change: dict[str, Any], line: str) -> None:
-        assert line in summary_lines(record(**change))
+        assert line in summary_lines(make_record(**change))
 
     def test_highlights_an_unreadable_secret(self) -> None:
         secrets = [{**DATA["secrets"][0], "readable": False, "problem": "There is nothing."}]
         assert "secret/a at https://vault-1:8200: NOT READABLE: There is nothing." in summary_lines(
-            record(secrets=secrets)
+            make_record(secrets=secrets)
         )
 
     def test_steps_have_the_number_of_their_run(self) -> None:
-        lines = summary_lines(record(runs=2, steps=[STEP, {**STEP, "run": 2}]))
+        lines = summary_lines(make_record(runs=2, steps=[STEP, {**STEP, "run": 2}]))
         assert [line.split("  ")[0] for line in lines if line.startswith("Restore")] == [
             "Restore (run 1)",
             "Restore (run 2)",
@@ -181,7 +184,7 @@ class TestMarkdown:
     def test_escapes_values_in_tables(self) -> None:
         hostile = "a|b\nc\r\n| d |"
         page = markdown(
-            record(
+            make_record(
                 problem=hostile,
                 steps=[{**STEP, "name": hostile, "detail": {"x": hostile}}],
                 checks=[{"name": hostile, "result": "failed", "detail": hostile}],
@@ -199,7 +202,9 @@ class TestMarkdown:
         assert page.count("a\\|b c \\| d \\|") == 8
 
     def test_has_the_same_content_as_the_summary(self) -> None:
-        page = markdown(record(secrets=[{**DATA["secrets"][0], "readable": False, "problem": "There is nothing."}]))
+        page = markdown(
+            make_record(secrets=[{**DATA["secrets"][0], "readable": False, "problem": "There is nothing."}])
+        )
         assert page.startswith("# Vault recovery of 2026-11-24T03:00:00")
         assert "| Recovery time (RTO) | 14.2 s (objective 15 min 0 s, met) |" in page
         assert "| Restore | 2026-11-24T03:00:00.000+00:00 | 1.2 | leader: https://vault-1:8200 |" in page
@@ -209,5 +214,5 @@ class TestMarkdown:
 
     def test_recovery_without_steps(self) -> None:
         assert "| Snapshot | no snapshot was chosen |" in markdown(
-            record(snapshot=None, steps=[], secrets=[], checks=[])
+            make_record(snapshot=None, steps=[], secrets=[], checks=[])
         )

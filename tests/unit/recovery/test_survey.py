@@ -16,7 +16,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.erro
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import INIT, Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.survey import survey
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultConfigError
-from unit.vault.fake import OTHER, URL, Answer, Clock, FakeVault, Seen, down, errors, node
+from unit.vault.fake import OTHER, URL, Answer, Clock, FakeVault, RecordedRequest, down, errors, node
 
 ROOT = "hvs.temporary-cluster"
 SNAPSHOT = {"path": "/backups/prod.snap", "taken_at": "2026-11-24T02:00:00+00:00", "state_size": 2**20}
@@ -25,7 +25,7 @@ START = datetime(2026, 11, 24, 3, 0, tzinfo=timezone.utc)
 
 @pytest.fixture
 def run(vault: FakeVault, clock: Clock, tmp_path: Path) -> Any:
-    def ask(confirm: str = "", free: Any = None, writes: bool = True, now: datetime = START) -> dict[str, Any]:
+    def run_survey(confirm: str = "", free: Any = None, writes: bool = True, now: datetime = START) -> dict[str, Any]:
         clients = [vault.client(url) for url in (URL, OTHER)]
         return survey(
             clients,
@@ -40,20 +40,20 @@ def run(vault: FakeVault, clock: Clock, tmp_path: Path) -> Any:
             lambda: now,
         )
 
-    return ask
+    return run_survey
 
 
-def fresh(vault: FakeVault) -> None:
+def simulate_fresh_nodes(vault: FakeVault) -> None:
     for url in (URL, OTHER):
         node(vault, url, 501)
 
 
-def serving(vault: FakeVault) -> None:
+def simulate_serving_nodes(vault: FakeVault) -> None:
     node(vault, URL, 429, leader=OTHER)
     node(vault, OTHER, 200)
 
 
-def keys(folder: Path) -> Path:
+def write_keys(folder: Path) -> Path:
     """Write the keys of a temporary cluster, like a killed run."""
     (folder / INIT).write_text(json.dumps({"root_token": ROOT}))
     write_journal(folder, initializing=True)
@@ -64,15 +64,15 @@ def write_journal(folder: Path, **facts: Any) -> None:
     (Journal.load(folder) or Journal.new(folder, [URL, OTHER], START)).note(**facts)
 
 
-def restore_state(folder: Path) -> str | None:
-    left = Journal.load(folder)
-    assert left is not None
-    return left.restore
+def read_restore_state(folder: Path) -> str | None:
+    journal = Journal.load(folder)
+    assert journal is not None
+    return journal.restore
 
 
 class TestNewNodes:
     def test_plans_the_initialization(self, vault: FakeVault, run: Any, clock: Clock, tmp_path: Path) -> None:
-        fresh(vault)
+        simulate_fresh_nodes(vault)
         result = run()
         assert (result["changed"], result["action"], result["seal_type"]) == (False, "initialize", "shamir")
         assert result["init_file"] == str(tmp_path / INIT)
@@ -80,41 +80,41 @@ class TestNewNodes:
         assert list(tmp_path.iterdir()) == []
 
     def test_renames_the_keys_of_a_deleted_cluster(self, vault: FakeVault, run: Any, tmp_path: Path) -> None:
-        fresh(vault)
+        simulate_fresh_nodes(vault)
         for number in (1, 2):
-            left = keys(tmp_path)
+            key_file = write_keys(tmp_path)
             run()
-            assert not left.exists()
+            assert not key_file.exists()
             assert json.loads((tmp_path / f"init.{number}.json").read_text())["root_token"] == ROOT
 
     def test_check_mode_keeps_keys_and_journal(self, vault: FakeVault, run: Any, tmp_path: Path) -> None:
-        fresh(vault)
+        simulate_fresh_nodes(vault)
         write_journal(tmp_path, restore="done")
-        left = keys(tmp_path)
+        key_file = write_keys(tmp_path)
         run(writes=False)
-        assert left.exists()
-        assert restore_state(tmp_path) == "done"
+        assert key_file.exists()
+        assert read_restore_state(tmp_path) == "done"
 
     def test_check_mode_ignores_an_abandoned_journal(self, vault: FakeVault, run: Any, tmp_path: Path) -> None:
-        serving(vault)
+        simulate_serving_nodes(vault)
         write_journal(tmp_path, restore="done")
         assert run(writes=False)["action"] == "verify"
         with pytest.raises(RecoveryError):
             run(writes=False, now=START + timedelta(days=2))
 
     def test_resets_the_restore_state_of_deleted_nodes(self, vault: FakeVault, run: Any, tmp_path: Path) -> None:
-        fresh(vault)
+        simulate_fresh_nodes(vault)
         write_journal(tmp_path, restore="done", safety_snapshot="/x")
         assert run()["action"] == "initialize"
-        assert restore_state(tmp_path) is None
+        assert read_restore_state(tmp_path) is None
         # The run was killed between initialization and restore, so these nodes have no restored data.
-        keys(tmp_path)
-        serving(vault)
+        write_keys(tmp_path)
+        simulate_serving_nodes(vault)
         vault.on("GET", "auth/token/lookup-self", {})
         assert run()["action"] == "continue"
 
     def test_ignores_a_key_file_that_only_reserves_space(self, vault: FakeVault, run: Any, tmp_path: Path) -> None:
-        fresh(vault)
+        simulate_fresh_nodes(vault)
         write_journal(tmp_path, initializing=True)
         (tmp_path / INIT).write_text(" " * 65536)
         assert run()["action"] == "initialize"
@@ -127,7 +127,7 @@ class TestForeignKeys:
     def test_does_not_mistake_a_running_cluster_for_a_temporary_one(
         self, vault: FakeVault, run: Any, tmp_path: Path
     ) -> None:
-        serving(vault)
+        simulate_serving_nodes(vault)
         (tmp_path / INIT).write_text(json.dumps({"root_token": ROOT}))
         vault.on("GET", "auth/token/lookup-self", {})
         with pytest.raises(RecoveryError, match="holds the data of the cluster 'prod'"):
@@ -138,14 +138,14 @@ class TestForeignKeys:
     def test_does_not_trust_the_keys_with_an_abandoned_journal(
         self, vault: FakeVault, run: Any, tmp_path: Path
     ) -> None:
-        serving(vault)
+        simulate_serving_nodes(vault)
         write_journal(tmp_path, restore=None)
         (tmp_path / INIT).write_text(json.dumps({"root_token": ROOT}))
         with pytest.raises(RecoveryError, match="holds the data of the cluster 'prod'"):
             run()
 
     def test_renames_the_keys_if_the_nodes_are_new(self, vault: FakeVault, run: Any, tmp_path: Path) -> None:
-        fresh(vault)
+        simulate_fresh_nodes(vault)
         (tmp_path / INIT).write_text(json.dumps({"root_token": ROOT}))
         assert run()["action"] == "initialize"
         assert json.loads((tmp_path / "init.1.json").read_text())["root_token"] == ROOT
@@ -156,8 +156,8 @@ class TestContinue:
     def test_identifies_the_cluster_by_the_token_at_the_leader(
         self, vault: FakeVault, run: Any, tmp_path: Path, status: int, action: str
     ) -> None:
-        serving(vault)
-        keys(tmp_path)
+        simulate_serving_nodes(vault)
+        write_keys(tmp_path)
         write_journal(tmp_path, restore="begun")
         vault.on("GET", "auth/token/lookup-self", errors("invalid token"), status, at=OTHER)
         assert run()["action"] == action
@@ -167,11 +167,11 @@ class TestContinue:
     def test_waits_for_a_leader(self, vault: FakeVault, run: Any, clock: Clock, tmp_path: Path) -> None:
         node(vault, URL, 429)
         node(vault, OTHER, 429)
-        keys(tmp_path)
+        write_keys(tmp_path)
         vault.on("GET", "auth/token/lookup-self", {})
 
-        def elect(_seen: Seen) -> Answer:
-            serving(vault)
+        def elect(_request: RecordedRequest) -> Answer:
+            simulate_serving_nodes(vault)
             return Answer(429, {"initialized": True, "sealed": False})
 
         vault.clear("GET", "sys/health", OTHER)
@@ -184,7 +184,7 @@ class TestContinue:
     def test_stops_waiting_after_the_timeout(self, vault: FakeVault, run: Any, clock: Clock, tmp_path: Path) -> None:
         for url in (URL, OTHER):
             node(vault, url, 429)
-        keys(tmp_path)
+        write_keys(tmp_path)
         assert run()["action"] == "continue"
         assert sum(clock.slept) == 30.0
 
@@ -207,24 +207,24 @@ class TestRefusal:
         assert "vault-1 has 0 MiB free" in str(caught.value)
 
     def test_keeps_the_keys(self, vault: FakeVault, run: Any, tmp_path: Path) -> None:
-        fresh(vault)
-        left = keys(tmp_path)
+        simulate_fresh_nodes(vault)
+        key_file = write_keys(tmp_path)
         with pytest.raises(RecoveryError):
             run(free={"vault-1": 1})
-        assert left.exists()
+        assert key_file.exists()
 
     def test_requires_the_name_of_the_cluster(self, vault: FakeVault, run: Any) -> None:
-        serving(vault)
+        simulate_serving_nodes(vault)
         with pytest.raises(
             RecoveryError,
             match=r"cluster 'prod'\. .*name in vault_recovery_confirm",
         ):
             run()
         assert run(confirm="prod")["action"] == "replace"
-        assert {seen.method for seen in vault.seen} == {"GET"}
+        assert {request.method for request in vault.seen} == {"GET"}
 
     def test_raises_for_a_wrong_address(self, vault: FakeVault, run: Any) -> None:
-        fresh(vault)
+        simulate_fresh_nodes(vault)
         vault.clear("GET", "sys/health", URL)
         vault.on("GET", "sys/health", b"Client sent an HTTP request to an HTTPS server.\n", 400, at=URL)
         with pytest.raises(VaultConfigError):

@@ -26,7 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.erro
 from lab import archives
 from lab.archives import Member, encode_entry, member, meta_json, uvarint
 
-GOOD = archives.archive()
+VALID_ARCHIVE = archives.archive()
 GZIP_HEADER = 10
 
 
@@ -37,14 +37,14 @@ def read(data: bytes, chunk: int = 65536) -> SnapshotInfo:
     return reader.finish()
 
 
-def problem(data: bytes, chunk: int = 65536) -> str:
+def get_error(data: bytes, chunk: int = 65536) -> str:
     with pytest.raises(SnapshotCorruptError) as caught:
         read(data, chunk)
     return str(caught.value)
 
 
-def packed(edit: Callable[[list[Member]], Iterable[Member]], **more: Any) -> bytes:
-    return archives.archive(edit(archives.members()), **more)
+def repack(edit: Callable[[list[Member]], Iterable[Member]], **options: Any) -> bytes:
+    return archives.archive(edit(archives.members()), **options)
 
 
 def with_state(state: bytes) -> bytes:
@@ -56,10 +56,10 @@ def with_meta(meta: bytes) -> bytes:
 
 
 def with_sums(sums: bytes) -> bytes:
-    return packed(lambda m: [m[0], m[1], member("SHA256SUMS", sums), m[3]])
+    return repack(lambda m: [m[0], m[1], member("SHA256SUMS", sums), m[3]])
 
 
-def meta_and(header: bytes, size: int) -> bytes:
+def prepend_meta(header: bytes, size: int) -> bytes:
     return archives.tar([member("meta.json", meta_json(size))], b"") + header
 
 
@@ -74,41 +74,41 @@ def good_sums() -> bytes:
 class TestValid:
     def test_reads_index_checksums_and_key_counts(self) -> None:
         state = good_state()
-        assert read(GOOD) == SnapshotInfo(
+        assert read(VALID_ARCHIVE) == SnapshotInfo(
             index=4711,
             term=3,
             version=1,
             snapshot_id="bolt-snapshot",
             state_size=len(state),
             state_sha256=hashlib.sha256(state).hexdigest(),
-            size=len(GOOD),
-            sha256=hashlib.sha256(GOOD).hexdigest(),
+            size=len(VALID_ARCHIVE),
+            sha256=hashlib.sha256(VALID_ARCHIVE).hexdigest(),
             key_counts={"auth": 3, "core": 1, "logical": 4, "sys/expire": 4, "sys/token": 4},
             sealed=True,
         )
 
     @pytest.mark.parametrize("chunk", [1, 7, 65536, 2**30])
     def test_result_does_not_depend_on_the_chunk_size(self, chunk: int) -> None:
-        assert read(GOOD, chunk) == read(GOOD, 4096)
+        assert read(VALID_ARCHIVE, chunk) == read(VALID_ARCHIVE, 4096)
 
     def test_ignores_empty_chunks(self) -> None:
         reader = SnapshotReader()
-        for data in (b"", GOOD, b""):
+        for data in (b"", VALID_ARCHIVE, b""):
             reader.feed(data)
-        assert reader.finish() == read(GOOD)
+        assert reader.finish() == read(VALID_ARCHIVE)
 
     def test_to_dict_is_serializable_as_json(self) -> None:
-        info = read(GOOD)
+        info = read(VALID_ARCHIVE)
         assert SnapshotInfo(**json.loads(json.dumps(info.to_dict()))) == info
 
     def test_verifies_a_file(self, tmp_path: Path) -> None:
         path = tmp_path / "vault.snap"
-        path.write_bytes(GOOD)
-        assert archive.verify_file(path) == archive.verify_file(str(path)) == read(GOOD)
+        path.write_bytes(VALID_ARCHIVE)
+        assert archive.verify_file(path) == archive.verify_file(str(path)) == read(VALID_ARCHIVE)
 
     def test_archives_on_disk_and_in_memory_are_identical(self, tmp_path: Path) -> None:
         archives.write_archive(tmp_path / "vault.snap")
-        assert (tmp_path / "vault.snap").read_bytes() == GOOD
+        assert (tmp_path / "vault.snap").read_bytes() == VALID_ARCHIVE
 
     def test_accepts_checksums_in_any_order(self) -> None:
         """Vault writes them in the random order of a Go map."""
@@ -141,7 +141,7 @@ class TestValid:
         size = 9 * 2**30
         header = write_header("state.bin", size)
         tar = archives.tar([member("meta.json", meta_json(size))], b"") + header + encode_entry("core/lock", b"x")
-        assert f"state.bin after 15 of {size} bytes" in problem(archives.gzip(tar))
+        assert f"state.bin after 15 of {size} bytes" in get_error(archives.gzip(tar))
 
 
 class TestKeyCounts:
@@ -199,89 +199,104 @@ def sha256(data: bytes) -> str:
 
 
 STATE_SIZE = len(good_state())
-FIRST = encode_entry("core/a", b"value")
-NO_KEY = uvarint(4) + b"\x12\x02ab"
+FIRST_ENTRY = encode_entry("core/a", b"value")
+KEYLESS_ENTRY = uvarint(4) + b"\x12\x02ab"
 
-DAMAGED: dict[str, tuple[Callable[[], bytes], str]] = {
+DAMAGED_ARCHIVES: dict[str, tuple[Callable[[], bytes], str]] = {
     # The gzip stream
     "empty": (lambda: b"", r"it is empty: 0 bytes"),
     "plain tar": (lambda: archives.tar(archives.members()), r"it is not a gzip file: it starts with b'm"),
-    "one byte of gzip": (lambda: GOOD[:1], r"header of meta\.json after 0 of 512 bytes: it was cut short at 1 bytes"),
+    "one byte of gzip": (
+        lambda: VALID_ARCHIVE[:1],
+        r"header of meta\.json after 0 of 512 bytes: it was cut short at 1 bytes",
+    ),
     "gzip of nothing": (lambda: archives.gzip(b""), r"tar in it ends in the middle of the header of meta\.json"),
-    "no gzip trailer": (lambda: GOOD[:-8], r"in the middle of the checksum of the gzip stream: it was cut short"),
-    "half the gzip trailer": (lambda: GOOD[:-4], r"in the middle of the checksum of the gzip stream: it was cut short"),
-    "wrong gzip checksum": (lambda: GOOD[:-8] + bytes(4) + GOOD[-4:], r"gzip stream is damaged.*incorrect data check"),
-    "wrong gzip length": (lambda: GOOD[:-4] + bytes(4), r"gzip stream is damaged.*incorrect length check"),
-    "byte after gzip": (lambda: GOOD + b"\0", r"there is data after the end of the gzip stream"),
-    "second gzip member": (lambda: GOOD + archives.gzip(b""), r"there is data after the end of the gzip stream"),
-    "snapshot twice": (lambda: GOOD + GOOD, r"there is data after the end of the gzip stream"),
+    "no gzip trailer": (
+        lambda: VALID_ARCHIVE[:-8],
+        r"in the middle of the checksum of the gzip stream: it was cut short",
+    ),
+    "half the gzip trailer": (
+        lambda: VALID_ARCHIVE[:-4],
+        r"in the middle of the checksum of the gzip stream: it was cut short",
+    ),
+    "wrong gzip checksum": (
+        lambda: VALID_ARCHIVE[:-8] + bytes(4) + VALID_ARCHIVE[-4:],
+        r"gzip stream is damaged.*incorrect data check",
+    ),
+    "wrong gzip length": (lambda: VALID_ARCHIVE[:-4] + bytes(4), r"gzip stream is damaged.*incorrect length check"),
+    "byte after gzip": (lambda: VALID_ARCHIVE + b"\0", r"there is data after the end of the gzip stream"),
+    "second gzip member": (
+        lambda: VALID_ARCHIVE + archives.gzip(b""),
+        r"there is data after the end of the gzip stream",
+    ),
+    "snapshot twice": (lambda: VALID_ARCHIVE + VALID_ARCHIVE, r"there is data after the end of the gzip stream"),
     # The tar
     "no end of tar": (
-        lambda: packed(list, end=b""),
+        lambda: repack(list, end=b""),
         r"tar in it ends in the middle of the header of the end of the tar",
     ),
     "half the end of tar": (
-        lambda: packed(list, end=bytes(512)),
+        lambda: repack(list, end=bytes(512)),
         r"tar in it ends in the middle of the second closing",
     ),
-    "byte after tar": (lambda: packed(list, end=bytes(1025)), r"there is data after the end of the tar"),
-    "padded as GNU tar does": (lambda: packed(list, end=bytes(10240)), r"there is data after the end of the tar"),
+    "byte after tar": (lambda: repack(list, end=bytes(1025)), r"there is data after the end of the tar"),
+    "padded as GNU tar does": (lambda: repack(list, end=bytes(10240)), r"there is data after the end of the tar"),
     "one block of zeros": (
-        lambda: packed(list, end=bytes(512) + b"x" * 512),
+        lambda: repack(list, end=bytes(512) + b"x" * 512),
         r"there is data after a block of zeros",
     ),
     "header damaged": (
         lambda: archives.gzip(b"M" + archives.tar(archives.members())[1:]),
         r"the header of meta\.json is damaged: bad checksum",
     ),
-    "no meta.json": (lambda: packed(lambda m: m[1:]), r"state\.bin was found instead of meta\.json"),
-    "no state.bin": (lambda: packed(lambda m: [m[0], *m[2:]]), r"SHA256SUMS was found instead of state\.bin"),
-    "no SHA256SUMS": (lambda: packed(lambda m: [*m[:2], m[3]]), r"SHA256SUMS\.sealed was found instead of SHA256SUMS"),
-    "no SHA256SUMS.sealed": (lambda: packed(lambda m: m[:3]), r"the tar ends before SHA256SUMS\.sealed"),
+    "no meta.json": (lambda: repack(lambda m: m[1:]), r"state\.bin was found instead of meta\.json"),
+    "no state.bin": (lambda: repack(lambda m: [m[0], *m[2:]]), r"SHA256SUMS was found instead of state\.bin"),
+    "no SHA256SUMS": (lambda: repack(lambda m: [*m[:2], m[3]]), r"SHA256SUMS\.sealed was found instead of SHA256SUMS"),
+    "no SHA256SUMS.sealed": (lambda: repack(lambda m: m[:3]), r"the tar ends before SHA256SUMS\.sealed"),
     "no member": (
         lambda: archives.archive([]),
         r"the tar ends before meta\.json, state\.bin, SHA256SUMS, SHA256SUMS\.sealed",
     ),
-    "meta.json twice": (lambda: packed(lambda m: [m[0], *m]), r"it contains meta\.json twice"),
-    "state.bin twice": (lambda: packed(lambda m: [*m[:2], *m[1:]]), r"it contains state\.bin twice"),
-    "SHA256SUMS twice": (lambda: packed(lambda m: [*m[:3], *m[2:]]), r"it contains SHA256SUMS twice"),
-    "sealed twice": (lambda: packed(lambda m: [*m, m[3]]), r"it contains SHA256SUMS\.sealed twice"),
-    "reversed": (lambda: packed(reversed), r"SHA256SUMS\.sealed was found instead of meta\.json"),
-    "sums swapped": (lambda: packed(lambda m: [m[0], m[1], m[3], m[2]]), r"\.sealed was found instead of SHA256SUMS"),
+    "meta.json twice": (lambda: repack(lambda m: [m[0], *m]), r"it contains meta\.json twice"),
+    "state.bin twice": (lambda: repack(lambda m: [*m[:2], *m[1:]]), r"it contains state\.bin twice"),
+    "SHA256SUMS twice": (lambda: repack(lambda m: [*m[:3], *m[2:]]), r"it contains SHA256SUMS twice"),
+    "sealed twice": (lambda: repack(lambda m: [*m, m[3]]), r"it contains SHA256SUMS\.sealed twice"),
+    "reversed": (lambda: repack(reversed), r"SHA256SUMS\.sealed was found instead of meta\.json"),
+    "sums swapped": (lambda: repack(lambda m: [m[0], m[1], m[3], m[2]]), r"\.sealed was found instead of SHA256SUMS"),
     "extra member": (
-        lambda: packed(lambda m: [*m, member("x", b"")]),
+        lambda: repack(lambda m: [*m, member("x", b"")]),
         r"it contains 'x', which is not part of a Vault snapshot",
     ),
     "name with a folder": (
-        lambda: packed(lambda m: [replace(m[0], name="./meta.json"), *m[1:]]),
+        lambda: repack(lambda m: [replace(m[0], name="./meta.json"), *m[1:]]),
         r"it contains '\./meta\.json'",
     ),
     "extended header elsewhere": (
-        lambda: packed(lambda m: [member("x", b"14 size=12345\n", type=b"x"), *m]),
+        lambda: repack(lambda m: [member("x", b"14 size=12345\n", type=b"x"), *m]),
         r"it contains 'x', which is not part of a Vault snapshot",
     ),
     "two extended headers": (
-        lambda: packed(lambda m: [m[0], *[member("x", b"14 size=%d\n" % STATE_SIZE, type=b"x")] * 2, *m[1:]]),
+        lambda: repack(lambda m: [m[0], *[member("x", b"14 size=%d\n" % STATE_SIZE, type=b"x")] * 2, *m[1:]]),
         r"it contains 'x', which is not part of a Vault snapshot",
     ),
     "extended header with a path": (
-        lambda: packed(lambda m: [m[0], member("x", b"18 path=state.bin\n", type=b"x"), *m[1:]]),
+        lambda: repack(lambda m: [m[0], member("x", b"18 path=state.bin\n", type=b"x"), *m[1:]]),
         r"extended header of state\.bin is not a size",
     ),
     "extended header of a wrong length": (
-        lambda: packed(lambda m: [m[0], member("x", b"15 size=%d\n" % STATE_SIZE, type=b"x"), *m[1:]]),
+        lambda: repack(lambda m: [m[0], member("x", b"15 size=%d\n" % STATE_SIZE, type=b"x"), *m[1:]]),
         r"extended header of state\.bin is not a size",
     ),
     "extended header of another size": (
-        lambda: packed(lambda m: [m[0], member("x", b"10 size=9\n", type=b"x"), *m[1:]]),
+        lambda: repack(lambda m: [m[0], member("x", b"10 size=9\n", type=b"x"), *m[1:]]),
         rf"state\.bin has 9 bytes, but meta\.json says {STATE_SIZE}",
     ),
     "extended header of negative size": (
-        lambda: archives.gzip(meta_and(archives.base256_header("x", -600, b"x"), 1) + bytes(4096)),
+        lambda: archives.gzip(prepend_meta(archives.base256_header("x", -600, b"x"), 1) + bytes(4096)),
         r"it contains 'x', which is not part of a Vault snapshot",
     ),
     "state.bin of negative size": (
-        lambda: archives.gzip(meta_and(archives.base256_header("state.bin", -600), 1) + bytes(4096)),
+        lambda: archives.gzip(prepend_meta(archives.base256_header("state.bin", -600), 1) + bytes(4096)),
         r"state\.bin has -600 bytes, but meta\.json says 1",
     ),
     "meta.json of negative size": (
@@ -341,25 +356,31 @@ DAMAGED: dict[str, tuple[Callable[[], bytes], str]] = {
         lambda: with_sums(archives.sums(meta_json=b"x", state_bin=good_state())),
         r"the checksum of meta\.json is .*, but SHA256SUMS has ",
     ),
-    "sealed sums empty": (lambda: packed(lambda m: [*m[:3], member(m[3].name, b"")]), r"SHA256SUMS\.sealed is empty"),
+    "sealed sums empty": (lambda: repack(lambda m: [*m[:3], member(m[3].name, b"")]), r"SHA256SUMS\.sealed is empty"),
     "sealed sums too long": (
-        lambda: packed(lambda m: [*m[:3], member(m[3].name, bytes(9000))]),
+        lambda: repack(lambda m: [*m[:3], member(m[3].name, bytes(9000))]),
         r"sealed has 9000 by",
     ),
     # state.bin
     "no entries": (lambda: with_state(b""), r"state\.bin has no entries"),
     "entry cut in its value": (
-        lambda: with_state(FIRST + FIRST[:-1]),
+        lambda: with_state(FIRST_ENTRY + FIRST_ENTRY[:-1]),
         r"entry 2, at byte 16, is 15 bytes long, which is more than",
     ),
-    "entry cut in its length": (lambda: with_state(FIRST + b"\x80"), r"entry 2, at byte 16, is cut off by the end"),
-    "entry longer than all": (lambda: with_state(uvarint(999) + FIRST), r"entry 1, at byte 0, is 999 bytes long"),
-    "entry of no bytes": (lambda: with_state(FIRST + b"\0" + FIRST), r"entry 2, at byte 16, does not begin with a key"),
+    "entry cut in its length": (
+        lambda: with_state(FIRST_ENTRY + b"\x80"),
+        r"entry 2, at byte 16, is cut off by the end",
+    ),
+    "entry longer than all": (lambda: with_state(uvarint(999) + FIRST_ENTRY), r"entry 1, at byte 0, is 999 bytes long"),
+    "entry of no bytes": (
+        lambda: with_state(FIRST_ENTRY + b"\0" + FIRST_ENTRY),
+        r"entry 2, at byte 16, does not begin with a key",
+    ),
     "entry of one byte": (
-        lambda: with_state(b"\x01\x0a" + FIRST),
+        lambda: with_state(b"\x01\x0a" + FIRST_ENTRY),
         r"entry 1, at byte 0, has an invalid key length of \d+ bytes",
     ),
-    "entry without key": (lambda: with_state(NO_KEY), r"entry 1, at byte 0, does not begin with a key"),
+    "entry without key": (lambda: with_state(KEYLESS_ENTRY), r"entry 1, at byte 0, does not begin with a key"),
     "key empty": (lambda: with_state(b"\x02\x0a\x00"), r"entry 1, at byte 0, has an invalid key length of 0 bytes"),
     "key longer than the entry": (
         lambda: with_state(b"\x03\x0a\x05abcdefgh"),
@@ -375,7 +396,7 @@ DAMAGED: dict[str, tuple[Callable[[], bytes], str]] = {
         r"does not consist of a key and a value",
     ),
     "another field": (lambda: with_state(b"\x05\x0a\x01k\x18\x01"), r"does not consist of a key and a value"),
-    "length over 2 GiB": (lambda: with_state(uvarint(2**31) + FIRST), r"has a length over 2147483647 bytes"),
+    "length over 2 GiB": (lambda: with_state(uvarint(2**31) + FIRST_ENTRY), r"has a length over 2147483647 bytes"),
     "length without end": (lambda: with_state(b"\xff" * 11), r"entry 1, at byte 0, has a length over 2147483647 bytes"),
     "random bytes": (
         lambda: with_state(hashlib.shake_128().digest(5000)),
@@ -384,8 +405,8 @@ DAMAGED: dict[str, tuple[Callable[[], bytes], str]] = {
 }
 
 for kind in b"1234567VLKgS":
-    DAMAGED[f"state.bin of type {chr(kind)}"] = (
-        lambda kind=kind: packed(lambda m: [m[0], replace(m[1], type=bytes([kind])), *m[2:]]),  # type: ignore[misc]
+    DAMAGED_ARCHIVES[f"state.bin of type {chr(kind)}"] = (
+        lambda kind=kind: repack(lambda m: [m[0], replace(m[1], type=bytes([kind])), *m[2:]]),  # type: ignore[misc]
         rf"state\.bin is not a regular file: its tar type is b'{chr(kind)}'",
     )
 for field in ("Index", "Term", "Size"):
@@ -400,7 +421,7 @@ for field in ("Index", "Term", "Size"):
         "over 64 bits": 2**64,
         "a list": [1],
     }.items():
-        DAMAGED[f"meta.json {field} {name}"] = (
+        DAMAGED_ARCHIVES[f"meta.json {field} {name}"] = (
             lambda field=field, value=value: with_meta(meta_json(STATE_SIZE, **{field: value})),  # type: ignore[misc]
             rf"{field} in meta\.json is not an integer",
         )
@@ -408,10 +429,10 @@ for field in ("Index", "Term", "Size"):
 
 class TestDamaged:
     @pytest.mark.parametrize("chunk", [1, 2**20])
-    @pytest.mark.parametrize("case", DAMAGED)
+    @pytest.mark.parametrize("case", DAMAGED_ARCHIVES)
     def test_error_names_the_damage(self, case: str, chunk: int) -> None:
-        build, message = DAMAGED[case]
-        error = problem(build(), chunk)
+        build, message = DAMAGED_ARCHIVES[case]
+        error = get_error(build(), chunk)
         assert re.search(message, error), error
 
     def test_repeats_the_first_error(self) -> None:
@@ -419,7 +440,7 @@ class TestDamaged:
         with pytest.raises(SnapshotCorruptError) as first:
             reader.feed(b"no")
         with pytest.raises(SnapshotCorruptError) as second:
-            reader.feed(GOOD)
+            reader.feed(VALID_ARCHIVE)
         with pytest.raises(SnapshotCorruptError) as third:
             reader.finish()
         assert first.value is second.value is third.value
@@ -427,13 +448,13 @@ class TestDamaged:
     def test_errors_contain_no_secrets(self) -> None:
         secret = b"s.0123456789abcdef"
         state = encode_entry("core/a", secret) + uvarint(30) + b"\x0a\x03abc" + secret
-        assert secret.decode() not in problem(with_state(state))
+        assert secret.decode() not in get_error(with_state(state))
 
     def test_detects_every_changed_byte(self) -> None:
-        dice = random.Random(20261124)  # noqa: S311
+        rng = random.Random(20261124)  # noqa: S311
         accepted = []
-        for position in (dice.randrange(GZIP_HEADER, len(GOOD)) for _unused in range(2000)):
-            damaged = bytearray(GOOD)
+        for position in (rng.randrange(GZIP_HEADER, len(VALID_ARCHIVE)) for _unused in range(2000)):
+            damaged = bytearray(VALID_ARCHIVE)
             damaged[position] ^= 0xFF
             try:
                 read(bytes(damaged))
@@ -443,22 +464,22 @@ class TestDamaged:
         assert accepted == []
 
     def test_detects_truncation_at_any_length(self) -> None:
-        dice = random.Random(20261124)  # noqa: S311
-        for length in (dice.randrange(GZIP_HEADER, len(GOOD)) for _unused in range(200)):
-            assert f"it was cut short at {length} bytes" in problem(GOOD[:length])
+        rng = random.Random(20261124)  # noqa: S311
+        for length in (rng.randrange(GZIP_HEADER, len(VALID_ARCHIVE)) for _unused in range(200)):
+            assert f"it was cut short at {length} bytes" in get_error(VALID_ARCHIVE[:length])
 
     def test_detects_a_truncated_tar_in_a_complete_gzip_stream(self) -> None:
         """A writer produces such a file if its input ends early."""
         tar = archives.tar(archives.members())
         for length in range(0, len(tar), 512):
-            assert "it was cut short" in problem(archives.gzip(tar[:length]))
+            assert "it was cut short" in get_error(archives.gzip(tar[:length]))
 
     def test_error_has_the_position_in_state_bin(self) -> None:
         reader = SnapshotReader()
-        packer = zlib.compressobj(wbits=archives.GZIP)
+        compressor = zlib.compressobj(wbits=archives.GZIP)
         parts = archives.members()
         head = archives.tar(parts[:1], b"") + archives.tar_header("state.bin", STATE_SIZE) + good_state()[:1234]
-        reader.feed(packer.compress(head) + packer.flush(zlib.Z_SYNC_FLUSH))
+        reader.feed(compressor.compress(head) + compressor.flush(zlib.Z_SYNC_FLUSH))
         with pytest.raises(
             SnapshotCorruptError, match=rf"in the middle of state\.bin after 1234 of {STATE_SIZE} bytes"
         ):
@@ -468,7 +489,7 @@ class TestDamaged:
 class TestFile:
     def test_error_has_the_path(self, tmp_path: Path) -> None:
         path = tmp_path / "vault.snap"
-        path.write_bytes(GOOD[:500])
+        path.write_bytes(VALID_ARCHIVE[:500])
         with pytest.raises(SnapshotError, match=re.escape(f"{path} is not a valid snapshot: it ends in the middle of")):
             archive.verify_file(path)
 
@@ -482,26 +503,26 @@ class TestFile:
             archive.verify_file(path)
 
 
-def zeros(packer: Any, mebibytes: int) -> bytes:
+def compress_zeros(compressor: Any, mebibytes: int) -> bytes:
     block = bytes(2**20)
-    return b"".join(packer.compress(block) for _unused in range(mebibytes))
+    return b"".join(compressor.compress(block) for _unused in range(mebibytes))
 
 
-def bomb(head: bytes, mebibytes: int = 64) -> bytes:
+def make_gzip_bomb(head: bytes, mebibytes: int = 64) -> bytes:
     """Return a gzip bomb: `head` and 64 MiB of zeros in about 64 KiB."""
-    packer = zlib.compressobj(wbits=archives.GZIP)
-    return packer.compress(head) + zeros(packer, mebibytes) + packer.flush()
+    compressor = zlib.compressobj(wbits=archives.GZIP)
+    return compressor.compress(head) + compress_zeros(compressor, mebibytes) + compressor.flush()
 
 
 BOMBS: dict[str, tuple[Callable[[], bytes], str]] = {
     "from the start": (lambda: b"", "the tar ends before meta.json"),
     "in meta.json": (lambda: archives.tar_header("meta.json", 2**26), "meta.json has 67108864 bytes, but at most"),
     "in the extended header": (
-        lambda: meta_and(archives.tar_header("x", 2**26, b"x"), 1),
+        lambda: prepend_meta(archives.tar_header("x", 2**26, b"x"), 1),
         "it contains 'x', which is not part of a Vault snapshot",
     ),
     "in state.bin": (
-        lambda: meta_and(archives.tar_header("state.bin", 2**40), 2**40),
+        lambda: prepend_meta(archives.tar_header("state.bin", 2**40), 2**40),
         "entry 1, at byte 0, does not begin",
     ),
     "in SHA256SUMS": (
@@ -532,7 +553,7 @@ class TestMemory:
     @pytest.mark.parametrize("place", BOMBS)
     def test_stops_early_at_a_gzip_bomb(self, place: str) -> None:
         head, message = BOMBS[place]
-        data = bomb(head())
+        data = make_gzip_bomb(head())
         reader = SnapshotReader()
 
         def feed() -> None:
@@ -547,8 +568,12 @@ class TestMemory:
         size = 64 * 2**20
         prefix = b"\x0a\x06core/a\x12" + uvarint(size)
         state_size = len(uvarint(len(prefix) + size)) + len(prefix) + size
-        head = meta_and(archives.tar_header("state.bin", state_size), state_size) + uvarint(len(prefix) + size) + prefix
-        data = bomb(head)
+        head = (
+            prepend_meta(archives.tar_header("state.bin", state_size), state_size)
+            + uvarint(len(prefix) + size)
+            + prefix
+        )
+        data = make_gzip_bomb(head)
         reader = SnapshotReader()
         assert peak_memory(lambda: reader.feed(data)) < self.BOUND
         with pytest.raises(

@@ -20,8 +20,8 @@ from lab.archives import encode_entry
 
 reproducible = settings(derandomize=True, deadline=None, max_examples=150)
 
-GOOD = archives.archive()
-GOOD_TAR = archives.tar(archives.members())
+VALID_ARCHIVE = archives.archive()
+VALID_TAR = archives.tar(archives.members())
 SEGMENTS = st.sampled_from(["core", "sys", "logical", "token", "ü", "a" * 130, ""])
 KEYS = st.lists(SEGMENTS, min_size=1, max_size=4).map("/".join).filter(bool)
 VALUES = st.one_of(st.binary(max_size=20), st.integers(0, 40000).map(bytes))
@@ -40,17 +40,17 @@ def read(pieces: list[bytes]) -> SnapshotInfo:
     return reader.finish()
 
 
-def cut(data: bytes, places: list[int]) -> list[bytes]:
-    edges = [0, *sorted(place % (len(data) + 1) for place in places), len(data)]
+def split_at(data: bytes, offsets: list[int]) -> list[bytes]:
+    edges = [0, *sorted(position % (len(data) + 1) for position in offsets), len(data)]
     return [data[start:end] for start, end in zip(edges, edges[1:])]
 
 
-def prefix(key: str) -> str:
+def get_prefix(key: str) -> str:
     name = "/".join(key.split("/")[: 2 if key.startswith("sys/") else 1])
     return name if len(name.encode()) <= 128 else "other"
 
 
-def counted(pieces: list[bytes]) -> dict[str, int] | None:
+def count_keys(pieces: list[bytes]) -> dict[str, int] | None:
     """Return the key counts of a chunked state.bin, or None if it is invalid."""
     counter = EntryCounter(sum(map(len, pieces)))
     try:
@@ -61,11 +61,11 @@ def counted(pieces: list[bytes]) -> dict[str, int] | None:
         return None
 
 
-def number(data: bytes) -> tuple[int, bytes] | None:
+def read_uvarint(data: bytes) -> tuple[int, bytes] | None:
     """Return the uvarint at the start of the data, and the rest."""
     for index, byte in enumerate(data[:5]):
         if byte < 128:
-            value = sum((part & 127) << 7 * place for place, part in enumerate(data[: index + 1]))
+            value = sum((part & 127) << 7 * position for position, part in enumerate(data[: index + 1]))
             return (value, data[index + 1 :]) if value < 2**31 else None
     return None
 
@@ -74,30 +74,30 @@ def reference_counts(data: bytes) -> dict[str, int] | None:
     """Return the key counts from a simple, slow implementation, as a reference for EntryCounter."""
     keys = []
     while data:
-        entry_length = number(data)
+        entry_length = read_uvarint(data)
         if not entry_length or entry_length[0] > len(entry_length[1]):
             return None
         entry, data = entry_length[1][: entry_length[0]], entry_length[1][entry_length[0] :]
-        key_length = number(entry[1:])
+        key_length = read_uvarint(entry[1:])
         if entry[:1] != b"\x0a" or not key_length or not 0 < key_length[0] <= len(key_length[1]):
             return None
         key, rest = key_length[1][: key_length[0]], key_length[1][key_length[0] :]
-        value_length = number(rest[1:])
+        value_length = read_uvarint(rest[1:])
         if rest and (rest[:1] != b"\x12" or not value_length or value_length[0] > len(value_length[1])):
             return None
         try:
             keys.append(key.decode())
         except UnicodeDecodeError:
             return None
-    return dict(Counter(map(prefix, keys))) or None
+    return dict(Counter(map(get_prefix, keys))) or None
 
 
 @reproducible
 @given(ENTRIES, st.lists(st.integers(0, 10**6), max_size=8))
 def test_counts_random_entries_in_random_chunks(entries: list[tuple[str, bytes]], places: list[int]) -> None:
     state = b"".join(encode_entry(*entry) for entry in entries)
-    info = read(cut(archives.archive(archives.members(state=state)), places))
-    assert info.key_counts == Counter(prefix(key) for key, _unused in entries)
+    info = read(split_at(archives.archive(archives.members(state=state)), places))
+    assert info.key_counts == Counter(get_prefix(key) for key, _unused in entries)
     assert info.state_size == len(state)
 
 
@@ -109,35 +109,35 @@ def test_counter_agrees_with_the_reference(
 ) -> None:
     state = bytearray(b"".join(encode_entry(*entry) for entry in entries))
     state[where % len(state)] = byte
-    assert counted(cut(bytes(state), places)) == reference_counts(bytes(state))
+    assert count_keys(split_at(bytes(state), places)) == reference_counts(bytes(state))
 
 
-SHORT = st.sampled_from(
+FRAGMENTS = st.sampled_from(
     [b"\x05", b"\x03", b"\x0a", b"\x01", b"k", b"\x12", b"\x00", b"\x80", b"\xff", b"\x04\x0a\x02a/"]
 )
 
 
 @settings(reproducible, max_examples=400)
-@given(st.lists(SHORT, max_size=12).map(b"".join), st.lists(st.integers(0, 20), max_size=3))
+@given(st.lists(FRAGMENTS, max_size=12).map(b"".join), st.lists(st.integers(0, 20), max_size=3))
 def test_counter_agrees_with_the_reference_on_invalid_data(state: bytes, places: list[int]) -> None:
-    assert counted(cut(state, places)) == reference_counts(state)
+    assert count_keys(split_at(state, places)) == reference_counts(state)
 
 
 @reproducible
-@given(st.integers(10, len(GOOD) - 1), st.integers(1, 255), st.lists(st.integers(0, 10**6), max_size=3))
+@given(st.integers(10, len(VALID_ARCHIVE) - 1), st.integers(1, 255), st.lists(st.integers(0, 10**6), max_size=3))
 def test_detects_every_bit_flip(position: int, mask: int, places: list[int]) -> None:
-    damaged = bytearray(GOOD)
+    damaged = bytearray(VALID_ARCHIVE)
     damaged[position] ^= mask
-    assert refused(cut(bytes(damaged), places))
+    assert is_refused(split_at(bytes(damaged), places))
 
 
 @reproducible
-@given(st.integers(0, len(GOOD) - 1))
+@given(st.integers(0, len(VALID_ARCHIVE) - 1))
 def test_detects_every_truncation(length: int) -> None:
-    assert refused([GOOD[:length]])
+    assert is_refused([VALID_ARCHIVE[:length]])
 
 
-def refused(pieces: list[bytes]) -> bool:
+def is_refused(pieces: list[bytes]) -> bool:
     try:
         read(pieces)
     except SnapshotCorruptError:
@@ -146,41 +146,41 @@ def refused(pieces: list[bytes]) -> bool:
 
 
 @settings(reproducible, max_examples=600)
-@given(st.integers(0, len(GOOD_TAR) - 1), st.integers(1, 255))
+@given(st.integers(0, len(VALID_TAR) - 1), st.integers(1, 255))
 def test_detects_every_relevant_change_in_a_valid_gzip_stream(position: int, mask: int) -> None:
     """Only padding and the sealed checksums may differ. Vault alone can verify the sealed checksums."""
-    changed = bytearray(GOOD_TAR)
-    changed[position] ^= mask
+    mutated_tar = bytearray(VALID_TAR)
+    mutated_tar[position] ^= mask
     try:
-        info = read([archives.gzip(bytes(changed), 0)])
+        info = read([archives.gzip(bytes(mutated_tar), 0)])
     except SnapshotCorruptError:
         return
-    good = read([GOOD])
-    assert replace(info, size=good.size, sha256=good.sha256) == good
+    original = read([VALID_ARCHIVE])
+    assert replace(info, size=original.size, sha256=original.sha256) == original
 
 
 @reproducible
 @given(st.binary(max_size=2000), st.booleans(), st.booleans())
 def test_random_bytes_raise_only_the_documented_error(data: bytes, in_gzip: bool, behind_meta: bool) -> None:
     if behind_meta:
-        data = GOOD_TAR[:1024] + data
-    assert refused([archives.gzip(data, 0) if in_gzip else data])
+        data = VALID_TAR[:1024] + data
+    assert is_refused([archives.gzip(data, 0) if in_gzip else data])
 
 
 @settings(reproducible, max_examples=400)
 @given(st.binary(min_size=1, max_size=40), st.integers(0, 500), st.sampled_from([0, 1024]))
 def test_random_tar_headers_do_not_change_the_checksum(data: bytes, offset: int, start: int) -> None:
-    changed = bytearray(GOOD_TAR)
-    header = changed[start : start + 512]
+    mutated_tar = bytearray(VALID_TAR)
+    header = mutated_tar[start : start + 512]
     header[offset : offset + len(data)] = data[: 512 - offset]
     header[148:156] = b" " * 8
     header[148:156] = b"%06o\0 " % sum(header)
-    changed[start : start + 512] = header
+    mutated_tar[start : start + 512] = header
     try:
-        info = read([archives.gzip(bytes(changed), 0)])
+        info = read([archives.gzip(bytes(mutated_tar), 0)])
     except SnapshotCorruptError:
         return
-    assert info.state_sha256 == read([GOOD]).state_sha256
+    assert info.state_sha256 == read([VALID_ARCHIVE]).state_sha256
 
 
 @reproducible
@@ -203,4 +203,4 @@ def test_parsers_raise_only_the_documented_error(data: bytes) -> None:
             parse(data)
         except SnapshotCorruptError:
             continue
-        raise AssertionError(f"{parse.__name__} took {data!r}")
+        raise AssertionError(f"{parse.__name__} accepted {data!r}")

@@ -20,11 +20,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.mani
 )
 from lab import archives
 
-GOOD = archives.archive()
-TAKEN = datetime(2026, 11, 24, 2, 0, 30, tzinfo=timezone.utc)
+VALID_ARCHIVE = archives.archive()
+TAKEN_AT = datetime(2026, 11, 24, 2, 0, 30, tzinfo=timezone.utc)
 
 
-def put(folder: Path, day: int, data: bytes = GOOD) -> Path:
+def write_snapshot(folder: Path, day: int, data: bytes = VALID_ARCHIVE) -> Path:
     path = folder / f"prod-202611{day:02d}T020000Z.snap"
     path.write_bytes(data)
     return path
@@ -32,7 +32,7 @@ def put(folder: Path, day: int, data: bytes = GOOD) -> Path:
 
 class TestDescribe:
     def test_valid_snapshot(self, tmp_path: Path) -> None:
-        path = put(tmp_path, 24)
+        path = write_snapshot(tmp_path, 24)
         result = describe(path)
         info = verify_file(path)
         assert (result["path"], result["verified"], result["problem"], result["manifest"]) == (
@@ -46,26 +46,26 @@ class TestDescribe:
             assert result[name] == getattr(info, name)
 
     def test_takes_the_time_from_the_manifest(self, tmp_path: Path) -> None:
-        path = put(tmp_path, 24)
-        manifest = write_manifest(path, verify_file(path), Origin("prod"), TAKEN)
+        path = write_snapshot(tmp_path, 24)
+        manifest = write_manifest(path, verify_file(path), Origin("prod"), TAKEN_AT)
         result = describe(path)
         assert (result["taken_at"], result["manifest"]) == ("2026-11-24T02:00:30+00:00", manifest)
 
     def test_falls_back_to_the_modification_time(self, tmp_path: Path) -> None:
         path = tmp_path / "vault.snap"
-        path.write_bytes(GOOD)
+        path.write_bytes(VALID_ARCHIVE)
         os.utime(path, (0, 0))
         assert describe(path)["taken_at"] == "1970-01-01T00:00:00+00:00"
 
     def test_reports_a_damaged_snapshot(self, tmp_path: Path) -> None:
-        path = put(tmp_path, 24, GOOD[:-1])
+        path = write_snapshot(tmp_path, 24, VALID_ARCHIVE[:-1])
         result = describe(path)
         assert (result["path"], result["verified"]) == (str(path), False)
         assert "is not a valid snapshot" in result["problem"]
         assert "index" not in result
 
     def test_reports_a_manifest_of_another_snapshot(self, tmp_path: Path) -> None:
-        path = put(tmp_path, 24)
+        path = write_snapshot(tmp_path, 24)
         manifest_path(path).write_text('{"sha256": "of another one"}')
         result = describe(path)
         assert result["verified"] is False

@@ -38,11 +38,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors 
 from lab import archives
 from unit.vault.fake import OTHER, URL, FakeVault, Stream, errors, node, redact, reset, silent
 
-GOOD = archives.archive()
+VALID_ARCHIVE = archives.archive()
 NOW = datetime(2026, 11, 24, 5, 30, tzinfo=timezone.utc)
 
 
-def pieces(data: bytes = GOOD, size: int = 1000) -> list[bytes | BaseException]:
+def split_into_chunks(data: bytes = VALID_ARCHIVE, size: int = 1000) -> list[bytes | BaseException]:
     return [data[start : start + size] for start in range(0, len(data), size)]
 
 
@@ -64,27 +64,27 @@ def dest(tmp_path: Path) -> Iterator[Path]:
 
 
 def download(vault: FakeVault, dest: Path, *body: Any) -> Taken:
-    vault.on("GET", SNAPSHOT_API, Stream(body or pieces()), at=OTHER)
+    vault.on("GET", SNAPSHOT_API, Stream(body or split_into_chunks()), at=OTHER)
     return take(vault.client(token="hvs.t"), dest, 600.0, now=lambda: NOW, monotonic=iter([10.0, 12.5]).__next__)
 
 
 class TestTaken:
     def test_downloads_from_the_leader_and_writes_a_manifest(self, cluster: FakeVault, dest: Path) -> None:
-        taken = download(cluster, dest)
-        assert taken.path == dest / "prod-20261124T053000Z.snap"
-        assert taken.path.read_bytes() == GOOD
-        assert taken.path.stat().st_mode & 0o777 == 0o600
-        assert (taken.info.index, taken.duration, taken.kept, taken.taken_at) == (4711, 2.5, False, NOW)
-        assert taken.manifest == read_manifest(taken.path)
-        assert taken.manifest["node"] == OTHER
-        assert taken.manifest["seal_type"] == "shamir"
-        (seen,) = cluster.sent("GET", SNAPSHOT_API)
-        assert (seen.node, seen.options["timeout"][1]) == (OTHER, 600.0)
+        snapshot = download(cluster, dest)
+        assert snapshot.path == dest / "prod-20261124T053000Z.snap"
+        assert snapshot.path.read_bytes() == VALID_ARCHIVE
+        assert snapshot.path.stat().st_mode & 0o777 == 0o600
+        assert (snapshot.info.index, snapshot.duration, snapshot.kept, snapshot.taken_at) == (4711, 2.5, False, NOW)
+        assert snapshot.manifest == read_manifest(snapshot.path)
+        assert snapshot.manifest["node"] == OTHER
+        assert snapshot.manifest["seal_type"] == "shamir"
+        (request,) = cluster.sent("GET", SNAPSHOT_API)
+        assert (request.node, request.options["timeout"][1]) == (OTHER, 600.0)
 
     def test_decompresses_the_response_of_a_proxy(self, cluster: FakeVault, dest: Path) -> None:
-        body = Stream(pieces(gzip.compress(GOOD)))
+        body = Stream(split_into_chunks(gzip.compress(VALID_ARCHIVE)))
         cluster.on("GET", SNAPSHOT_API, body, at=OTHER, headers={"Content-Encoding": "gzip"})
-        assert take(cluster.client(token="hvs.t"), dest, 600.0, now=lambda: NOW).path.read_bytes() == GOOD
+        assert take(cluster.client(token="hvs.t"), dest, 600.0, now=lambda: NOW).path.read_bytes() == VALID_ARCHIVE
 
     def test_seal_type_is_null_if_an_old_vault_does_not_report_it(self, cluster: FakeVault, dest: Path) -> None:
         node(cluster, OTHER, 200, recovery_seal=True)
@@ -104,17 +104,17 @@ class TestTaken:
         assert verify_file(dest / "x.snap").index == 4711
 
     def test_is_not_visible_in_the_folder_before_the_verification(self, cluster: FakeVault, dest: Path) -> None:
-        visible: list[list[str]] = []
+        visible_files: list[list[str]] = []
 
         class Watched(Stream):
             def read(self, _size: int = -1) -> bytes:
-                visible.append([path.name for path in dest.iterdir() if not path.name.startswith(".")])
+                visible_files.append([path.name for path in dest.iterdir() if not path.name.startswith(".")])
                 return super().read()
 
-        cluster.on("GET", SNAPSHOT_API, Watched(pieces()), at=OTHER)
+        cluster.on("GET", SNAPSHOT_API, Watched(split_into_chunks()), at=OTHER)
         take(cluster.client(token="hvs.t"), dest, 1.0)
-        assert len(visible) > 2
-        assert not any(visible)
+        assert len(visible_files) > 2
+        assert not any(visible_files)
 
     @pytest.mark.parametrize(
         ("cluster_name", "expected"),
@@ -130,18 +130,20 @@ class TestTaken:
         assert file_name(Origin(cluster_name), NOW) == f"{expected}-20261124T053000Z.snap"
 
 
-INCOMPLETE: dict[str, tuple[list[Any], type[Exception], str]] = {
-    "cut short with a 200": (pieces(GOOD[:-500]), SnapshotCorruptError, "is incomplete or damaged"),
+INCOMPLETE_DOWNLOADS: dict[str, tuple[list[Any], type[Exception], str]] = {
+    "cut short with a 200": (split_into_chunks(VALID_ARCHIVE[:-500]), SnapshotCorruptError, "is incomplete or damaged"),
     "empty": ([b""], SnapshotCorruptError, "is incomplete or damaged"),
-    "one byte too many": ([GOOD, b"x"], SnapshotCorruptError, "is incomplete or damaged"),
+    "one byte too many": ([VALID_ARCHIVE, b"x"], SnapshotCorruptError, "is incomplete or damaged"),
     "a page": ([b"<html>"], SnapshotCorruptError, "is incomplete or damaged"),
-    "broken off": ([GOOD[:2000], reset()], VaultUnreachableError, "the connection was lost"),
-    "gone silent": ([GOOD[:2000], silent()], VaultUnreachableError, "no response within 600 s"),
+    "broken off": ([VALID_ARCHIVE[:2000], reset()], VaultUnreachableError, "the connection was lost"),
+    "gone silent": ([VALID_ARCHIVE[:2000], silent()], VaultUnreachableError, "no response within 600 s"),
 }
 
 
 @pytest.mark.parametrize("existing", [True, False])
-@pytest.mark.parametrize(("body", "kind", "expected"), list(INCOMPLETE.values()), ids=list(INCOMPLETE))
+@pytest.mark.parametrize(
+    ("body", "kind", "expected"), list(INCOMPLETE_DOWNLOADS.values()), ids=list(INCOMPLETE_DOWNLOADS)
+)
 def test_incomplete_download_leaves_no_files(
     cluster: FakeVault, dest: Path, body: list[Any], kind: type[Exception], expected: str, existing: bool
 ) -> None:
@@ -152,8 +154,8 @@ def test_incomplete_download_leaves_no_files(
     with pytest.raises(kind, match=expected) as caught:
         download(cluster, path, *body)
     assert OTHER in str(caught.value)
-    left = {file.name: file.read_bytes() for file in dest.iterdir()}
-    assert left == ({"x.snap": b"yesterday", "x.snap.json": b"{}"} if existing else {})
+    remaining_files = {file.name: file.read_bytes() for file in dest.iterdir()}
+    assert remaining_files == ({"x.snap": b"yesterday", "x.snap.json": b"{}"} if existing else {})
 
 
 @pytest.mark.parametrize("existing", [{}, {"x.snap": b"yesterday", "x.snap.json": b"{}"}])
@@ -163,10 +165,10 @@ def test_full_disk_keeps_the_existing_snapshot(
     for name, data in existing.items():
         (dest / name).write_bytes(data)
 
-    def full(_handle: int) -> None:
+    def raise_disk_full(_handle: int) -> None:
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))
 
-    monkeypatch.setattr(os, "fsync", full)
+    monkeypatch.setattr(os, "fsync", raise_disk_full)
     with pytest.raises(FileError, match="No space left"):
         download(cluster, dest / "x.snap")
     assert {file.name: file.read_bytes() for file in dest.iterdir()} == existing
@@ -179,10 +181,10 @@ def test_killed_run_does_not_leave_the_manifest_of_the_previous_snapshot(
     path.write_bytes(b"yesterday")
     manifest_path(path).write_text("{}")
 
-    def killed(*_arguments: object) -> None:
+    def interrupt(*_arguments: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(downloads, "write_manifest", killed)
+    monkeypatch.setattr(downloads, "write_manifest", interrupt)
     with pytest.raises(KeyboardInterrupt):
         download(cluster, path)
     assert verify_file(path).index == 4711
@@ -204,7 +206,7 @@ def test_refused_request_writes_nothing(cluster: FakeVault, dest: Path) -> None:
 
 
 class TestExisting:
-    def put(self, dest: Path, age: int, data: bytes = GOOD) -> Path:
+    def put(self, dest: Path, age: int, data: bytes = VALID_ARCHIVE) -> Path:
         path = dest / f"prod-{NOW - timedelta(seconds=age):%Y%m%dT%H%M%SZ}.snap"
         path.write_bytes(data)
         return path
@@ -215,22 +217,22 @@ class TestExisting:
     @pytest.mark.parametrize(("age", "kept"), [(0, True), (3600, True), (3601, False)])
     def test_reuses_a_snapshot_up_to_the_maximum_age(self, dest: Path, age: int, kept: bool) -> None:
         path = self.put(dest, age)
-        for where in (dest, path):
-            found = self.find(where)
-            assert (found is not None) is kept
-            if found is not None:
-                assert (found.path, found.kept, found.manifest, found.info.index) == (path, True, {}, 4711)
+        for location in (dest, path):
+            snapshot = self.find(location)
+            assert (snapshot is not None) is kept
+            if snapshot is not None:
+                assert (snapshot.path, snapshot.kept, snapshot.manifest, snapshot.info.index) == (path, True, {}, 4711)
 
     def test_returns_the_manifest(self, dest: Path) -> None:
         path = self.put(dest, 0)
         manifest = write_manifest(path, verify_file(path), Origin("prod"), NOW)
-        found = self.find(dest)
-        assert found is not None
-        assert found.manifest == manifest
+        snapshot = self.find(dest)
+        assert snapshot is not None
+        assert snapshot.manifest == manifest
 
     def test_does_not_reuse_anything_if_the_newest_is_damaged(self, dest: Path) -> None:
         self.put(dest, 60)
-        self.put(dest, 0, GOOD[:-1])
+        self.put(dest, 0, VALID_ARCHIVE[:-1])
         assert self.find(dest) is None
 
     @pytest.mark.parametrize("manifest", ['{"sha256": "of another one"}', "{"])

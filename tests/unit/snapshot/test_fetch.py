@@ -27,12 +27,12 @@ DAY = timedelta(days=1)
 STATE = b"".join(archives.encode_entry(*entry) for entry in archives.SMALL)
 
 
-def snapshot(index: int) -> bytes:
+def make_snapshot(index: int) -> bytes:
     return archives.archive(archives.members(STATE, archives.meta_json(len(STATE), Index=index)))
 
 
 def add(store: MemoryStore, when: datetime, index: int = 1, **manifest: Any) -> str:
-    data = snapshot(index)
+    data = make_snapshot(index)
     return store.add(when, data, **{"index": index, "sha256": hashlib.sha256(data).hexdigest(), **manifest})
 
 
@@ -41,7 +41,9 @@ def store() -> MemoryStore:
     return MemoryStore("a")
 
 
-def get(dest: Path, *stores: MemoryStore, name: str = "latest", candidates: int = 3, check: bool = False) -> Fetched:
+def run_fetch(
+    dest: Path, *stores: MemoryStore, name: str = "latest", candidates: int = 3, check: bool = False
+) -> Fetched:
     return fetch(stores, name, dest, candidates, NOW, check)
 
 
@@ -49,28 +51,28 @@ class TestLatest:
     def test_writes_snapshot_and_manifest(self, store: MemoryStore, tmp_path: Path) -> None:
         add(store, NOW - 2 * DAY, 1)
         name = add(store, NOW - DAY, 2)
-        fetched = get(tmp_path, store)
+        fetched = run_fetch(tmp_path, store)
         path = tmp_path / name
         assert (fetched.path, fetched.changed, fetched.rejected, fetched.warnings) == (path, True, [], [])
-        assert path.read_bytes() == snapshot(2)
+        assert path.read_bytes() == make_snapshot(2)
         assert path.stat().st_mode & 0o777 == 0o600
         assert json.loads((tmp_path / f"{name}.json").read_text()) == store.manifests[name]
-        assert sorted(one.name for one in tmp_path.iterdir()) == [name, f"{name}.json"]
+        assert sorted(file.name for file in tmp_path.iterdir()) == [name, f"{name}.json"]
 
     def test_check_mode_returns_the_path_in_a_future_folder(self, store: MemoryStore, tmp_path: Path) -> None:
         name = add(store, NOW)
-        assert get(tmp_path / "recovery", store, check=True).path == tmp_path / "recovery" / name
+        assert run_fetch(tmp_path / "recovery", store, check=True).path == tmp_path / "recovery" / name
 
     def test_keeps_an_existing_valid_copy(self, store: MemoryStore, tmp_path: Path) -> None:
         add(store, NOW)
         path = tmp_path / "x.snap"
-        assert get(path, store, check=True).changed is True
+        assert run_fetch(path, store, check=True).changed is True
         assert not path.exists()
-        assert [get(path, store, check=check).changed for check in (False, True, False)] == [True, False, False]
+        assert [run_fetch(path, store, check=check).changed for check in (False, True, False)] == [True, False, False]
         path.write_bytes(b"damaged")
-        assert get(path, store).changed is True
+        assert run_fetch(path, store).changed is True
         Path(f"{path}.json").unlink()
-        assert [get(path, store).changed, get(path, store).changed] == [True, False]
+        assert [run_fetch(path, store).changed, run_fetch(path, store).changed] == [True, False]
 
     @pytest.mark.parametrize("damage", ["cut", "replaced", "gone", "manifest"])
     def test_falls_back_to_the_previous_snapshot(self, store: MemoryStore, tmp_path: Path, damage: str) -> None:
@@ -78,23 +80,23 @@ class TestLatest:
         if damage == "cut":
             store.data[new] = store.data[new][:-1]
         elif damage == "replaced":
-            store.data[new] = snapshot(3)
+            store.data[new] = make_snapshot(3)
         elif damage == "manifest":
             store.manifests[new]["sha256"] = None
         else:
-            _unreadable(store, new)
-        fetched = get(tmp_path / "x.snap", store)
+            _make_unreadable(store, new)
+        fetched = run_fetch(tmp_path / "x.snap", store)
         assert fetched.copy.entry.name == old
-        assert [(one["name"], one["store"]) for one in fetched.rejected] == [(new, "a")]
+        assert [(rejection["name"], rejection["store"]) for rejection in fetched.rejected] == [(new, "a")]
         assert fetched.rejected[0]["problem"]
-        assert (tmp_path / "x.snap").read_bytes() == snapshot(1)
+        assert (tmp_path / "x.snap").read_bytes() == make_snapshot(1)
 
     @pytest.mark.parametrize("odd", ["long name", "deep", "version", "seal"])
     def test_skips_objects_that_are_not_from_a_backup(self, tmp_path: Path, odd: str) -> None:
         folder, dest = tmp_path / "store", tmp_path / "dest"
         folder.mkdir()
         dest.mkdir()
-        data = snapshot(1)
+        data = make_snapshot(1)
         sha256 = hashlib.sha256(data).hexdigest()
         manifests = {
             "long name": json.dumps({"sha256": sha256}),
@@ -109,35 +111,35 @@ class TestLatest:
             (folder / f"{name}.json").write_text(manifest)
         fetched = fetch([FilesystemStore(str(folder))], "latest", dest, 3, NOW)
         assert fetched.copy.entry.name == old
-        ((problem, name),) = ((one["problem"], one["name"]) for one in fetched.rejected)
+        ((problem, name),) = ((rejection["problem"], rejection["name"]) for rejection in fetched.rejected)
         assert name == new
         assert "too long for a snapshot name" in problem if odd == "long name" else "is damaged" in problem
 
     def test_prefers_another_copy_to_an_older_snapshot(self, store: MemoryStore, tmp_path: Path) -> None:
         other = MemoryStore("b")
-        for one in (store, other):
-            add(one, NOW - DAY, 1)
-            new = add(one, NOW, 2)
+        for target in (store, other):
+            add(target, NOW - DAY, 1)
+            new = add(target, NOW, 2)
         store.data[new] = b""
-        fetched = get(tmp_path, store, other)
+        fetched = run_fetch(tmp_path, store, other)
         assert (fetched.copy.entry.name, fetched.copy.store.label) == (new, "b")
-        assert [one["store"] for one in fetched.rejected] == ["a"]
+        assert [rejection["store"] for rejection in fetched.rejected] == ["a"]
 
     def test_previous_is_the_second_newest_valid_snapshot(self, store: MemoryStore, tmp_path: Path) -> None:
         other = MemoryStore("b")
         names = [add(store, NOW - day * DAY, 10 - day) for day in range(4)]
         add(other, NOW - DAY, 9)
         store.manifests[names[0]]["flagged"] = "it is empty"
-        assert get(tmp_path, store, other, name="previous").copy.entry.name == names[2]
+        assert run_fetch(tmp_path, store, other, name="previous").copy.entry.name == names[2]
 
     def test_never_selects_flagged_or_unverified_snapshots(self, store: MemoryStore, tmp_path: Path) -> None:
-        good = add(store, NOW - 9 * DAY)
+        valid_name = add(store, NOW - 9 * DAY)
         for day in range(1, 9):
             add(store, NOW - day * DAY, flagged="it is empty")
         add(store, NOW, none=True)
-        fetched = get(tmp_path, store, candidates=1)
-        assert fetched.copy.entry.name == good
-        assert [one["problem"] for one in fetched.rejected] == ["it is flagged: it is empty"] * 8
+        fetched = run_fetch(tmp_path, store, candidates=1)
+        assert fetched.copy.entry.name == valid_name
+        assert [rejection["problem"] for rejection in fetched.rejected] == ["it is flagged: it is empty"] * 8
 
     def test_stops_after_the_given_number_of_candidates(self, store: MemoryStore, tmp_path: Path) -> None:
         old = add(store, NOW - 2 * DAY)
@@ -146,23 +148,23 @@ class TestLatest:
         with pytest.raises(
             SnapshotError, match=f"it is empty.*Not tried: {old}; you can request each of them by its name"
         ):
-            get(tmp_path, store, candidates=2)
+            run_fetch(tmp_path, store, candidates=2)
         assert list(tmp_path.iterdir()) == []
-        assert get(tmp_path, store).copy.entry.name == old
+        assert run_fetch(tmp_path, store).copy.entry.name == old
 
     def test_reports_an_unreachable_store(self, store: MemoryStore, tmp_path: Path) -> None:
         other = MemoryStore("b")
         store.fails["listing"] = FileError("no route")
         name = add(other, NOW)
-        fetched = get(tmp_path, store, other)
+        fetched = run_fetch(tmp_path, store, other)
         assert (fetched.copy.entry.name, fetched.unreachable) == (name, [{"store": "a", "problem": "no route"}])
         other.fails["listing"] = FileError("no key")
         with pytest.raises(FileError, match=r"\[a\] no route \[b\] no key"):
-            get(tmp_path, store, other)
+            run_fetch(tmp_path, store, other)
 
     def test_fails_without_snapshots(self, store: MemoryStore, tmp_path: Path) -> None:
         with pytest.raises(SnapshotError, match="Cannot find a valid snapshot for 'latest': there is no snapshot"):
-            get(tmp_path, store)
+            run_fetch(tmp_path, store)
 
     def test_does_not_try_other_copies_if_the_local_disk_is_full(
         self, store: MemoryStore, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -172,7 +174,7 @@ class TestLatest:
         original = fetches.new_file
 
         @contextmanager
-        def full(path: Path) -> Any:
+        def open_on_full_disk(path: Path) -> Any:
             with original(path) as file:
 
                 class Full:
@@ -182,21 +184,21 @@ class TestLatest:
                 yield Full()
                 file.flush()
 
-        monkeypatch.setattr(fetches, "new_file", full)
+        monkeypatch.setattr(fetches, "new_file", open_on_full_disk)
         with pytest.raises(FileError, match="No space left on device"):
-            get(tmp_path, store)
+            run_fetch(tmp_path, store)
         assert store.changes().count("read") == 1
         assert list(tmp_path.iterdir()) == []
 
 
-def _unreadable(store: MemoryStore, name: str) -> None:
+def _make_unreadable(store: MemoryStore, name: str) -> None:
     original = store.reader
 
     @contextmanager
-    def reader(asked: str) -> Any:
-        if asked == name:
+    def reader(requested_name: str) -> Any:
+        if requested_name == name:
             raise FileError("it is in an archive")
-        with original(asked) as chunks:
+        with original(requested_name) as chunks:
             yield chunks
 
     store.reader = reader  # type: ignore[method-assign]
@@ -205,55 +207,55 @@ def _unreadable(store: MemoryStore, name: str) -> None:
 class TestByName:
     def test_returns_a_flagged_snapshot_with_a_warning(self, store: MemoryStore, tmp_path: Path) -> None:
         name = add(store, NOW, flagged="its index went back")
-        assert "is flagged: its index went back" in get(tmp_path, store, name=name).warnings[0]
+        assert "is flagged: its index went back" in run_fetch(tmp_path, store, name=name).warnings[0]
 
     def test_returns_an_unverified_snapshot_with_a_warning(self, store: MemoryStore, tmp_path: Path) -> None:
         name = add(store, NOW, none=True)
-        fetched = get(tmp_path, store, name=name)
+        fetched = run_fetch(tmp_path, store, name=name)
         assert "has no manifest" in fetched.warnings[0]
-        assert [one.name for one in tmp_path.iterdir()] == [name]
+        assert [file.name for file in tmp_path.iterdir()] == [name]
 
     def test_does_not_fall_back_to_another_snapshot(self, store: MemoryStore, tmp_path: Path) -> None:
         add(store, NOW - DAY)
         name = add(store, NOW)
         store.data[name] = b""
         with pytest.raises(SnapshotError, match="it is empty"):
-            get(tmp_path, store, name=name)
+            run_fetch(tmp_path, store, name=name)
 
 
 class TestByTime:
     @pytest.mark.parametrize("name", ["2026-11-23T02:00:00Z", "2026-11-23T04:00:00+02:00"])
     def test_returns_the_newest_snapshot_before_that_time(self, store: MemoryStore, tmp_path: Path, name: str) -> None:
         names = [add(store, NOW - day * DAY, 10 - day) for day in range(3)]
-        assert get(tmp_path, store, name=name).copy.entry.name == names[1]
+        assert run_fetch(tmp_path, store, name=name).copy.entry.name == names[1]
 
     def test_refuses_a_time_without_a_time_zone(self, store: MemoryStore, tmp_path: Path) -> None:
         """Interpreted as UTC, a local time east of Greenwich would select a snapshot that is too new."""
         add(store, NOW)
         with pytest.raises(SnapshotError, match="has no time zone"):
-            get(tmp_path, store, name="2026-11-23 15:00")
+            run_fetch(tmp_path, store, name="2026-11-23 15:00")
 
     def test_refuses_an_invalid_time(self, store: MemoryStore, tmp_path: Path) -> None:
         with pytest.raises(SnapshotError, match="'yesterday' is not a valid snapshot"):
-            get(tmp_path, store, name="yesterday")
+            run_fetch(tmp_path, store, name="yesterday")
 
 
 class TestClock:
     def test_ignores_a_future_snapshot_with_a_lower_index(self, store: MemoryStore, tmp_path: Path) -> None:
         add(store, NOW + 400 * DAY, 5)
         name = add(store, NOW - DAY, 9)
-        assert get(tmp_path, store).copy.entry.name == name
+        assert run_fetch(tmp_path, store).copy.entry.name == name
 
     def test_prefers_the_highest_index_if_the_clock_went_back(self, store: MemoryStore, tmp_path: Path) -> None:
         newest = add(store, NOW + 7 * DAY, 9)
         add(store, NOW + 6 * DAY, 8)
         add(store, NOW - DAY, 5)
-        assert get(tmp_path, store).copy.entry.name == newest
+        assert run_fetch(tmp_path, store).copy.entry.name == newest
 
     def test_compares_names_if_all_snapshots_are_from_the_future(self, store: MemoryStore, tmp_path: Path) -> None:
         newest = add(store, NOW + 7 * DAY, 9)
         add(store, NOW + 6 * DAY, 8)
-        assert get(tmp_path, store).copy.entry.name == newest
+        assert run_fetch(tmp_path, store).copy.entry.name == newest
 
 
 class TestOverview:
@@ -265,8 +267,8 @@ class TestOverview:
             add(store, NOW, none=True),
         ]
         result = overview([store], 20, NOW)
-        assert [one["name"] for one in result["snapshots"]] == [names[1], names[0], names[2], names[3]]
-        assert [one["verified"] for one in result["snapshots"]] == [True, True, True, False]
+        assert [entry["name"] for entry in result["snapshots"]] == [names[1], names[0], names[2], names[3]]
+        assert [entry["verified"] for entry in result["snapshots"]] == [True, True, True, False]
         assert result["latest"]["name"] == names[1]
         (state,) = result["stores"]
         assert (state["count"], state["unverified"], state["warnings"]) == (4, 1, ["a has no versioning."])
@@ -279,11 +281,11 @@ class TestOverview:
     def test_reports_a_damaged_manifest(self, store: MemoryStore) -> None:
         add(store, NOW)
         store.fails["read_manifest"] = FileError("damaged")
-        (one,) = overview([store], 3, NOW)["snapshots"]
-        assert (one["verified"], one["problem"]) == (False, "damaged")
+        (entry,) = overview([store], 3, NOW)["snapshots"]
+        assert (entry["verified"], entry["problem"]) == (False, "damaged")
 
     def test_reports_an_unreachable_store(self, store: MemoryStore) -> None:
         store.fails["listing"] = FileError("no route")
         result = overview([store, MemoryStore("b")], 3, NOW)
-        assert [one["problem"] for one in result["stores"]] == ["no route", None]
+        assert [entry["problem"] for entry in result["stores"]] == ["no route", None]
         assert result["latest"] is None

@@ -14,7 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.files im
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import filesystem, open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import Stored
 
-OLD, NEW = "vault-20261123T053000Z.snap", "vault-20261124T053000Z.snap"
+OLD_NAME, NEW_NAME = "vault-20261123T053000Z.snap", "vault-20261124T053000Z.snap"
 DAY = timedelta(days=1)
 
 
@@ -35,36 +35,36 @@ def put(store: filesystem.FilesystemStore, name: str, data: bytes = b"snapshot")
 
 
 def test_written_files_are_readable_only_by_their_owner(store: filesystem.FilesystemStore, folder: Path) -> None:
-    put(store, NEW)
-    store.write_manifest(NEW, {"index": 7})
+    put(store, NEW_NAME)
+    store.write_manifest(NEW_NAME, {"index": 7})
 
-    with store.reader(NEW) as chunks:
+    with store.reader(NEW_NAME) as chunks:
         assert b"".join(chunks) == b"snapshot"
-    assert store.read_manifest(NEW) == {"index": 7}
-    assert store.checksum_matches(NEW, "0" * 64) is None
+    assert store.read_manifest(NEW_NAME) == {"index": 7}
+    assert store.checksum_matches(NEW_NAME, "0" * 64) is None
     assert stat.S_IMODE(folder.stat().st_mode) == 0o700
     assert {stat.S_IMODE(file.stat().st_mode) for file in folder.iterdir()} == {0o600}
 
 
 def test_lists_the_newest_first_and_whether_a_manifest_exists(store: filesystem.FilesystemStore) -> None:
-    put(store, OLD)
-    store.write_manifest(OLD, {})
-    put(store, NEW)
+    put(store, OLD_NAME)
+    store.write_manifest(OLD_NAME, {})
+    put(store, NEW_NAME)
 
     assert store.listing() == [
-        Stored(NEW, datetime(2026, 11, 24, 5, 30, tzinfo=timezone.utc), 8, has_manifest=False),
-        Stored(OLD, datetime(2026, 11, 23, 5, 30, tzinfo=timezone.utc), 8, has_manifest=True),
+        Stored(NEW_NAME, datetime(2026, 11, 24, 5, 30, tzinfo=timezone.utc), 8, has_manifest=False),
+        Stored(OLD_NAME, datetime(2026, 11, 23, 5, 30, tzinfo=timezone.utc), 8, has_manifest=True),
     ]
 
 
 def test_does_not_list_other_files(store: filesystem.FilesystemStore, folder: Path) -> None:
-    put(store, NEW)
+    put(store, NEW_NAME)
     (folder / ".hidden.snap").touch()
     (folder / "notes.txt").touch()
     (folder / "folder.snap").mkdir()
-    (folder / "latest.snap").symlink_to(NEW)
+    (folder / "latest.snap").symlink_to(NEW_NAME)
 
-    assert [stored.name for stored in store.listing()] == [NEW]
+    assert [stored.name for stored in store.listing()] == [NEW_NAME]
 
 
 def test_lists_the_others_if_a_snapshot_is_deleted_meanwhile(
@@ -95,7 +95,7 @@ def test_does_not_create_the_folder_without_its_mount_point(tmp_path: Path) -> N
     store = filesystem.FilesystemStore(str(tmp_path / "mount" / "snapshots"))
 
     with pytest.raises(FileError, match="mount does not exist"):
-        put(store, NEW)
+        put(store, NEW_NAME)
     with pytest.raises(FileError, match="mount does not exist"):
         store.listing()
     assert list(tmp_path.iterdir()) == []
@@ -103,7 +103,7 @@ def test_does_not_create_the_folder_without_its_mount_point(tmp_path: Path) -> N
 
 def test_interrupted_write_leaves_no_files(store: filesystem.FilesystemStore, folder: Path) -> None:
     def fail() -> None:
-        with store.writer(NEW) as writer:
+        with store.writer(NEW_NAME) as writer:
             writer.write(b"half")
             raise ZeroDivisionError
 
@@ -115,55 +115,55 @@ def test_interrupted_write_leaves_no_files(store: filesystem.FilesystemStore, fo
 
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="needs /dev/full")
 def test_reports_a_full_disk_during_the_write(store: filesystem.FilesystemStore) -> None:
-    with Path("/dev/full").open("wb", buffering=0) as full:
-        writer = filesystem._FileWriter(full, Path("/backup/x.snap"))
+    with Path("/dev/full").open("wb", buffering=0) as full_device:
+        writer = filesystem._FileWriter(full_device, Path("/backup/x.snap"))
         with pytest.raises(FileError, match=r"Cannot write /backup/x\.snap: No space left on device"):
             writer.write(b"data")
 
 
 def test_does_not_overwrite_a_snapshot(store: filesystem.FilesystemStore) -> None:
-    put(store, NEW, b"the good one")
+    put(store, NEW_NAME, b"the good one")
 
     with pytest.raises(FileError, match="already exists and was not overwritten"):
-        put(store, NEW, b"the second")
-    with store.reader(NEW) as chunks:
+        put(store, NEW_NAME, b"the second")
+    with store.reader(NEW_NAME) as chunks:
         assert b"".join(chunks) == b"the good one"
 
 
 def test_removes_partial_files_of_killed_runs_only(store: filesystem.FilesystemStore, folder: Path) -> None:
-    put(store, OLD)
-    left = folder / f".{OLD}.abcd.partial"
-    left.write_bytes(b"half")
+    put(store, OLD_NAME)
+    partial_file = folder / f".{OLD_NAME}.abcd.partial"
+    partial_file.write_bytes(b"half")
 
-    with store.writer(NEW) as writer:
+    with store.writer(NEW_NAME) as writer:
         writer.write(b"half of another")
-        assert store.clean(timedelta(0)) == [f"unfinished file {left}"]
+        assert store.clean(timedelta(0)) == [f"unfinished file {partial_file}"]
         writer.write(b" and the rest")
 
-    assert sorted(file.name for file in folder.iterdir()) == [OLD, NEW]
+    assert sorted(file.name for file in folder.iterdir()) == [OLD_NAME, NEW_NAME]
 
 
 def test_deletes_the_manifest_before_the_snapshot(
     store: filesystem.FilesystemStore, folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    put(store, NEW)
-    store.write_manifest(NEW, {})
+    put(store, NEW_NAME)
+    store.write_manifest(NEW_NAME, {})
     deleted: list[str] = []
     unlink = Path.unlink
     monkeypatch.setattr(Path, "unlink", lambda path, **options: (deleted.append(path.name), unlink(path, **options)))
 
-    store.delete(NEW)
-    store.delete(NEW)
+    store.delete(NEW_NAME)
+    store.delete(NEW_NAME)
 
-    assert deleted[:2] == [f"{NEW}.json", NEW]
+    assert deleted[:2] == [f"{NEW_NAME}.json", NEW_NAME]
     assert list(folder.iterdir()) == []
 
 
 def test_reports_a_missing_snapshot(store: filesystem.FilesystemStore) -> None:
-    put(store, OLD)
+    put(store, OLD_NAME)
 
-    assert store.read_manifest(NEW) is None
-    with pytest.raises(FileError, match=f"There is no .*{NEW}"), store.reader(NEW):
+    assert store.read_manifest(NEW_NAME) is None
+    with pytest.raises(FileError, match=f"There is no .*{NEW_NAME}"), store.reader(NEW_NAME):
         pass
 
 
@@ -178,7 +178,7 @@ def test_refuses_names_outside_the_folder(store: filesystem.FilesystemStore, nam
 def test_warns_of_open_permissions_and_low_free_space(
     store: filesystem.FilesystemStore, folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    put(store, NEW)
+    put(store, NEW_NAME)
     assert store.warnings() == []
 
     folder.chmod(0o755)

@@ -18,13 +18,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetc
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import taken_at
 from lab import archives
 
-GOOD = archives.archive()
+VALID_ARCHIVE = archives.archive()
 # 2026-11-24 05:30 UTC
-SAVED = 1795498200
+MTIME = 1795498200
 NOW = datetime(2026, 11, 25, tzinfo=timezone.utc)
 
 
-def put(folder: Path, name: str, mtime: int = SAVED, data: bytes = GOOD) -> str:
+def write_snapshot(folder: Path, name: str, mtime: int = MTIME, data: bytes = VALID_ARCHIVE) -> str:
     path = folder / name
     path.write_bytes(data)
     os.utime(path, (mtime, mtime))
@@ -35,7 +35,7 @@ def choose(path: object, candidates: int = 1) -> Fetched:
     return find(Path(str(path)), candidates, NOW)
 
 
-def refusal(path: object, candidates: int = 1) -> str:
+def get_error(path: object, candidates: int = 1) -> str:
     with pytest.raises(SnapshotError) as caught:
         choose(path, candidates)
     return str(caught.value)
@@ -43,87 +43,87 @@ def refusal(path: object, candidates: int = 1) -> str:
 
 class TestFile:
     def test_accepts_any_file_name(self, tmp_path: Path) -> None:
-        path = put(tmp_path, ".old.backup")
-        found = choose(path)
-        assert (str(found.path), found.info and found.info.index, found.rejected) == (path, 4711, [])
-        assert found.copy.entry.taken_at == datetime(2026, 11, 24, 5, 30, tzinfo=timezone.utc)
+        path = write_snapshot(tmp_path, ".old.backup")
+        result = choose(path)
+        assert (str(result.path), result.info and result.info.index, result.rejected) == (path, 4711, [])
+        assert result.copy.entry.taken_at == datetime(2026, 11, 24, 5, 30, tzinfo=timezone.utc)
 
     def test_refuses_a_damaged_file(self, tmp_path: Path) -> None:
-        path = put(tmp_path, "vault.snap", data=GOOD[:-1])
-        error = refusal(path, 9)
+        path = write_snapshot(tmp_path, "vault.snap", data=VALID_ARCHIVE[:-1])
+        error = get_error(path, 9)
         assert error.startswith(f"Cannot find a valid snapshot for '{path}': vault.snap in {tmp_path}: {path} is not")
 
     def test_refuses_a_missing_file(self, tmp_path: Path) -> None:
         assert (
-            refusal(tmp_path / "x.snap")
+            get_error(tmp_path / "x.snap")
             == f"{tmp_path}/x.snap does not exist. Set the path of a snapshot or of its folder."
         )
 
 
 class TestFolder:
     def test_selects_the_newest_by_modification_time(self, tmp_path: Path) -> None:
-        put(tmp_path, "b.snap", SAVED)
-        newest = put(tmp_path, "a.snap", SAVED + 1)
-        put(tmp_path, "c.snap", SAVED - 1)
+        write_snapshot(tmp_path, "b.snap", MTIME)
+        newest = write_snapshot(tmp_path, "a.snap", MTIME + 1)
+        write_snapshot(tmp_path, "c.snap", MTIME - 1)
         assert str(choose(tmp_path).path) == newest
 
     def test_selects_the_last_name_if_the_times_are_equal(self, tmp_path: Path) -> None:
-        put(tmp_path, "a.snap")
-        newest = put(tmp_path, "b.snap")
+        write_snapshot(tmp_path, "a.snap")
+        newest = write_snapshot(tmp_path, "b.snap")
         assert str(choose(tmp_path).path) == newest
 
     def test_time_in_the_name_takes_precedence(self, tmp_path: Path) -> None:
-        newest = put(tmp_path, "vault-20261124T060000Z.snap", SAVED - 10**6)
-        put(tmp_path, "vault-2026-11-24T05:59:59Z.snap", SAVED + 10**6)
-        found = choose(tmp_path)
-        assert str(found.path) == newest
-        assert found.copy.entry.taken_at == datetime(2026, 11, 24, 6, tzinfo=timezone.utc)
+        newest = write_snapshot(tmp_path, "vault-20261124T060000Z.snap", MTIME - 10**6)
+        write_snapshot(tmp_path, "vault-2026-11-24T05:59:59Z.snap", MTIME + 10**6)
+        result = choose(tmp_path)
+        assert str(result.path) == newest
+        assert result.copy.entry.taken_at == datetime(2026, 11, 24, 6, tzinfo=timezone.utc)
 
     def test_ignores_other_files(self, tmp_path: Path) -> None:
-        good = put(tmp_path, "vault.snap", SAVED)
+        valid_path = write_snapshot(tmp_path, "vault.snap", MTIME)
         for name in (".vault.snap", "vault.snap.partial", "vault.snap.json", "vault.tar"):
-            put(tmp_path, name, SAVED + 60)
+            write_snapshot(tmp_path, name, MTIME + 60)
         (tmp_path / "vault.snap.json").unlink()
         (tmp_path / "folder.snap").mkdir()
         (tmp_path / "gone.snap").symlink_to("nowhere")
-        found = choose(tmp_path, 9)
-        assert (str(found.path), found.rejected) == (good, [])
+        result = choose(tmp_path, 9)
+        assert (str(result.path), result.rejected) == (valid_path, [])
 
     def test_selects_the_newest_valid_snapshot(self, tmp_path: Path) -> None:
-        put(tmp_path, "1.snap", SAVED + 1)
-        good = put(tmp_path, "2.snap", SAVED + 2)
-        broken = put(tmp_path, "3.snap", SAVED + 3, b"")
-        found = choose(tmp_path, 2)
-        assert str(found.path) == good
+        write_snapshot(tmp_path, "1.snap", MTIME + 1)
+        valid_path = write_snapshot(tmp_path, "2.snap", MTIME + 2)
+        broken = write_snapshot(tmp_path, "3.snap", MTIME + 3, b"")
+        result = choose(tmp_path, 2)
+        assert str(result.path) == valid_path
         problem = f"{broken} is not a valid snapshot: it is empty: 0 bytes"
-        assert found.rejected == [{"name": "3.snap", "store": str(tmp_path), "problem": problem}]
+        assert result.rejected == [{"name": "3.snap", "store": str(tmp_path), "problem": problem}]
 
     def test_stops_after_the_given_number_of_candidates(self, tmp_path: Path) -> None:
-        put(tmp_path, "1.snap", SAVED + 1)
+        write_snapshot(tmp_path, "1.snap", MTIME + 1)
         for number in (2, 3):
-            put(tmp_path, f"{number}.snap", SAVED + number, b"")
-        error = refusal(tmp_path, 2)
+            write_snapshot(tmp_path, f"{number}.snap", MTIME + number, b"")
+        error = get_error(tmp_path, 2)
         assert "3.snap in" in error
         assert "2.snap in" in error
         assert error.endswith("Not tried: 1.snap; you can request each of them by its name.")
 
     def test_does_not_verify_older_snapshots(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        put(tmp_path, "1.snap", SAVED + 1)
-        newest = put(tmp_path, "2.snap", SAVED + 2)
-        tried = []
+        write_snapshot(tmp_path, "1.snap", MTIME + 1)
+        newest = write_snapshot(tmp_path, "2.snap", MTIME + 2)
+        verified_paths = []
         original = fetch.verify
 
         def verify(path: Path) -> SnapshotInfo:
-            tried.append(str(path))
+            verified_paths.append(str(path))
             return original(path)
 
         monkeypatch.setattr(fetch, "verify", verify)
         choose(tmp_path, 2)
-        assert tried == [newest]
+        assert verified_paths == [newest]
 
     def test_skips_an_unreadable_snapshot(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        good = put(tmp_path, "1.snap", SAVED + 1)
-        locked = put(tmp_path, "2.snap", SAVED + 2)
+        valid_path = write_snapshot(tmp_path, "1.snap", MTIME + 1)
+        locked = write_snapshot(tmp_path, "2.snap", MTIME + 2)
         original = fetch.verify
 
         def verify(path: Path) -> SnapshotInfo:
@@ -132,22 +132,24 @@ class TestFolder:
             return original(path)
 
         monkeypatch.setattr(fetch, "verify", verify)
-        found = choose(tmp_path, 2)
-        assert str(found.path) == good
-        assert [one["problem"] for one in found.rejected] == [f"{locked} cannot be read: Permission denied"]
+        result = choose(tmp_path, 2)
+        assert str(result.path) == valid_path
+        assert [rejection["problem"] for rejection in result.rejected] == [
+            f"{locked} cannot be read: Permission denied"
+        ]
 
     @pytest.mark.parametrize("manifest", ["{", '{"sha256": "of another one"}'])
     def test_skips_a_snapshot_with_an_invalid_manifest(self, tmp_path: Path, manifest: str) -> None:
-        good = put(tmp_path, "1.snap", SAVED + 1)
-        put(tmp_path, "2.snap", SAVED + 2)
+        valid_path = write_snapshot(tmp_path, "1.snap", MTIME + 1)
+        write_snapshot(tmp_path, "2.snap", MTIME + 2)
         (tmp_path / "2.snap.json").write_text(manifest)
-        found = choose(tmp_path, 2)
-        assert str(found.path) == good
-        assert [one["name"] for one in found.rejected] == ["2.snap"]
+        result = choose(tmp_path, 2)
+        assert str(result.path) == valid_path
+        assert [rejection["name"] for rejection in result.rejected] == ["2.snap"]
 
     def test_selects_only_snapshots_with_the_seal_type(self, tmp_path: Path) -> None:
-        sealed = put(tmp_path, "1.snap", SAVED + 1)
-        put(tmp_path, "2.snap", SAVED + 2)
+        sealed = write_snapshot(tmp_path, "1.snap", MTIME + 1)
+        write_snapshot(tmp_path, "2.snap", MTIME + 2)
         info = choose(sealed).info
         assert info
         (tmp_path / "1.snap.json").write_text(json.dumps({"sha256": info.sha256, "seal_type": "shamir"}))
@@ -156,7 +158,7 @@ class TestFolder:
             find(tmp_path, 1, NOW, "transit")
 
     def test_fails_in_an_empty_folder(self, tmp_path: Path) -> None:
-        assert refusal(tmp_path) == f"Cannot find a valid snapshot for '{tmp_path}': there is no snapshot."
+        assert get_error(tmp_path) == f"Cannot find a valid snapshot for '{tmp_path}': there is no snapshot."
 
 
 @pytest.mark.parametrize(

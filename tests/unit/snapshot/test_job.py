@@ -22,18 +22,18 @@ from unit.snapshot.world import NOW, World
 from unit.vault.fake import OTHER, URL, Answer, FakeVault, Stream, errors, node, reset
 
 API = "sys/storage/raft/snapshot"
-GOOD = archives.archive()
+VALID_ARCHIVE = archives.archive()
 STATE = b"".join(archives.encode_entry(*entry) for entry in archives.SMALL)
-KEYS = len(list(archives.SMALL))
+KEY_COUNT = len(list(archives.SMALL))
 NAME = "prod-20261124T020000Z.snap"
 DAY = timedelta(days=1)
 RETENTION = {"max_age_days": 30, "min_count": 2}
-PRUNING = [{"type": "filesystem", "path": one, "retention": RETENTION} for one in ("a", "b")]
+PRUNED_STORES = [{"type": "filesystem", "path": destination, "retention": RETENTION} for destination in ("a", "b")]
 
 
 def serve(vault: FakeVault, *pieces: bytes | BaseException) -> None:
-    body = pieces or tuple(GOOD[start : start + 1000] for start in range(0, len(GOOD), 1000))
-    vault.clear("GET", API).on("GET", API, call=lambda _seen: Answer(200, Stream(body)))
+    body = pieces or tuple(VALID_ARCHIVE[start : start + 1000] for start in range(0, len(VALID_ARCHIVE), 1000))
+    vault.clear("GET", API).on("GET", API, call=lambda _request: Answer(200, Stream(body)))
 
 
 @pytest.fixture
@@ -60,17 +60,17 @@ class TestSuccess:
         report = world.run(seal_key_id="alias/vault")
         assert (report.ok, report.result, report.problem, report.warnings) == (True, "success", None, [])
         for store in (world.store("a"), world.store("b")):
-            assert store.data == {NAME: GOOD}
+            assert store.data == {NAME: VALID_ARCHIVE}
             assert store.changes() == ["clean", "write", "manifest"]
             manifest = store.manifests[NAME]
             assert manifest == report.snapshot
         assert (manifest["flagged"], manifest["index"], manifest["seal_key_id"]) == (None, 4711, "alias/vault")
-        assert [one["proof"] for one in report.destinations] == ["checksum"] * 2
+        assert [destination["proof"] for destination in report.destinations] == ["checksum"] * 2
         assert len(world.vault.sent("GET", API)) == 1
 
     def test_revokes_the_token_of_its_login(self, world: World) -> None:
         world.run()
-        assert [seen.token for seen in world.vault.sent("POST", "auth/token/revoke-self")] == ["hvs.login"]
+        assert [request.token for request in world.vault.sent("POST", "auth/token/revoke-self")] == ["hvs.login"]
 
     def test_report_is_json_without_secrets(self, world: World) -> None:
         text = json.dumps(world.run().to_dict())
@@ -85,8 +85,8 @@ class TestSuccess:
         assert world.metric("last_run_timestamp_seconds") == NOW.timestamp()
         assert world.metric("last_run_result", '{result="success"}') == 1
         assert world.metric("last_run_result", '{result="failed"}') == 0
-        assert (world.metric("size_bytes"), world.metric("index")) == (len(GOOD), 4711)
-        assert world.metric("keys") == KEYS
+        assert (world.metric("size_bytes"), world.metric("index")) == (len(VALID_ARCHIVE), 4711)
+        assert world.metric("keys") == KEY_COUNT
         assert world.metric("duration_seconds") == 1
         for label in "ab":
             for name in ("verified", "destination_success", "kept"):
@@ -94,7 +94,7 @@ class TestSuccess:
 
     def test_deletes_old_snapshots_at_the_end(self, world: World) -> None:
         add_nightly_snapshots(world, "a", "b")
-        report = world.run(destinations=PRUNING)
+        report = world.run(destinations=PRUNED_STORES)
         assert len(report.destinations[0]["pruned"]) == 10
         for store in (world.store("a"), world.store("b")):
             assert store.changes() == ["clean", "write", "manifest", *["delete"] * 10]
@@ -117,7 +117,7 @@ class TestSuccess:
     def test_failed_deletion_is_a_warning(self, world: World) -> None:
         add_nightly_snapshots(world, "a")
         world.store("a").fails["delete"] = FileError("the lock holds it")
-        report = world.run(destinations=PRUNING)
+        report = world.run(destinations=PRUNED_STORES)
         assert report.ok
         assert "the lock holds it" in report.warnings[0]
         assert world.metric("destination_success", '{destination="a"}') == 0
@@ -128,7 +128,7 @@ class TestVerification:
     def test_reads_back_the_copy_if_the_store_has_no_checksum(self, world: World) -> None:
         world.store("a").checksum = lambda: None
         report = world.run()
-        assert [one["proof"] for one in report.destinations] == ["read back", "checksum"]
+        assert [destination["proof"] for destination in report.destinations] == ["read back", "checksum"]
         assert world.store("a").changes() == ["clean", "write", "read", "manifest"]
 
     def test_reads_back_every_copy_in_every_nth_run(self, world: World) -> None:
@@ -147,11 +147,11 @@ class TestVerification:
         store = world.store("a")
 
         def damage() -> bool | None:
-            store.data[NAME] = GOOD[:-1]
+            store.data[NAME] = VALID_ARCHIVE[:-1]
             return checksum
 
         store.checksum = damage
-        report = world.run(destinations=PRUNING)
+        report = world.run(destinations=PRUNED_STORES)
         assert (report.result, report.destinations[0]["verified"]) == ("failed", False)
         assert f"The copy {NAME} in a is different from the data that was sent" in (report.problem or "")
         assert NAME not in store.manifests
@@ -161,10 +161,10 @@ class TestVerification:
     def test_detects_a_copy_that_is_another_valid_snapshot(self, world: World) -> None:
         store = world.store("a")
 
-        def replaced() -> None:
+        def replace_copy() -> None:
             store.data[NAME] = archives.archive(archives.members(STATE, archives.meta_json(len(STATE), Index=5)))
 
-        store.checksum = replaced  # type: ignore[assignment]
+        store.checksum = replace_copy  # type: ignore[assignment]
         assert world.run().result == "failed"
 
 
@@ -173,7 +173,7 @@ class TestFailedDestination:
     def test_required_destination_fails_the_run(self, world: World, step: str) -> None:
         add_nightly_snapshots(world, "a", "b")
         world.store("a").fails[step] = FileError("503 Slow Down")
-        report = world.run(destinations=PRUNING)
+        report = world.run(destinations=PRUNED_STORES)
         assert (report.ok, report.result) == (False, "failed")
         assert report.problem is not None
         assert "[a] 503 Slow Down" in report.problem
@@ -191,7 +191,7 @@ class TestFailedDestination:
     def test_optional_destination_is_a_warning(self, world: World) -> None:
         add_nightly_snapshots(world, "a", "b")
         world.store("a").fails["write"] = FileError("503 Slow Down")
-        report = world.run(destinations=[{**PRUNING[0], "required": False}, PRUNING[1]])
+        report = world.run(destinations=[{**PRUNED_STORES[0], "required": False}, PRUNED_STORES[1]])
         assert (report.ok, report.problem) == (True, None)
         assert report.warnings == ["The optional destination a failed: 503 Slow Down"]
         assert "delete" not in world.store("a").changes()
@@ -204,7 +204,7 @@ class TestFailedDestination:
     def test_stops_the_download_if_all_destinations_fail(self, world: World) -> None:
         for store in (world.store("a"), world.store("b")):
             store.fails["writer"] = FileError("no room")
-        pieces = [GOOD[start : start + 1] for start in range(len(GOOD))]
+        pieces = [VALID_ARCHIVE[start : start + 1] for start in range(len(VALID_ARCHIVE))]
         body = Stream(pieces)
         world.vault.clear("GET", API).on("GET", API, body)
         report = world.run()
@@ -228,10 +228,10 @@ class TestFailedDestination:
             raise FileError("no answer for 0.5 s")
 
         store.on_write = hang
-        serve(world.vault, *[GOOD[start : start + 10] for start in range(0, len(GOOD), 10)])
+        serve(world.vault, *[VALID_ARCHIVE[start : start + 10] for start in range(0, len(VALID_ARCHIVE), 10)])
         report = world.run()
         assert "no answer for 0.5 s" in (report.problem or "")
-        assert world.store("b").data == {NAME: GOOD}
+        assert world.store("b").data == {NAME: VALID_ARCHIVE}
 
     def test_unexpected_exception_is_raised_after_the_other_copies_are_complete(self, world: World) -> None:
         world.store("a").fails["write"] = KeyError("a bug")
@@ -250,13 +250,19 @@ class TestFailedDestination:
 class TestFailedDownload:
     @pytest.mark.parametrize(
         "pieces",
-        [(GOOD[:-1],), (GOOD[:500], reset()), (GOOD[:700], b"x" * 100, GOOD[800:]), (b"",), (GOOD, b"x")],
+        [
+            (VALID_ARCHIVE[:-1],),
+            (VALID_ARCHIVE[:500], reset()),
+            (VALID_ARCHIVE[:700], b"x" * 100, VALID_ARCHIVE[800:]),
+            (b"",),
+            (VALID_ARCHIVE, b"x"),
+        ],
         ids=["cut", "broken off", "damaged", "empty", "more"],
     )
     def test_no_destination_keeps_an_incomplete_snapshot(self, world: World, pieces: Any) -> None:
         add_nightly_snapshots(world, "a", "b")
         serve(world.vault, *pieces)
-        report = world.run(destinations=PRUNING)
+        report = world.run(destinations=PRUNED_STORES)
         assert report.result == "failed"
         assert URL in (report.problem or "")
         assert report.snapshot is None
@@ -273,7 +279,7 @@ class TestFailedDownload:
 
     def test_metrics_keep_the_time_of_the_last_success(self, world: World) -> None:
         world.run()
-        serve(world.vault, GOOD[:-1])
+        serve(world.vault, VALID_ARCHIVE[:-1])
         world.now = NOW + DAY
         world.run()
         assert world.metric("last_success_timestamp_seconds") == NOW.timestamp()
@@ -283,10 +289,10 @@ class TestFailedDownload:
 
 
 class TestFlagged:
-    def flagged(self, world: World, **last: Any) -> Any:
+    def flagged(self, world: World, **last_manifest: Any) -> Any:
         add_nightly_snapshots(world, "a", "b")
-        world.store("b").add(NOW - timedelta(hours=1), **{"index": 4000, **last})
-        return world.run(destinations=PRUNING)
+        world.store("b").add(NOW - timedelta(hours=1), **{"index": 4000, **last_manifest})
+        return world.run(destinations=PRUNED_STORES)
 
     @pytest.mark.parametrize(
         ("last", "expected"),
@@ -319,35 +325,35 @@ class TestFlagged:
 
     def test_accepts_key_loss_up_to_the_configured_limit(self, world: World) -> None:
         add_nightly_snapshots(world, "a", count=1)
-        world.store("a").add(NOW - timedelta(hours=1), key_counts={"core": 2 * KEYS})
+        world.store("a").add(NOW - timedelta(hours=1), key_counts={"core": 2 * KEY_COUNT})
         assert world.run(max_key_loss_percent=50).result == "success"
         world.now = NOW + DAY
-        world.store("a").add(NOW + timedelta(hours=1), key_counts={"core": 2 * KEYS + 1})
+        world.store("a").add(NOW + timedelta(hours=1), key_counts={"core": 2 * KEY_COUNT + 1})
         assert world.run(max_key_loss_percent=50).result == "flagged"
 
     def test_compares_with_the_last_valid_snapshot_not_with_a_flagged_one(self, world: World) -> None:
         self.flagged(world, index=9000)
         world.now = NOW + DAY
-        report = world.run(destinations=PRUNING)
+        report = world.run(destinations=PRUNED_STORES)
         assert report.result == "flagged"
         assert "9000" in (report.problem or "")
 
     def test_operator_can_accept_the_change(self, world: World) -> None:
         self.flagged(world, index=9000)
         world.now = NOW + DAY
-        report = world.run(destinations=PRUNING, accept_flagged=True)
+        report = world.run(destinations=PRUNED_STORES, accept_flagged=True)
         assert report.ok
         assert "Accepted" in report.warnings[0]
         assert world.store("a").manifests["prod-20261125T020000Z.snap"]["flagged"] is None
         world.now = NOW + 2 * DAY
-        assert world.run(destinations=PRUNING).warnings == []
+        assert world.run(destinations=PRUNED_STORES).warnings == []
 
     def test_remembers_the_last_valid_snapshot_of_an_unavailable_destination(self, world: World) -> None:
-        world.run(destinations=[PRUNING[0]])
+        world.run(destinations=[PRUNED_STORES[0]])
         serve(world.vault, archives.archive(archives.members(STATE, archives.meta_json(len(STATE), Index=5))))
         world.store("a").fails["listing"] = FileError("no route")
         world.now = NOW + DAY
-        report = world.run(destinations=[{**PRUNING[0], "required": False}, PRUNING[1]])
+        report = world.run(destinations=[{**PRUNED_STORES[0], "required": False}, PRUNED_STORES[1]])
         assert report.result == "flagged"
         assert "lower than before (5, was 4711)" in (report.problem or "")
 
@@ -378,7 +384,7 @@ class TestClock:
     def test_clock_that_went_back_deletes_nothing_and_causes_a_warning(self, world: World) -> None:
         add_nightly_snapshots(world, "a", "b")
         world.now = NOW - 100 * DAY
-        report = world.run(destinations=PRUNING)
+        report = world.run(destinations=PRUNED_STORES)
         assert report.ok
         assert "40 snapshots in a have a time in the future" in report.warnings[0]
         assert len(world.store("a").data) == 41
@@ -454,14 +460,14 @@ class TestConfig:
         ("changed", "expected"),
         [
             ({"destinations": []}, "has no destination"),
-            ({"destinations": [PRUNING[0], PRUNING[0]]}, "the destination a twice"),
+            ({"destinations": [PRUNED_STORES[0], PRUNED_STORES[0]]}, "the destination a twice"),
             ({"state_directory": None}, "needs state_directory"),
             ({"retain": 3}, "has no option retain"),
             ({"only_on_leader": "false"}, "only_on_leader is 'false' but must be true or false"),
             ({"read_back_every": -1}, "read_back_every is -1"),
             ({"max_key_loss_percent": "50"}, "max_key_loss_percent is '50'"),
             ({"vault": {"url": "vault-1"}}, "not the address of a Vault server"),
-            ({"destinations": [{**PRUNING[0], "retention": {"max_age_days": 3}}]}, "needs min_count"),
+            ({"destinations": [{**PRUNED_STORES[0], "retention": {"max_age_days": 3}}]}, "needs min_count"),
         ],
     )
     def test_invalid_configuration_fails_the_run(self, world: World, changed: dict[str, Any], expected: str) -> None:
@@ -474,8 +480,8 @@ class TestConfig:
         ca_file = world.folder / "ca.pem"
         ca_file.touch()
         environ = {"VAULT_ADDR": "https://other:8200", "VAULT_CACERT": str(ca_file), "VAULT_NAMESPACE": "team"}
-        for given, url in (({"url": URL}, URL), ({}, "https://other:8200")):
-            connection = settings.Settings.from_config(world.config(vault=given), environ).connection
+        for vault_options, url in (({"url": URL}, URL), ({}, "https://other:8200")):
+            connection = settings.Settings.from_config(world.config(vault=vault_options), environ).connection
             assert (connection.url, connection.ca_cert, connection.namespace) == (url, str(ca_file), "team")
 
     def test_invalid_configuration_keeps_the_time_of_the_last_success(self, world: World) -> None:
@@ -506,5 +512,5 @@ class TestConfig:
 
 def test_archive_of_the_simulated_vault_is_valid() -> None:
     reader = SnapshotReader()
-    reader.feed(GOOD)
+    reader.feed(VALID_ARCHIVE)
     assert reader.finish().index == 4711

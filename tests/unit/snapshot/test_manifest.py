@@ -50,9 +50,9 @@ from hypothesis import strategies as st
 from lab import archives
 
 ORIGIN = Origin("prod", "id-1", "1.21.0", "awskms", "https://vault-1:8200")
-GOOD = archives.archive()
-READ = SnapshotReader()
-READ.feed(GOOD)
+VALID_ARCHIVE = archives.archive()
+READER = SnapshotReader()
+READER.feed(VALID_ARCHIVE)
 HALF_PAST_FIVE = datetime(2026, 11, 24, 6, 30, tzinfo=timezone(timedelta(hours=1)))
 
 
@@ -146,7 +146,7 @@ def test_does_not_trust_the_type_shamir_of_old_versions(version: str | None, dou
     assert known_seal_type({}) is None
 
 
-DEEP = b'{"index": 1, "x": ' + b"[" * 10**5 + b"]" * 10**5 + b"}"
+DEEPLY_NESTED_JSON = b'{"index": 1, "x": ' + b"[" * 10**5 + b"]" * 10**5 + b"}"
 
 
 @pytest.mark.parametrize(
@@ -168,7 +168,7 @@ DEEP = b'{"index": 1, "x": ' + b"[" * 10**5 + b"]" * 10**5 + b"}"
         (b'{"later": NaN}', "a value that cannot be encoded as JSON or UTF-8"),
         (b'{"later": "\\ud800"}', "a value that cannot be encoded as JSON or UTF-8"),
         (b'{"later": ' + b"[" * 9 + b"]" * 9 + b"}", "it is nested too deeply"),
-        (DEEP, "it is nested too deeply"),
+        (DEEPLY_NESTED_JSON, "it is nested too deeply"),
         (b"{" + b" " * LONGEST + b"}", f"larger than {LONGEST} bytes"),
     ],
 )
@@ -188,7 +188,7 @@ VALUES = st.recursive(
     lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(), inner, max_size=3),
     max_leaves=8,
 )
-FIELDS = [*build_manifest("x", READ.finish(), ORIGIN, HALF_PAST_FIVE), "escrow_of", "field_of_a_later_format"]
+FIELDS = [*build_manifest("x", READER.finish(), ORIGIN, HALF_PAST_FIVE), "escrow_of", "field_of_a_later_format"]
 NODE = {
     **dict.fromkeys(("url", "version", "problem", "cluster_name")),
     "reachable": True,
@@ -208,11 +208,11 @@ NODE = {
 def test_random_manifests_raise_only_documented_errors(changed: dict[str, Any]) -> None:
     with TemporaryDirectory() as folder:
         path = Path(folder, "prod-20261124T053000Z.snap")
-        path.write_bytes(GOOD)
+        path.write_bytes(VALID_ARCHIVE)
         manifest = build_manifest(path.name, verify_file(path), ORIGIN, HALF_PAST_FIVE)
         manifest_path(path).write_text(json.dumps({**manifest, **changed}))
         try:
-            described = describe(path)
+            description = describe(path)
             store = FilesystemStore(folder)
             with suppress(SnapshotError):
                 fetch([store], path.name, Path(folder, "fetched.snap"), 1, HALF_PAST_FIVE)
@@ -220,11 +220,11 @@ def test_random_manifests_raise_only_documented_errors(changed: dict[str, Any]) 
         except FileError as error:
             assert "is damaged" in str(error)  # noqa: PT017 - most values are valid
             return
-        if not described["verified"]:
+        if not description["verified"]:
             return
-        plan(Situation(nodes=[NODE], snapshot=described))
+        plan(Situation(nodes=[NODE], snapshot=description))
         journal = Journal.new(Path(folder), [], HALF_PAST_FIVE)
-        journal.data["snapshot"] = described
+        journal.data["snapshot"] = description
         record = build_record(journal, Ending(RECOVERED, 900), HALF_PAST_FIVE)
         write_json(Path(folder, "record.json"), record)
         assert markdown(record).encode()

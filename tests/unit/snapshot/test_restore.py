@@ -37,7 +37,7 @@ from unit.vault.fake import (
     Answer,
     Clock,
     FakeVault,
-    Seen,
+    RecordedRequest,
     errors,
     node,
     refused,
@@ -45,15 +45,15 @@ from unit.vault.fake import (
     silent,
 )
 
-GOOD = archives.archive()
-FORCE = SNAPSHOT_API + "-force"
+VALID_ARCHIVE = archives.archive()
+FORCE_API = SNAPSHOT_API + "-force"
 TOKEN = "hvs.t"
 
 
 @pytest.fixture
 def path(tmp_path: Path) -> Path:
     path = tmp_path / "x.snap"
-    path.write_bytes(GOOD)
+    path.write_bytes(VALID_ARCHIVE)
     return path
 
 
@@ -63,20 +63,20 @@ def cluster(vault: FakeVault) -> FakeVault:
     node(vault, URL, 429, leader=OTHER)
     node(vault, OTHER, 200)
     vault.on("GET", "sys/storage/raft/autopilot/state", errors(), 404)
-    for api in (SNAPSHOT_API, FORCE):
-        vault.on("POST", api, call=lambda _seen: reloaded(vault), at=OTHER)
+    for api in (SNAPSHOT_API, FORCE_API):
+        vault.on("POST", api, call=lambda _request: simulate_reload(vault), at=OTHER)
     return vault
 
 
-def reloaded(vault: FakeVault) -> Answer:
+def simulate_reload(vault: FakeVault) -> Answer:
     set_leader_index(vault, 90)
     return Answer(204)
 
 
-def set_leader_index(vault: FakeVault, index: int | None, **reported: Any) -> None:
+def set_leader_index(vault: FakeVault, index: int | None, **overrides: Any) -> None:
     """Make the leader report another Raft index."""
     vault.clear("GET", "sys/leader", OTHER)
-    answer = {"ha_enabled": True, "is_self": True, "leader_address": OTHER, "raft_applied_index": index, **reported}
+    answer = {"ha_enabled": True, "is_self": True, "leader_address": OTHER, "raft_applied_index": index, **overrides}
     vault.on("GET", "sys/leader", answer, at=OTHER)
 
 
@@ -92,7 +92,7 @@ def send(
 
 
 class TestPreconditions:
-    @pytest.mark.parametrize("damage", [b"", GOOD[:-1], GOOD + b"x", b"not a snapshot"])
+    @pytest.mark.parametrize("damage", [b"", VALID_ARCHIVE[:-1], VALID_ARCHIVE + b"x", b"not a snapshot"])
     def test_does_not_send_a_damaged_snapshot(self, vault: FakeVault, path: Path, clock: Clock, damage: bytes) -> None:
         path.write_bytes(damage)
         with pytest.raises(SnapshotCorruptError):
@@ -117,7 +117,7 @@ class TestPreconditions:
         vault.on("GET", "sys/leader", {"is_self": True})
         with pytest.raises(VaultUnreachableError, match=r"is not the leader \("):
             send(vault, path, clock)
-        assert not [seen for seen in vault.seen if seen.method != "GET"]
+        assert not [request for request in vault.seen if request.method != "GET"]
 
     @pytest.mark.parametrize("reported", ["another-id", None])
     def test_does_not_send_to_another_cluster(
@@ -129,7 +129,7 @@ class TestPreconditions:
         vault.clear("GET", "sys/seal-status", URL).on("GET", "sys/seal-status", {**SEAL, "cluster_id": None}, at=URL)
         with pytest.raises(VaultConfigError, match=r"only the data of the cluster the-confirmed may be replaced"):
             send(vault, path, clock, cluster_id="the-confirmed")
-        assert not [seen for seen in vault.seen if seen.method != "GET"]
+        assert not [request for request in vault.seen if request.method != "GET"]
 
     def test_does_not_send_if_the_final_check_fails(self, cluster: FakeVault, path: Path, clock: Clock) -> None:
         def check() -> None:
@@ -137,7 +137,7 @@ class TestPreconditions:
 
         with pytest.raises(FileError, match="the run has ended"):
             restore(cluster.client(token=TOKEN), path, True, 600.0, 5.0, clock.sleep, clock.monotonic, check=check)
-        assert not [seen for seen in cluster.seen if seen.method != "GET"]
+        assert not [request for request in cluster.seen if request.method != "GET"]
 
     def test_does_not_follow_the_advertised_address_of_a_leader(
         self, vault: FakeVault, path: Path, clock: Clock
@@ -149,7 +149,7 @@ class TestPreconditions:
         vault.on("GET", "sys/leader", {"ha_enabled": True, "is_self": False, "leader_address": OTHER}, at=URL)
         vault.on("GET", "sys/storage/raft/autopilot/state", errors(), 404)
         assert inspect_target(vault.client(), HEALTH["cluster_id"], [vault.client()]).url == URL
-        assert {seen.node for seen in vault.seen} == {URL}
+        assert {request.node for request in vault.seen} == {URL}
 
     def test_refuses_other_storage_backends(self, vault: FakeVault) -> None:
         node(vault, URL, 200, storage_type="consul")
@@ -162,46 +162,48 @@ class TestPreconditions:
 
 
 class TestUpload:
-    @pytest.mark.parametrize(("force", "api"), [(True, FORCE), (False, SNAPSHOT_API)])
+    @pytest.mark.parametrize(("force", "api"), [(True, FORCE_API), (False, SNAPSHOT_API)])
     def test_sends_the_snapshot_once_to_the_leader(
         self, cluster: FakeVault, path: Path, clock: Clock, force: bool, api: str
     ) -> None:
-        done = send(cluster, path, clock, force)
-        posts = [seen for seen in cluster.seen if seen.method == "POST"]
-        assert [(seen.node, seen.path, seen.body, seen.token) for seen in posts] == [(OTHER, api, GOOD, TOKEN)]
+        result = send(cluster, path, clock, force)
+        posts = [request for request in cluster.seen if request.method == "POST"]
+        assert [(request.node, request.path, request.body, request.token) for request in posts] == [
+            (OTHER, api, VALID_ARCHIVE, TOKEN)
+        ]
         assert posts[0].options["timeout"][1] == 600.0
-        assert (done.leader, done.sealed, done.info.index) == (OTHER, False, 4711)
-        assert done.seconds == {"verify": 0, "upload": 0, "reload": 0.2}
+        assert (result.leader, result.sealed, result.info.index) == (OTHER, False, 4711)
+        assert result.seconds == {"verify": 0, "upload": 0, "reload": 0.2}
 
     def test_does_not_use_the_token_after_the_restore(self, cluster: FakeVault, path: Path, clock: Clock) -> None:
         send(cluster, path, clock)
-        last = [seen.method for seen in cluster.seen].index("POST")
-        after = cluster.seen[last + 1 :]
-        assert after
-        assert {seen.token for seen in after} == {None}
+        upload_index = [request.method for request in cluster.seen].index("POST")
+        later_requests = cluster.seen[upload_index + 1 :]
+        assert later_requests
+        assert {request.token for request in later_requests} == {None}
 
     @pytest.mark.parametrize("failure", [reset, silent, refused])
     def test_does_not_retry_the_upload(self, cluster: FakeVault, path: Path, clock: Clock, failure: Any) -> None:
-        cluster.clear("POST", FORCE, OTHER).on("POST", FORCE, raises=failure(), at=OTHER)
+        cluster.clear("POST", FORCE_API, OTHER).on("POST", FORCE_API, raises=failure(), at=OTHER)
         with pytest.raises(VaultUnreachableError, match="It is unknown whether the snapshot was restored"):
             send(cluster, path, clock)
-        assert len(cluster.sent("POST", FORCE)) == 1
+        assert len(cluster.sent("POST", FORCE_API)) == 1
 
     def test_error_for_another_seal_suggests_force(self, cluster: FakeVault, path: Path, clock: Clock) -> None:
-        reported = "could not verify hash file, use the snapshot-force API to bypass this check"
-        cluster.clear("POST", SNAPSHOT_API, OTHER).on("POST", SNAPSHOT_API, errors(reported), 400, at=OTHER)
+        message = "could not verify hash file, use the snapshot-force API to bypass this check"
+        cluster.clear("POST", SNAPSHOT_API, OTHER).on("POST", SNAPSHOT_API, errors(message), 400, at=OTHER)
         with pytest.raises(VaultApiError, match=r"The leader refused the snapshot.*set force") as caught:
             send(cluster, path, clock, force=False)
         assert caught.value.status == 400
 
     def test_other_errors_do_not_suggest_force(self, cluster: FakeVault, path: Path, clock: Clock) -> None:
-        cluster.clear("POST", FORCE, OTHER).on("POST", FORCE, errors("disk on fire"), 500, at=OTHER)
+        cluster.clear("POST", FORCE_API, OTHER).on("POST", FORCE_API, errors("disk on fire"), 500, at=OTHER)
         with pytest.raises(VaultApiError, match="disk on fire") as caught:
             send(cluster, path, clock)
         assert "set force" not in str(caught.value)
 
     def test_fails_without_permission(self, cluster: FakeVault, path: Path, clock: Clock) -> None:
-        cluster.clear("POST", FORCE, OTHER).on("POST", FORCE, errors("permission denied"), 403, at=OTHER)
+        cluster.clear("POST", FORCE_API, OTHER).on("POST", FORCE_API, errors("permission denied"), 403, at=OTHER)
         with pytest.raises(VaultPermissionError):
             send(cluster, path, clock)
 
@@ -213,19 +215,19 @@ class TestReload:
         """Let the leader give these answers, one for each health check after the upload."""
         queue = list(answers)
 
-        def health(_seen: Seen) -> Answer:
+        def health(_request: RecordedRequest) -> Answer:
             next_answer = queue.pop(0) if len(queue) > 1 else queue[0]
             return next_answer() if callable(next_answer) else Answer(raises=next_answer)
 
-        def post(_seen: Seen) -> Answer:
+        def post(_request: RecordedRequest) -> Answer:
             cluster.clear("GET", "sys/health", OTHER).on("GET", "sys/health", call=health, at=OTHER)
             return Answer(204)
 
-        cluster.clear("POST", FORCE, OTHER).on("POST", FORCE, call=post, at=OTHER)
+        cluster.clear("POST", FORCE_API, OTHER).on("POST", FORCE_API, call=post, at=OTHER)
 
-    def health(self, cluster: FakeVault, status: int, index: int | None, **reported: Any) -> Any:
+    def health(self, cluster: FakeVault, status: int, index: int | None, **overrides: Any) -> Any:
         def answer() -> Answer:
-            set_leader_index(cluster, index, **reported)
+            set_leader_index(cluster, index, **overrides)
             return Answer(status, {"initialized": True, "sealed": status == 503})
 
         return answer
@@ -238,10 +240,10 @@ class TestReload:
             self.health(cluster, 429, 50, is_self=False),
             self.health(cluster, 200, 51),
         )
-        done = send(cluster, path, clock)
+        result = send(cluster, path, clock)
         assert clock.slept == [0.2, *[0.1] * 3]
-        assert done.sealed is False
-        assert done.seconds["reload"] == pytest.approx(0.5)
+        assert result.sealed is False
+        assert result.seconds["reload"] == pytest.approx(0.5)
 
     def test_different_shamir_keys_seal_the_leader(self, cluster: FakeVault, path: Path, clock: Clock) -> None:
         self.answers_after_upload(cluster, self.health(cluster, 200, 50), self.health(cluster, 503, None))

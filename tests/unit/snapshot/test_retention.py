@@ -20,22 +20,22 @@ NOW = datetime(2026, 11, 24, 2, 0, tzinfo=timezone.utc)
 HOUR = timedelta(hours=1)
 
 
-def stored(hours: float, number: int = 0, manifest: bool = True) -> Stored:
+def make_entry(hours: float, number: int = 0, manifest: bool = True) -> Stored:
     """Return a snapshot with the given age in hours."""
     return Stored(f"prod-{number:06d}.snap", NOW - hours * HOUR, 10, manifest)
 
 
-def good(entry: Stored) -> bool:
+def is_valid(entry: Stored) -> bool:
     """Return False for every third snapshot, which is flagged."""
     return entry.has_manifest and int(entry.name[5:11]) % 3 != 0
 
 
-def always(_entry: Stored) -> bool:
+def always_valid(_entry: Stored) -> bool:
     return True
 
 
 ENTRIES = st.lists(st.tuples(st.integers(-24 * 500, 24 * 900), st.booleans()), max_size=60).map(
-    lambda drawn: [stored(hours, number, manifest) for number, (hours, manifest) in enumerate(drawn)]
+    lambda drawn: [make_entry(hours, number, manifest) for number, (hours, manifest) in enumerate(drawn)]
 )
 RULES = st.builds(
     Retention,
@@ -50,46 +50,49 @@ CLOCKS = st.integers(-24 * 1000, 24 * 1000).map(lambda hours: NOW + hours * HOUR
 
 @given(ENTRIES, RULES, CLOCKS)
 def test_keeps_new_snapshots_and_the_minimum_number(entries: list[Stored], rule: Retention, now: datetime) -> None:
-    expired = plan(entries, now, rule, good)
+    expired = plan(entries, now, rule, is_valid)
     limit = now - timedelta(days=rule.max_age_days)
     assert all(entry.taken_at < limit for entry in expired), "a snapshot is newer than max_age or from the future"
-    usable = [entry for entry in entries if good(entry)]
+    usable = [entry for entry in entries if is_valid(entry)]
     if not usable:
         assert expired == [], "deletes snapshots although none is valid"
     else:
         newest = max(usable, key=lambda entry: (entry.taken_at, entry.name))
         assert newest not in expired
         assert all(entry.taken_at < newest.taken_at for entry in expired)
-    left = [entry for entry in usable if entry not in expired and entry.taken_at <= now]
+    remaining = [entry for entry in usable if entry not in expired and entry.taken_at <= now]
     before = [entry for entry in usable if entry.taken_at <= now]
-    assert len(left) >= min(rule.min_count, len(before))
+    assert len(remaining) >= min(rule.min_count, len(before))
 
 
 @given(ENTRIES, RULES, CLOCKS)
 def test_keeps_the_newest_snapshot_of_each_period(entries: list[Stored], rule: Retention, now: datetime) -> None:
-    expired = plan(entries, now, rule, good)
-    usable = sorted((one for one in entries if good(one) and one.taken_at <= now), key=lambda one: one.taken_at)
+    expired = plan(entries, now, rule, is_valid)
+    usable = sorted(
+        (snapshot for snapshot in entries if is_valid(snapshot) and snapshot.taken_at <= now),
+        key=lambda snapshot: snapshot.taken_at,
+    )
     periods: dict[str, Callable[[datetime], Any]] = {
         "daily": lambda moment: moment.strftime("%Y-%j"),
         "weekly": lambda moment: moment.strftime("%G-%V"),
         "monthly": lambda moment: moment.strftime("%Y-%m"),
     }
     for name, period in periods.items():
-        newest = {period(one.taken_at): one.taken_at for one in usable}
+        newest = {period(snapshot.taken_at): snapshot.taken_at for snapshot in usable}
         for key in sorted(newest, reverse=True)[: getattr(rule, name)]:
-            assert any(one.taken_at == newest[key] and one not in expired for one in usable), (name, key)
+            assert any(snapshot.taken_at == newest[key] and snapshot not in expired for snapshot in usable), (name, key)
 
 
 @given(ENTRIES, RULES, CLOCKS)
 def test_result_does_not_depend_on_the_order(entries: list[Stored], rule: Retention, now: datetime) -> None:
-    assert plan(list(reversed(entries)), now, rule, good) == plan(entries, now, rule, good)
+    assert plan(list(reversed(entries)), now, rule, is_valid) == plan(entries, now, rule, is_valid)
 
 
 @given(ENTRIES, RULES, CLOCKS)
 def test_second_run_deletes_nothing(entries: list[Stored], rule: Retention, now: datetime) -> None:
-    expired = plan(entries, now, rule, good)
-    left = [entry for entry in entries if entry not in expired]
-    assert plan(left, now, rule, good) == []
+    expired = plan(entries, now, rule, is_valid)
+    remaining = [entry for entry in entries if entry not in expired]
+    assert plan(remaining, now, rule, is_valid) == []
 
 
 @given(ENTRIES, RULES, CLOCKS, CLOCKS)
@@ -98,7 +101,7 @@ def test_slow_clock_deletes_no_additional_snapshots(
 ) -> None:
     """A snapshot that is too old for a slow clock is also too old for the correct time."""
     earlier, later = sorted((now, other))
-    for entry in plan(entries, earlier, rule, good):
+    for entry in plan(entries, earlier, rule, is_valid):
         assert entry.taken_at < later - timedelta(days=rule.max_age_days)
 
 
@@ -107,66 +110,69 @@ def test_future_snapshots_do_not_change_the_result(
     entries: list[Stored], rule: Retention, ahead: Sequence[int]
 ) -> None:
     present = [entry for entry in entries if entry.taken_at <= NOW]
-    future = [stored(-hours, 500 + number) for number, hours in enumerate(ahead)]
-    assert plan([*present, *future], NOW, rule, good) == plan(present, NOW, rule, good)
+    future = [make_entry(-hours, 500 + number) for number, hours in enumerate(ahead)]
+    assert plan([*present, *future], NOW, rule, is_valid) == plan(present, NOW, rule, is_valid)
 
 
 @given(ENTRIES, RULES)
 def test_reads_each_manifest_at_most_once(entries: list[Stored], rule: Retention) -> None:
-    asked: list[Stored] = []
+    checked_entries: list[Stored] = []
 
     def is_good(entry: Stored) -> bool:
-        asked.append(entry)
-        return good(entry)
+        checked_entries.append(entry)
+        return is_valid(entry)
 
     plan(entries, NOW, rule, is_good)
-    assert len(asked) == len(set(asked))
-    assert all(entry.has_manifest for entry in asked)
+    assert len(checked_entries) == len(set(checked_entries))
+    assert all(entry.has_manifest for entry in checked_entries)
 
 
 class TestExamples:
     def names(self, expired: list[Stored]) -> list[int]:
-        return [int(one.name[5:11]) for one in expired]
+        return [int(snapshot.name[5:11]) for snapshot in expired]
 
     def test_age_and_minimum_number(self) -> None:
-        nights = [stored(24 * day, day) for day in range(40)]
-        assert self.names(plan(nights, NOW, Retention(30, 7), always)) == list(range(39, 30, -1))
-        assert self.names(plan(nights[31:], NOW, Retention(30, 7), always)) == [39, 38]
-        assert plan(nights[33:], NOW, Retention(30, 7), always) == []
+        nights = [make_entry(24 * day, day) for day in range(40)]
+        assert self.names(plan(nights, NOW, Retention(30, 7), always_valid)) == list(range(39, 30, -1))
+        assert self.names(plan(nights[31:], NOW, Retention(30, 7), always_valid)) == [39, 38]
+        assert plan(nights[33:], NOW, Retention(30, 7), always_valid) == []
 
     def test_days_weeks_and_months(self) -> None:
-        nights = [stored(24 * day, day) for day in range(400)]
-        expired = plan(nights, NOW, Retention(7, 1, daily=10, weekly=4, monthly=3), always)
-        kept = sorted(set(range(400)) - set(self.names(expired)))
+        nights = [make_entry(24 * day, day) for day in range(400)]
+        expired = plan(nights, NOW, Retention(7, 1, daily=10, weekly=4, monthly=3), always_valid)
+        kept_days = sorted(set(range(400)) - set(self.names(expired)))
         # November 24, 2026 is a Tuesday. Earlier weeks end on Nov 22, 15 and 8, earlier months on Oct 31 and Sep 30.
-        assert kept == [*range(10), 16, 24, 55]
+        assert kept_days == [*range(10), 16, 24, 55]
 
     def test_flagged_snapshots_do_not_replace_the_last_valid_one(self) -> None:
-        good_ones, flagged = [stored(24 * 60, 1), stored(24 * 50, 2)], [stored(day, 3 * day) for day in range(1, 60)]
-        assert plan([*good_ones, *flagged], NOW, Retention(30, 2), good) == []
-        assert self.names(plan([*good_ones, *flagged], NOW, Retention(30, 1), good)) == [1]
+        valid_entries, flagged = (
+            [make_entry(24 * 60, 1), make_entry(24 * 50, 2)],
+            [make_entry(day, 3 * day) for day in range(1, 60)],
+        )
+        assert plan([*valid_entries, *flagged], NOW, Retention(30, 2), is_valid) == []
+        assert self.names(plan([*valid_entries, *flagged], NOW, Retention(30, 1), is_valid)) == [1]
 
     def test_keeps_an_unverified_snapshot_until_a_newer_valid_one_exists(self) -> None:
-        unproven = stored(24 * 40, 1, manifest=False)
-        assert plan([unproven, stored(24 * 50, 2)], NOW, Retention(30, 1), always) == []
-        assert plan([unproven, stored(24 * 35, 2)], NOW, Retention(30, 1), always) == [unproven]
+        unverified = make_entry(24 * 40, 1, manifest=False)
+        assert plan([unverified, make_entry(24 * 50, 2)], NOW, Retention(30, 1), always_valid) == []
+        assert plan([unverified, make_entry(24 * 35, 2)], NOW, Retention(30, 1), always_valid) == [unverified]
 
     def test_raises_if_a_manifest_cannot_be_read(self) -> None:
-        def unreachable(_entry: Stored) -> bool:
+        def raise_unreachable(_entry: Stored) -> bool:
             raise ConfigError("no answer")
 
         with pytest.raises(ConfigError):
-            plan([stored(24 * 50), stored(0, 1)], NOW, Retention(30, 1), unreachable)
+            plan([make_entry(24 * 50), make_entry(0, 1)], NOW, Retention(30, 1), raise_unreachable)
 
     def test_reads_no_manifests_if_no_snapshot_is_old(self) -> None:
-        def never(_entry: Stored) -> bool:
+        def fail_if_called(_entry: Stored) -> bool:
             raise AssertionError
 
-        assert plan([stored(24 * day, day) for day in range(30)], NOW, Retention(30, 1), never) == []
+        assert plan([make_entry(24 * day, day) for day in range(30)], NOW, Retention(30, 1), fail_if_called) == []
 
     def test_handles_ten_thousand_snapshots(self) -> None:
-        hourly = [stored(hour, hour) for hour in range(10_000)]
-        assert 9000 < len(plan(hourly, NOW, Retention(30, 7, 30, 8, 12), always)) < 9300
+        hourly = [make_entry(hour, hour) for hour in range(10_000)]
+        assert 9000 < len(plan(hourly, NOW, Retention(30, 7, 30, 8, 12), always_valid)) < 9300
 
 
 @pytest.mark.parametrize(
@@ -189,4 +195,4 @@ def test_refuses_invalid_rules(options: dict[str, Any], expected: str) -> None:
 
 
 def test_age_beyond_the_supported_date_range_deletes_nothing() -> None:
-    assert plan([stored(24 * 365 * 5), stored(1, 1)], NOW, Retention(10**9, 1), always) == []
+    assert plan([make_entry(24 * 365 * 5), make_entry(1, 1)], NOW, Retention(10**9, 1), always_valid) == []

@@ -47,11 +47,11 @@ def stub(client: Any) -> Iterator[Stubber]:
         stub.assert_no_pending_responses()
 
 
-def store(client: Any, **options: Any) -> S3Store:
+def make_store(client: Any, **options: Any) -> S3Store:
     return S3Store({**OPTIONS, **options}, client, now=lambda: NOW)
 
 
-def entry(name: str, size: int = 5) -> dict[str, Any]:
+def make_entry(name: str, size: int = 5) -> dict[str, Any]:
     return {"Key": f"eu/{name}", "Size": size, "LastModified": NOW}
 
 
@@ -74,21 +74,30 @@ def test_error_names_an_unreachable_proxy_without_its_password() -> None:
 
 def test_lists_all_pages(client: Any, stub: Stubber) -> None:
     request = {"Bucket": "backups", "Prefix": "eu/", "Delimiter": "/"}
-    first = [entry("vault-20261123T053000Z.snap"), entry("vault-20261123T053000Z.snap.json"), entry(NAME, 9)]
-    second = [entry(f"{NAME}.json"), entry("other.txt"), entry(".hidden.snap"), entry("manual.snap")]
+    first = [
+        make_entry("vault-20261123T053000Z.snap"),
+        make_entry("vault-20261123T053000Z.snap.json"),
+        make_entry(NAME, 9),
+    ]
+    second = [
+        make_entry(f"{NAME}.json"),
+        make_entry("other.txt"),
+        make_entry(".hidden.snap"),
+        make_entry("manual.snap"),
+    ]
     stub.add_response(
         "list_objects_v2", {"Contents": first, "IsTruncated": True, "NextContinuationToken": "t"}, request
     )
     stub.add_response("list_objects_v2", {"Contents": second}, {**request, "ContinuationToken": "t"})
 
-    found = store(client).listing()
+    snapshots = make_store(client).listing()
 
-    assert [(stored.name, stored.size, stored.has_manifest) for stored in found] == [
+    assert [(stored.name, stored.size, stored.has_manifest) for stored in snapshots] == [
         ("manual.snap", 5, False),
         (NAME, 9, True),
         ("vault-20261123T053000Z.snap", 5, True),
     ]
-    assert found[0].taken_at == NOW
+    assert snapshots[0].taken_at == NOW
 
 
 def test_stops_at_a_repeated_page(client: Any, stub: Stubber) -> None:
@@ -96,18 +105,18 @@ def test_stops_at_a_repeated_page(client: Any, stub: Stubber) -> None:
         stub.add_response("list_objects_v2", {"IsTruncated": True, "NextContinuationToken": "t"}, None)
 
     with pytest.raises(FileError, match=r"Cannot list the snapshots in s3://backups/eu at .*ListObjectsV2"):
-        store(client).listing()
+        make_store(client).listing()
 
 
 def test_aborts_only_old_uploads_of_snapshots_under_the_prefix(client: Any, stub: Stubber) -> None:
     def upload(name: str, age: int) -> dict[str, Any]:
         return {"Key": f"eu/{name}", "UploadId": name, "Initiated": NOW - timedelta(hours=age)}
 
-    listed = [upload(NAME, 25), upload("vault-2.snap", 23), upload("film.mkv", 99), upload("deeper/vault.snap", 99)]
+    uploads = [upload(NAME, 25), upload("vault-2.snap", 23), upload("film.mkv", 99), upload("deeper/vault.snap", 99)]
     request = {"Bucket": "backups", "Prefix": "eu/"}
     stub.add_response(
         "list_multipart_uploads",
-        {"Uploads": listed, "IsTruncated": True, "NextKeyMarker": "k", "NextUploadIdMarker": "u"},
+        {"Uploads": uploads, "IsTruncated": True, "NextKeyMarker": "k", "NextUploadIdMarker": "u"},
         request,
     )
     stub.add_response("abort_multipart_upload", {}, {"Bucket": "backups", "Key": f"eu/{NAME}", "UploadId": NAME})
@@ -119,7 +128,7 @@ def test_aborts_only_old_uploads_of_snapshots_under_the_prefix(client: Any, stub
     # Another process has aborted this upload.
     stub.add_client_error("abort_multipart_upload", "NoSuchUpload", http_status_code=404)
 
-    cleaned = store(client).clean(timedelta(days=1))
+    cleaned = make_store(client).clean(timedelta(days=1))
 
     assert cleaned == [
         f"unfinished upload of s3://backups/eu/{NAME}, started 2026-11-23 05:00Z",
@@ -157,13 +166,13 @@ def test_upload_has_checksums_and_the_configured_attributes(client: Any, stub: S
         "object_lock_mode": "COMPLIANCE",
         "object_lock_days": 30,
     }
-    opened = store(client, **options)
-    bucket = opened._bucket
+    s3_store = make_store(client, **options)
+    bucket = s3_store._bucket
     stub.add_response("abort_multipart_upload", {}, upload)
     bucket.without_retries = lambda: bucket  # type: ignore[method-assign]
 
     def stream() -> None:
-        with opened.writer(NAME) as writer:
+        with s3_store.writer(NAME) as writer:
             writer.write(bytes(8 * MIB))
             writer.write(b"1")
             writer._wait_for_parts(0)
@@ -179,12 +188,12 @@ def test_ten_thousand_parts_are_enough_for_a_large_vault() -> None:
 
 
 def test_parts_have_the_same_size_for_any_block_size(monkeypatch: pytest.MonkeyPatch) -> None:
-    sent: list[bytes] = []
+    sent_parts: list[bytes] = []
 
     class Bucket:
         def send(self, operation: str, doing: str, **arguments: Any) -> dict[str, Any]:
             if operation == "upload_part":
-                sent.append(arguments["Body"].read())
+                sent_parts.append(arguments["Body"].read())
             return {"UploadId": "id", "ETag": "tag"}
 
     monkeypatch.setattr(s3_upload, "PART", 10)
@@ -195,17 +204,17 @@ def test_parts_have_the_same_size_for_any_block_size(monkeypatch: pytest.MonkeyP
     written = upload.finish()
     upload.close()
 
-    assert sorted(sent) == [data[start : start + 10] for start in range(0, 47, 10)]
+    assert sorted(sent_parts) == [data[start : start + 10] for start in range(0, 47, 10)]
     assert (written.size, written.at_once) == (47, False)
 
 
 def test_checksum_is_unknown_if_the_service_does_not_report_it(client: Any, stub: Stubber) -> None:
-    opened = store(client)
+    s3_store = make_store(client)
     sha256 = "3a6eb0790f39ac87c94f3856b2dd2c5d110e6811602261a9a923d3bb23adc8b7"  # of "data"
-    assert opened.checksum_matches(NAME, sha256) is None, "this store has not written the object"
+    assert s3_store.checksum_matches(NAME, sha256) is None, "this store has not written the object"
     expect_no_object(stub)
     stub.add_response("put_object", {}, None)
-    with opened.writer(NAME) as writer:
+    with s3_store.writer(NAME) as writer:
         writer.write(b"data")
 
     for answer, matches in (
@@ -215,7 +224,7 @@ def test_checksum_is_unknown_if_the_service_does_not_report_it(client: Any, stub
         ({"ContentLength": 3}, False),
     ):
         stub.add_response("head_object", answer, {"Bucket": "backups", "Key": f"eu/{NAME}", "ChecksumMode": "ENABLED"})
-        assert opened.checksum_matches(NAME, sha256) is matches
+        assert s3_store.checksum_matches(NAME, sha256) is matches
 
 
 @pytest.mark.parametrize(
@@ -228,21 +237,21 @@ def test_checksum_is_unknown_if_the_service_does_not_report_it(client: Any, stub
 )
 def test_hashes_the_body_once_under_tls_and_signs_the_checksum(endpoint: str | None, payload: str) -> None:
     client = make_client({**OPTIONS, "endpoint_url": endpoint}, timeout=1, retries=0)
-    sent: list[Any] = []
+    sent_requests: list[Any] = []
 
     def answer(request: Any, **_unused: Any) -> AWSResponse:
-        sent.append(request)
+        sent_requests.append(request)
         return AWSResponse(request.url, 200, {}, HTTPResponse(BytesIO(), preload_content=False))
 
     client.meta.events.register("before-send.s3.PutObject", answer)
     s3_upload.put(Bucket(OPTIONS, client), "key", "upload it", BytesIO(b"data"), {})
 
-    (request,) = sent
+    (request,) = sent_requests
     assert request.headers["X-Amz-Content-SHA256"].decode() == payload
     assert request.headers["x-amz-checksum-sha256"] == b"Om6weQ85rIfJTzhWst0sXREOaBFgImGpqSPTuyOtyLc="
-    signed = re.search(r"SignedHeaders=([^,]*)", request.headers["Authorization"].decode())
-    assert signed
-    assert "x-amz-checksum-sha256" in signed[1].split(";")
+    signed_headers = re.search(r"SignedHeaders=([^,]*)", request.headers["Authorization"].decode())
+    assert signed_headers
+    assert "x-amz-checksum-sha256" in signed_headers[1].split(";")
 
 
 @pytest.mark.parametrize(
@@ -278,8 +287,8 @@ def test_lists_without_dateutil(monkeypatch: pytest.MonkeyPatch) -> None:
 
     client.meta.events.register("before-send.s3.ListObjectsV2", answer)
     monkeypatch.setattr(utils.dateutil.parser, "parse", None)
-    (found,) = store(client).listing()
-    assert (found.name, found.taken_at) == ("manual.snap", NOW)
+    (snapshots,) = make_store(client).listing()
+    assert (snapshots.name, snapshots.taken_at) == ("manual.snap", NOW)
 
 
 @pytest.mark.parametrize("data", [b"{", b'{"a": ' + b"[" * 10**5, b'{"vault_version": 5}', b" " * 3 * MIB + b"{}"])
@@ -287,7 +296,7 @@ def test_refuses_a_damaged_manifest(client: Any, stub: Stubber, data: bytes) -> 
     body = StreamingBody(BytesIO(data), len(data))
     stub.add_response("get_object", {"Body": body}, {"Bucket": "backups", "Key": f"eu/{NAME}.json"})
     with pytest.raises(FileError, match=f"s3://backups/eu/{NAME}.json is damaged"):
-        store(client).read_manifest(NAME)
+        make_store(client).read_manifest(NAME)
 
 
 def test_deletes_the_manifest_first(client: Any, stub: Stubber) -> None:
@@ -295,7 +304,7 @@ def test_deletes_the_manifest_first(client: Any, stub: Stubber) -> None:
     stub.add_client_error("delete_object", "InternalError", http_status_code=500)
 
     with pytest.raises(FileError, match=f"Cannot delete {NAME} in s3://backups/eu at https://.*500 InternalError"):
-        store(client).delete(NAME)
+        make_store(client).delete(NAME)
 
 
 @pytest.mark.parametrize(
@@ -313,16 +322,16 @@ def test_error_suggests_a_solution(client: Any, stub: Stubber, code: str, status
     stub.add_client_error("get_object", code, "because", status)
     with (
         pytest.raises(FileError, match=rf"GetObject failed with {status} {code}: because\. .*{advice}"),
-        store(client).reader(NAME),
+        make_store(client).reader(NAME),
     ):
         pass
 
 
 def test_label_and_keys_have_the_prefix(client: Any, stub: Stubber) -> None:
-    assert store(client).label == "s3://backups/eu"
-    assert store(client, prefix="").label == "s3://backups"
+    assert make_store(client).label == "s3://backups/eu"
+    assert make_store(client, prefix="").label == "s3://backups"
     stub.add_response("get_object", {"Body": BytesIO()}, {"Bucket": "backups", "Key": NAME})
-    with store(client, prefix="").reader(NAME):
+    with make_store(client, prefix="").reader(NAME):
         pass
 
 

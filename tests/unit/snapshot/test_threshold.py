@@ -17,23 +17,23 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.thre
 )
 
 
-def entry(key: bytes, value: bytes) -> bytes:
+def encode_entry(key: bytes, value: bytes) -> bytes:
     body = bytes([0x0A, len(key), *key, 0x12, len(value), *value])
     return bytes([len(body), *body])
 
 
-SHAMIR = entry(SEAL, b'{"type": "shamir", "secret_threshold": 3}')
-KMS = entry(SEAL, b'{"type": "awskms", "secret_threshold": 1}')
-RECOVERY_KEYS = entry(RECOVERY, b'{"secret_threshold": 2}')
+SHAMIR = encode_entry(SEAL, b'{"type": "shamir", "secret_threshold": 3}')
+KMS = encode_entry(SEAL, b'{"type": "awskms", "secret_threshold": 1}')
+RECOVERY_KEYS = encode_entry(RECOVERY, b'{"secret_threshold": 2}')
 
 
 @pytest.mark.parametrize(
     ("state", "expected"),
     [
-        (entry(b"auth/x", KMS) + RECOVERY_KEYS + SHAMIR, 3),
+        (encode_entry(b"auth/x", KMS) + RECOVERY_KEYS + SHAMIR, 3),
         (RECOVERY_KEYS + KMS, 2),
         (KMS, None),
-        (entry(SEAL, b"[]"), None),
+        (encode_entry(SEAL, b"[]"), None),
         (b"", None),
         (b"\xff" * 9, None),
     ],

@@ -62,8 +62,10 @@ class MemoryStore:
 
     def listing(self) -> list[Stored]:
         self._fail("listing")
-        found = [Stored(name, taken_at(name, 0), len(data), name in self.manifests) for name, data in self.data.items()]
-        return sorted(found, key=lambda one: (one.taken_at, one.name), reverse=True)
+        entries = [
+            Stored(name, taken_at(name, 0), len(data), name in self.manifests) for name, data in self.data.items()
+        ]
+        return sorted(entries, key=lambda entry: (entry.taken_at, entry.name), reverse=True)
 
     @contextmanager
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:
@@ -119,7 +121,7 @@ class MemoryStore:
 
     def changes(self) -> list[str]:
         """Return the operations without the names."""
-        return [what for what, _name in self.done]
+        return [operation for operation, _name in self.done]
 
 
 class World:
@@ -144,18 +146,18 @@ class World:
     def store(self, label: str) -> MemoryStore:
         return self.stores.setdefault(label, MemoryStore(label))
 
-    def config(self, **changed: Any) -> dict[str, Any]:
+    def config(self, **overrides: Any) -> dict[str, Any]:
         return {
             "vault": {"url": URL, "retries": 0, "auth_method": "approle", "role_id": "r", "secret_id": "theSecretId"},
             "destinations": [{"type": "filesystem", "path": "a"}, {"type": "filesystem", "path": "b"}],
             "state_directory": str(self.folder / "state"),
             "metrics_file": str(self.metrics),
-            **changed,
+            **overrides,
         }
 
-    def run(self, check: bool = False, **changed: Any) -> Report:
+    def run(self, check: bool = False, **overrides: Any) -> Report:
         ticks = iter(range(100))
-        return run_job(self.config(**changed), {}, check, now=lambda: self.now, monotonic=lambda: next(ticks) * 1.0)
+        return run_job(self.config(**overrides), {}, check, now=lambda: self.now, monotonic=lambda: next(ticks) * 1.0)
 
     def metric(self, name: str, labels: str = "") -> float | None:
         """Return a value from the metrics file."""

@@ -23,13 +23,13 @@ from OpenSSL import crypto
 
 NOW = dt.datetime.now(dt.timezone.utc)
 DAY = dt.timedelta(days=1)
-USES = ("digital_signature", "content_commitment", "key_encipherment", "data_encipherment", "key_agreement")
-NO_USE = dict.fromkeys((*USES, "key_cert_sign", "crl_sign", "encipher_only", "decipher_only"), False)
-MAY_SIGN = x509.KeyUsage(**{**NO_USE, "key_cert_sign": True})
+KEY_USAGES = ("digital_signature", "content_commitment", "key_encipherment", "data_encipherment", "key_agreement")
+NO_KEY_USAGE = dict.fromkeys((*KEY_USAGES, "key_cert_sign", "crl_sign", "encipher_only", "decipher_only"), False)
+CA_KEY_USAGE = x509.KeyUsage(**{**NO_KEY_USAGE, "key_cert_sign": True})
 
 
 @dataclass
-class Made:
+class CertPair:
     """A certificate and its key."""
 
     certificate: x509.Certificate
@@ -49,9 +49,9 @@ class Made:
 Key = ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey
 
 
-def make(
+def make_cert(
     name: str,
-    by: Made | None = None,
+    issuer: CertPair | None = None,
     *,
     ca: bool = False,
     begins: dt.timedelta = -DAY,
@@ -59,12 +59,12 @@ def make(
     names: Sequence[str] = ("www.example.com",),
     key: Key | None = None,
     usage: Sequence[x509.ObjectIdentifier] = (),
-) -> Made:
+) -> CertPair:
     key = key or ec.generate_private_key(ec.SECP256R1())
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
     builder = (
         x509.CertificateBuilder(
-            issuer_name=by.certificate.subject if by else subject,
+            issuer_name=issuer.certificate.subject if issuer else subject,
             subject_name=subject,
             public_key=key.public_key(),
             serial_number=x509.random_serial_number(),
@@ -74,66 +74,75 @@ def make(
         .add_extension(x509.BasicConstraints(ca=ca, path_length=None), critical=True)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
         .add_extension(
-            x509.AuthorityKeyIdentifier.from_issuer_public_key((by.key if by else key).public_key()), critical=False
+            x509.AuthorityKeyIdentifier.from_issuer_public_key((issuer.key if issuer else key).public_key()),
+            critical=False,
         )
     )
     if ca:
         # Python 3.13 rejects a CA without it.
-        builder = builder.add_extension(MAY_SIGN, critical=True)
+        builder = builder.add_extension(CA_KEY_USAGE, critical=True)
     else:
         alternatives = [x509.IPAddress(ipaddress.ip_address(n)) if n[0].isdigit() else x509.DNSName(n) for n in names]
         builder = builder.add_extension(x509.SubjectAlternativeName(alternatives), critical=False)
     if usage:
         builder = builder.add_extension(x509.ExtendedKeyUsage(usage), critical=False)
-    return Made(builder.sign((by or Made(None, key)).key, hashes.SHA256()), key)  # type: ignore[arg-type]
+    return CertPair(builder.sign((issuer or CertPair(None, key)).key, hashes.SHA256()), key)  # type: ignore[arg-type]
 
 
-ROOT = make("Root", ca=True, begins=-400 * DAY, ends=400 * DAY)
-REBUILT = make("Root", ca=True, begins=-400 * DAY, ends=400 * DAY)
-OTHER = make("Other root", ca=True)
-MIDDLE = make("Middle", ROOT, ca=True, begins=-400 * DAY, ends=300 * DAY)
-OLD_MIDDLE = make("Old middle", ROOT, ca=True, begins=-400 * DAY, ends=-DAY)
-GOOD = make("good", MIDDLE)
-NO_CA = make("no ca", make("leaf", MIDDLE))
-ALONE = make("alone")
+ROOT = make_cert("Root", ca=True, begins=-400 * DAY, ends=400 * DAY)
+REBUILT_ROOT = make_cert("Root", ca=True, begins=-400 * DAY, ends=400 * DAY)
+OTHER_ROOT = make_cert("Other root", ca=True)
+INTERMEDIATE = make_cert("Middle", ROOT, ca=True, begins=-400 * DAY, ends=300 * DAY)
+EXPIRED_INTERMEDIATE = make_cert("Old middle", ROOT, ca=True, begins=-400 * DAY, ends=-DAY)
+VALID_LEAF = make_cert("good", INTERMEDIATE)
+NO_CA = make_cert("no ca", make_cert("leaf", INTERMEDIATE))
+SELF_SIGNED = make_cert("alone")
 
 CASES = {
-    "good": ([GOOD, MIDDLE], ROOT, ""),
-    "good, with the root": ([GOOD, MIDDLE, ROOT], ROOT, ""),
-    "wrong order": ([GOOD, ROOT, MIDDLE], ROOT, ""),
-    "expired": ([make("x", MIDDLE, begins=-9 * DAY, ends=-DAY), MIDDLE], ROOT, "expired on"),
-    "not yet valid": ([make("x", MIDDLE, begins=DAY), MIDDLE], ROOT, "is not valid before"),
-    "the intermediate has expired": ([make("x", OLD_MIDDLE), OLD_MIDDLE], ROOT, "above it, CN=Old middle, expired on"),
-    "no intermediate": ([GOOD], ROOT, "CN=Middle is missing from the chain"),
-    "another root": ([make("x", OTHER)], ROOT, "CN=Other root is missing from the chain and from the bundle"),
-    "another root, sent": ([make("x", OTHER), OTHER], ROOT, "chains to the root CN=Other root, which is not in"),
-    "a root of the same name": ([make("x", REBUILT)], ROOT, "the CA was rebuilt"),
-    "self-signed": ([ALONE], ROOT, "is self-signed and not in"),
+    "good": ([VALID_LEAF, INTERMEDIATE], ROOT, ""),
+    "good, with the root": ([VALID_LEAF, INTERMEDIATE, ROOT], ROOT, ""),
+    "wrong order": ([VALID_LEAF, ROOT, INTERMEDIATE], ROOT, ""),
+    "expired": ([make_cert("x", INTERMEDIATE, begins=-9 * DAY, ends=-DAY), INTERMEDIATE], ROOT, "expired on"),
+    "not yet valid": ([make_cert("x", INTERMEDIATE, begins=DAY), INTERMEDIATE], ROOT, "is not valid before"),
+    "the intermediate has expired": (
+        [make_cert("x", EXPIRED_INTERMEDIATE), EXPIRED_INTERMEDIATE],
+        ROOT,
+        "above it, CN=Old middle, expired on",
+    ),
+    "no intermediate": ([VALID_LEAF], ROOT, "CN=Middle is missing from the chain"),
+    "another root": ([make_cert("x", OTHER_ROOT)], ROOT, "CN=Other root is missing from the chain and from the bundle"),
+    "another root, sent": (
+        [make_cert("x", OTHER_ROOT), OTHER_ROOT],
+        ROOT,
+        "chains to the root CN=Other root, which is not in",
+    ),
+    "a root of the same name": ([make_cert("x", REBUILT_ROOT)], ROOT, "the CA was rebuilt"),
+    "self-signed": ([SELF_SIGNED], ROOT, "is self-signed and not in"),
     "signed by a server certificate": (
-        [make("x", leaf := make("leaf", MIDDLE)), leaf, MIDDLE],
+        [make_cert("x", leaf := make_cert("leaf", INTERMEDIATE)), leaf, INTERMEDIATE],
         ROOT,
         "is not a CA cert",
     ),
 }
 
 
-def ssl_error(chain: Sequence[Made], root: Made, folder: Path) -> str:
+def ssl_error(chain: Sequence[CertPair], root: CertPair, folder: Path) -> str:
     """Return the verification error of Python's ssl in a handshake, empty if it succeeds."""
     file = folder / "chain.pem"
-    file.write_bytes(chain[0].key_pem + b"".join(one.pem for one in chain))
+    file.write_bytes(chain[0].key_pem + b"".join(cert.pem for cert in chain))
     server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     server.load_cert_chain(file)
     client = ssl.create_default_context(cadata=root.pem.decode())
     client.check_hostname = False
     to_client, to_server = ssl.MemoryBIO(), ssl.MemoryBIO()
-    ends = [
+    peers = [
         client.wrap_bio(to_client, to_server),
         server.wrap_bio(to_server, to_client, server_side=True),
     ]
     for _round in range(6):
-        for end in ends:
+        for peer in peers:
             try:
-                end.do_handshake()
+                peer.do_handshake()
             except ssl.SSLWantReadError:
                 continue
             except ssl.SSLCertVerificationError as error:
@@ -146,7 +155,7 @@ def ssl_error(chain: Sequence[Made], root: Made, folder: Path) -> str:
 @pytest.mark.parametrize("case", CASES)
 def test_verdict_agrees_with_a_client(case: str, tmp_path: Path) -> None:
     chain, root, reason = CASES[case]
-    verdict = verify_chain([one.certificate for one in chain], Bundle(root.pem, "the bundle"))
+    verdict = verify_chain([cert.certificate for cert in chain], Bundle(root.pem, "the bundle"))
     assert reason in verdict.reason
     assert (verdict.reason == "") is (reason == "")
     assert verdict.verifies is (reason == "")
@@ -155,7 +164,9 @@ def test_verdict_agrees_with_a_client(case: str, tmp_path: Path) -> None:
 
 
 def test_fields_of_a_valid_chain() -> None:
-    verdict = verify_chain([GOOD.certificate, MIDDLE.certificate], Bundle(ROOT.pem, "the bundle"), "www.example.com")
+    verdict = verify_chain(
+        [VALID_LEAF.certificate, INTERMEDIATE.certificate], Bundle(ROOT.pem, "the bundle"), "www.example.com"
+    )
     assert verdict.host_matches is True
     assert verdict.subject == "CN=good"
     assert verdict.issuer == "CN=Middle"
@@ -163,7 +174,7 @@ def test_fields_of_a_valid_chain() -> None:
     assert 29.9 < verdict.days_left < 30.1
     assert verdict.anchor is not None
     assert verdict.anchor["subject"] == "CN=Root"
-    assert [one["subject"] for one in verdict.chain] == ["CN=good", "CN=Middle"]
+    assert [cert["subject"] for cert in verdict.chain] == ["CN=good", "CN=Middle"]
 
 
 @pytest.mark.parametrize(
@@ -180,7 +191,7 @@ def test_fields_of_a_valid_chain() -> None:
     ],
 )
 def test_host_name_matching(names: list[str], host: str, matches: bool) -> None:
-    verdict = verify_chain([make("x", ROOT, names=names).certificate], Bundle(ROOT.pem, "the bundle"), host)
+    verdict = verify_chain([make_cert("x", ROOT, names=names).certificate], Bundle(ROOT.pem, "the bundle"), host)
     assert verdict.verifies
     assert verdict.host_matches is matches
     assert (f"not for {host}" in verdict.reason) is not matches
@@ -196,58 +207,66 @@ def test_host_name_matching(names: list[str], host: str, matches: bool) -> None:
     ],
 )
 def test_extended_key_usage_of_servers(usage: Sequence[x509.ObjectIdentifier], taken: bool, tmp_path: Path) -> None:
-    made, bundle = make("x", ROOT, usage=usage), Bundle(ROOT.pem, "the bundle")
-    verdict = verify_chain([made.certificate], bundle, "www.example.com")
+    cert, bundle = make_cert("x", ROOT, usage=usage), Bundle(ROOT.pem, "the bundle")
+    verdict = verify_chain([cert.certificate], bundle, "www.example.com")
     assert verdict.verifies is taken
     assert ("not valid for servers (extended key usage)" in verdict.reason) is not taken
-    assert (ssl_error([made], ROOT, tmp_path) == "") is taken
+    assert (ssl_error([cert], ROOT, tmp_path) == "") is taken
     # The purpose of a certificate in a file is unknown, so it is not checked.
-    assert verify_chain([made.certificate], bundle).reason == ""
+    assert verify_chain([cert.certificate], bundle).reason == ""
 
 
 def test_any_extended_key_usage_is_accepted() -> None:
-    made = make("x", ROOT, usage=[ExtendedKeyUsageOID.ANY_EXTENDED_KEY_USAGE])
-    assert verify_chain([made.certificate], Bundle(ROOT.pem, "the bundle"), "www.example.com").verifies
+    cert = make_cert("x", ROOT, usage=[ExtendedKeyUsageOID.ANY_EXTENDED_KEY_USAGE])
+    assert verify_chain([cert.certificate], Bundle(ROOT.pem, "the bundle"), "www.example.com").verifies
 
 
 def rsa_key(bits: int) -> rsa.RSAPrivateKey:
     return rsa.generate_private_key(65537, bits)
 
 
-def hashed(made: Made, by: Made, algorithm: str) -> Made:
+def sign_with_hash(cert: CertPair, issuer: CertPair, algorithm: str) -> CertPair:
     """Sign the certificate again with another hash. cryptography no longer supports weak hashes."""
-    native = crypto.X509.from_cryptography(made.certificate)
-    native.sign(crypto.PKey.from_cryptography_key(by.key), algorithm)
-    return Made(native.to_cryptography(), made.key)
+    native = crypto.X509.from_cryptography(cert.certificate)
+    native.sign(crypto.PKey.from_cryptography_key(issuer.key), algorithm)
+    return CertPair(native.to_cryptography(), cert.key)
 
 
-RSA_ROOT = make("RSA root", ca=True, key=rsa_key(2048))
-SHA1_ROOT = hashed(RSA_ROOT, RSA_ROOT, "sha1")
-WEAK_ROOT = make("Weak root", ca=True, key=rsa_key(1024))
-WEAK_MIDDLE = make("Weak middle", ROOT, ca=True, key=rsa_key(1024))
+RSA_ROOT = make_cert("RSA root", ca=True, key=rsa_key(2048))
+SHA1_ROOT = sign_with_hash(RSA_ROOT, RSA_ROOT, "sha1")
+WEAK_ROOT = make_cert("Weak root", ca=True, key=rsa_key(1024))
+WEAK_INTERMEDIATE = make_cert("Weak middle", ROOT, ca=True, key=rsa_key(1024))
 WEAK_CURVE = ec.generate_private_key(ec.SECP192R1())
 
 
 @pytest.mark.parametrize(
     ("chain", "root", "reason"),
     [
-        ([make("x", ROOT, key=rsa_key(2048))], ROOT, ""),
+        ([make_cert("x", ROOT, key=rsa_key(2048))], ROOT, ""),
         (
-            [make("x", ROOT, key=rsa_key(1024))],
+            [make_cert("x", ROOT, key=rsa_key(1024))],
             ROOT,
             "The certificate has a key or signature that is too weak (a key of 1024",
         ),
-        ([make("x", ROOT, key=WEAK_CURVE)], ROOT, "a key of 192 bits, the minimum is 224"),
-        ([make("x", WEAK_MIDDLE), WEAK_MIDDLE], ROOT, "The certificate 1 above it, CN=Weak middle, has a key"),
-        ([make("x", WEAK_ROOT)], WEAK_ROOT, "The certificate 1 above it, CN=Weak root, has a key"),
-        ([hashed(make("x", RSA_ROOT), RSA_ROOT, "sha1")], RSA_ROOT, "too weak (signed with SHA1). Reissue it."),
-        ([hashed(make("x", RSA_ROOT), RSA_ROOT, "md5")], RSA_ROOT, "too weak (signed with MD5)"),
+        ([make_cert("x", ROOT, key=WEAK_CURVE)], ROOT, "a key of 192 bits, the minimum is 224"),
+        (
+            [make_cert("x", WEAK_INTERMEDIATE), WEAK_INTERMEDIATE],
+            ROOT,
+            "The certificate 1 above it, CN=Weak middle, has a key",
+        ),
+        ([make_cert("x", WEAK_ROOT)], WEAK_ROOT, "The certificate 1 above it, CN=Weak root, has a key"),
+        (
+            [sign_with_hash(make_cert("x", RSA_ROOT), RSA_ROOT, "sha1")],
+            RSA_ROOT,
+            "too weak (signed with SHA1). Reissue it.",
+        ),
+        ([sign_with_hash(make_cert("x", RSA_ROOT), RSA_ROOT, "md5")], RSA_ROOT, "too weak (signed with MD5)"),
         # Clients do not check the signature of a trusted root.
-        ([make("x", SHA1_ROOT)], SHA1_ROOT, ""),
+        ([make_cert("x", SHA1_ROOT)], SHA1_ROOT, ""),
     ],
 )
-def test_weak_keys_and_signatures(chain: list[Made], root: Made, reason: str) -> None:
-    verdict = verify_chain([one.certificate for one in chain], Bundle(root.pem, "the bundle"))
+def test_weak_keys_and_signatures(chain: list[CertPair], root: CertPair, reason: str) -> None:
+    verdict = verify_chain([cert.certificate for cert in chain], Bundle(root.pem, "the bundle"))
     assert reason in verdict.reason
     assert verdict.verifies is (reason == "")
     assert (verdict.anchor is None) is not verdict.verifies

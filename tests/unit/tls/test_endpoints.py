@@ -15,22 +15,22 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.tls.endpoints
 from cryptography import x509
 from OpenSSL import SSL
 
-from .test_chain import GOOD, MIDDLE, ROOT
+from .test_chain import INTERMEDIATE, ROOT, VALID_LEAF
 
 BUNDLE = Bundle(ROOT.pem, "the bundle")
-CHAIN = [GOOD.certificate, MIDDLE.certificate]
+CHAIN = [VALID_LEAF.certificate, INTERMEDIATE.certificate]
 
 
-def answers(endpoint: Endpoint, timeout: float) -> Sequence[x509.Certificate]:
-    raised = {
+def fake_fetch_chain(endpoint: Endpoint, timeout: float) -> Sequence[x509.Certificate]:
+    errors = {
         "gone": ConnectionRefusedError(111, "Connection refused"),
         "slow": TimeoutError(),
         "plain": SSL.Error([("SSL routines", "", "wrong version number")]),
         "cut": SSL.SysCallError(-1, "Unexpected EOF"),
         "no-name": OSError(-2, "Name or service not known"),
     }
-    if endpoint.host in raised:
-        raise raised[endpoint.host]
+    if endpoint.host in errors:
+        raise errors[endpoint.host]
     return [] if endpoint.host == "empty" else CHAIN
 
 
@@ -48,52 +48,54 @@ def answers(endpoint: Endpoint, timeout: float) -> Sequence[x509.Certificate]:
     ],
 )
 def test_result_of_each_endpoint(host: str, reason: str) -> None:
-    (result,) = verify_endpoints([Endpoint(host, 443)], [], BUNDLE, timeout=3, fetch_chain=answers)
+    (result,) = verify_endpoints([Endpoint(host, 443)], [], BUNDLE, timeout=3, fetch_chain=fake_fetch_chain)
     fields = result.to_dict(0)
     assert fields["reason"] == reason
     assert fields["good"] is (reason == "")
 
 
 def test_server_name_replaces_the_host() -> None:
-    (result,) = verify_endpoints([Endpoint("10.0.0.7", 636, "www.example.com")], [], BUNDLE, fetch_chain=answers)
+    (result,) = verify_endpoints(
+        [Endpoint("10.0.0.7", 636, "www.example.com")], [], BUNDLE, fetch_chain=fake_fetch_chain
+    )
     assert result.to_dict(0)["good"]
 
 
 def test_minimum_validity() -> None:
-    (result,) = verify_endpoints([Endpoint("www.example.com", 443)], [], BUNDLE, fetch_chain=answers)
+    (result,) = verify_endpoints([Endpoint("www.example.com", 443)], [], BUNDLE, fetch_chain=fake_fetch_chain)
     fields = result.to_dict(31)
     assert not fields["good"]
     assert "less than the required 31" in fields["reason"]
 
 
 def test_parallel_limit_and_order_of_results() -> None:
-    running, most, guard = 0, 0, threading.Lock()
-    all_there = threading.Barrier(4, timeout=60)
+    running, max_running, lock = 0, 0, threading.Lock()
+    barrier = threading.Barrier(4, timeout=60)
 
-    def ask(_endpoint: Endpoint, _timeout: float) -> Sequence[x509.Certificate]:
-        nonlocal running, most
-        with guard:
+    def fetch(_endpoint: Endpoint, _timeout: float) -> Sequence[x509.Certificate]:
+        nonlocal running, max_running
+        with lock:
             running += 1
-            most = max(most, running)
-        all_there.wait()
-        with guard:
+            max_running = max(max_running, running)
+        barrier.wait()
+        with lock:
             running -= 1
         return CHAIN
 
     endpoints = [Endpoint(f"host-{number}", 443) for number in range(40)]
-    result = verify_endpoints(endpoints, [], BUNDLE, parallel=4, fetch_chain=ask)
-    assert most == 4
-    assert [one.title for one in result] == [one.title for one in endpoints]
+    result = verify_endpoints(endpoints, [], BUNDLE, parallel=4, fetch_chain=fetch)
+    assert max_running == 4
+    assert [item.title for item in result] == [item.title for item in endpoints]
 
 
 def test_files(tmp_path: Path) -> None:
-    whole, empty, key = tmp_path / "whole.pem", tmp_path / "empty.pem", tmp_path / "key.pem"
-    whole.write_bytes(GOOD.key_pem + GOOD.pem + MIDDLE.pem)
+    full_chain, empty, key = tmp_path / "whole.pem", tmp_path / "empty.pem", tmp_path / "key.pem"
+    full_chain.write_bytes(VALID_LEAF.key_pem + VALID_LEAF.pem + INTERMEDIATE.pem)
     empty.write_bytes(b"")
-    key.write_bytes(GOOD.key_pem)
-    paths = [str(whole), str(empty), str(key), str(tmp_path / "gone.pem")]
-    fields = [one.to_dict(0) for one in verify_endpoints([], paths, BUNDLE)]
-    assert [one["good"] for one in fields] == [True, False, False, False]
+    key.write_bytes(VALID_LEAF.key_pem)
+    paths = [str(full_chain), str(empty), str(key), str(tmp_path / "gone.pem")]
+    fields = [item.to_dict(0) for item in verify_endpoints([], paths, BUNDLE)]
+    assert [item["good"] for item in fields] == [True, False, False, False]
     assert "contains no PEM certificate" in fields[1]["reason"]
     assert "contains no PEM certificate" in fields[2]["reason"]
     assert "cannot be read: No such file" in fields[3]["reason"]

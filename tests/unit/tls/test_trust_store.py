@@ -27,20 +27,20 @@ from cryptography.hazmat.primitives import hashes
 from hypothesis import given
 from hypothesis import strategies as st
 from unit.modules.runner import Runner
-from unit.tls.test_chain import DAY, NOW, Made, make
+from unit.tls.test_chain import DAY, NOW, CertPair, make_cert
 
-OLD, NEW, DISTRIBUTION = (make(name, ca=True) for name in ("Old", "New", "Distribution"))
-REBUILT = make("Old", ca=True)
-EXPIRED = make("Ended", ca=True, begins=-9 * DAY, ends=-DAY)
+OLD, NEW, DISTRIBUTION = (make_cert(name, ca=True) for name in ("Old", "New", "Distribution"))
+REBUILT = make_cert("Old", ca=True)
+EXPIRED = make_cert("Ended", ca=True, begins=-9 * DAY, ends=-DAY)
 Options = dict[str, Any]
 
 
-def one(name: str, made: Made, state: str = "present") -> Options:
-    return {"name": name, "content": made.pem.decode(), "state": state}
+def make_root(name: str, cert: CertPair, state: str = "present") -> Options:
+    return {"name": name, "content": cert.pem.decode(), "state": state}
 
 
-def fingerprint(made: Made) -> str:
-    return next(iter(certificates(made.pem, "it")))
+def fingerprint(cert: CertPair) -> str:
+    return next(iter(certificates(cert.pem, "it")))
 
 
 class Host:
@@ -50,8 +50,8 @@ class Host:
         self.anchors = folder / "usr/local/share/ca-certificates"
         self.links = folder / "etc/ssl/certs"
         self.bundle = self.links / "ca-certificates.crt"
-        for made in (self.anchors, self.links):
-            made.mkdir(parents=True)
+        for directory in (self.anchors, self.links):
+            directory.mkdir(parents=True)
         self.ran: list[str] = []
         self.breaks: list[Callable[[], int]] = []
         self.update()
@@ -77,8 +77,8 @@ class Host:
     def system(self) -> System:
         return System(str(self.anchors), str(self.bundle), ("update-ca-certificates",), str(self.links))
 
-    def store(self, *roots: Options, **more: Any) -> TrustStore:
-        return TrustStore(read_roots(roots, NOW), self.system, self.run, **more)
+    def store(self, *roots: Options, **overrides: Any) -> TrustStore:
+        return TrustStore(read_roots(roots, NOW), self.system, self.run, **overrides)
 
     def apply(self, *roots: Options, bundles: Sequence[BundleFile] = ()) -> None:
         store = self.store(*roots)
@@ -100,7 +100,7 @@ def host(tmp_path: Path) -> Host:
 
 class TestRoots:
     def test_reads_a_root_certificate(self) -> None:
-        (root,) = read_roots([one("example-2026", OLD)], NOW)
+        (root,) = read_roots([make_root("example-2026", OLD)], NOW)
         assert (root.subject, root.fingerprint) == ("CN=Old", OLD.certificate.fingerprint(hashes.SHA256()).hex())
         assert root.not_after == OLD.certificate.not_valid_after_utc
         assert root.pem == OLD.pem
@@ -108,10 +108,10 @@ class TestRoots:
     @pytest.mark.parametrize(
         ("content", "reason"),
         [
-            (make("leaf").pem, "is not a CA certificate"),
-            (make("leaf", OLD).pem, "is not a CA certificate"),
-            (make("middle", OLD, ca=True).pem, "is not a root: CN=Old signed it"),
-            (make("early", ca=True, begins=DAY).pem, "is not valid before"),
+            (make_cert("leaf").pem, "is not a CA certificate"),
+            (make_cert("leaf", OLD).pem, "is not a CA certificate"),
+            (make_cert("middle", OLD, ca=True).pem, "is not a root: CN=Old signed it"),
+            (make_cert("early", ca=True, begins=DAY).pem, "is not valid before"),
             (OLD.pem + NEW.pem, "but contains 2"),
             (OLD.pem + OLD.pem, "but contains 2"),
             (OLD.pem + OLD.key_pem, "includes a private key"),
@@ -128,22 +128,25 @@ class TestRoots:
         assert "PRIVATE" not in str(caught.value)
 
     def test_expired_root_can_be_removed(self) -> None:
-        ended = make("ended", ca=True, begins=-9 * DAY, ends=-DAY)
-        assert not read_roots([one("x", ended, "absent")], NOW)[0].present
+        expired_root = make_cert("ended", ca=True, begins=-9 * DAY, ends=-DAY)
+        assert not read_roots([make_root("x", expired_root, "absent")], NOW)[0].present
 
     def test_expired_root_is_detected(self) -> None:
-        assert [root.expired for root in read_roots([one("x", EXPIRED), one("y", OLD)], NOW)] == [True, False]
+        assert [root.expired for root in read_roots([make_root("x", EXPIRED), make_root("y", OLD)], NOW)] == [
+            True,
+            False,
+        ]
 
     @pytest.mark.parametrize("name", ["", "../x", "a b", "-x", "a/b", "x\n", "ü", "x" * 101])
     def test_invalid_names_fail(self, name: str) -> None:
         with pytest.raises(TlsError, match="is not a valid root name"):
-            read_roots([one(name, OLD)], NOW)
+            read_roots([make_root(name, OLD)], NOW)
 
     def test_duplicate_roots_fail(self) -> None:
         with pytest.raises(TlsError, match="Two roots have the name Old"):
-            read_roots([one("old", OLD), one("Old", NEW)], NOW)
+            read_roots([make_root("old", OLD), make_root("Old", NEW)], NOW)
         with pytest.raises(TlsError, match="old and new are the same certificate"):
-            read_roots([one("old", OLD), one("new", OLD, "absent")], NOW)
+            read_roots([make_root("old", OLD), make_root("new", OLD, "absent")], NOW)
 
     @given(st.text() | st.text().map(lambda text: f"-----BEGIN CERTIFICATE-----\n{text}\n-----END CERTIFICATE-----\n"))
     def test_arbitrary_content_fails(self, content: str) -> None:
@@ -151,18 +154,18 @@ class TestRoots:
             read_roots([{"name": "x", "content": content, "state": "present"}], NOW)
 
     @given(st.binary(max_size=60), st.lists(st.sampled_from([OLD, NEW, DISTRIBUTION]), max_size=5))
-    def test_text_around_certificates_is_ignored(self, noise: bytes, given: list[Made]) -> None:
+    def test_text_around_certificates_is_ignored(self, noise: bytes, given: list[CertPair]) -> None:
         noise = noise.replace(b"-", b"")
-        found = certificates(noise.join([b"", *(made.pem for made in given), b""]), "it")
-        assert found == {fingerprint(made): made.pem for made in given}
+        result = certificates(noise.join([b"", *(cert.pem for cert in given), b""]), "it")
+        assert result == {fingerprint(cert): cert.pem for cert in given}
 
 
 class TestCensus:
-    leaving = read_roots([one("old", OLD, "absent")], NOW)
+    leaving = read_roots([make_root("old", OLD, "absent")], NOW)
 
-    def seen(self, made: Made | None, **more: Any) -> Options:
-        anchor = {"subject": "CN=it", "fingerprint_sha256": fingerprint(made)} if made else None
-        return {"name": "www:443", "anchor": anchor, "checked_at": NOW.isoformat(), "reason": "", **more}
+    def seen(self, cert: CertPair | None, **overrides: Any) -> Options:
+        anchor = {"subject": "CN=it", "fingerprint_sha256": fingerprint(cert)} if cert else None
+        return {"name": "www:443", "anchor": anchor, "checked_at": NOW.isoformat(), "reason": "", **overrides}
 
     def check(self, *census: Options, max_age: float = 3600) -> None:
         check_census(self.leaving, census, max_age, NOW)
@@ -197,31 +200,31 @@ class TestCensus:
             self.check()
 
     def test_census_without_times_fails(self) -> None:
-        seen = self.seen(NEW)
-        del seen["checked_at"]
+        scan_result = self.seen(NEW)
+        del scan_result["checked_at"]
         with pytest.raises(TlsError, match="checked_at"):
-            self.check(seen)
+            self.check(scan_result)
 
 
 class TestSystem:
     def test_trust_two_roots_then_remove_one(self, host: Host) -> None:
-        host.apply(one("old", OLD))
-        host.apply(one("old", OLD), one("new", NEW))
-        assert host.held == {fingerprint(made) for made in (DISTRIBUTION, OLD, NEW)}
-        host.apply(one("old", OLD, "absent"), one("new", NEW))
-        assert host.held == {fingerprint(made) for made in (DISTRIBUTION, NEW)}
+        host.apply(make_root("old", OLD))
+        host.apply(make_root("old", OLD), make_root("new", NEW))
+        assert host.held == {fingerprint(cert) for cert in (DISTRIBUTION, OLD, NEW)}
+        host.apply(make_root("old", OLD, "absent"), make_root("new", NEW))
+        assert host.held == {fingerprint(cert) for cert in (DISTRIBUTION, NEW)}
         assert not (host.links / "old.pem").is_symlink()
         assert host.ran[-1] == "openssl"
-        assert not host.store(one("old", OLD, "absent"), one("new", NEW)).plan().changed
+        assert not host.store(make_root("old", OLD, "absent"), make_root("new", NEW)).plan().changed
 
     def test_new_file_is_world_readable(self, host: Host) -> None:
-        host.apply(one("old", OLD))
+        host.apply(make_root("old", OLD))
         assert (host.anchors / "old.crt").stat().st_mode & 0o777 == 0o644
 
     def test_plan_lists_removed_roots(self, host: Host) -> None:
-        absent = one("old", OLD, "absent")
+        absent = make_root("old", OLD, "absent")
         assert host.store(absent).plan().leaving == []
-        host.apply(one("old", OLD))
+        host.apply(make_root("old", OLD))
         assert [root.name for root in host.store(absent).plan().leaving] == ["old"]
         # Interrupted before the update.
         (host.anchors / "old.crt").unlink()
@@ -232,80 +235,80 @@ class TestSystem:
         if state == "present":
             (host.anchors / "old.crt").write_bytes(OLD.pem)
         else:
-            host.apply(one("old", OLD))
+            host.apply(make_root("old", OLD))
             (host.anchors / "old.crt").unlink()
-        plan = host.store(one("old", OLD, state)).plan()
+        plan = host.store(make_root("old", OLD, state)).plan()
         assert (plan.changed, plan.update) == (True, True)
-        host.apply(one("old", OLD, state))
+        host.apply(make_root("old", OLD, state))
         assert (fingerprint(OLD) in host.held) is (state == "present")
-        assert not host.store(one("old", OLD, state)).plan().changed
+        assert not host.store(make_root("old", OLD, state)).plan().changed
 
     def test_next_run_removes_stale_links(self, host: Host) -> None:
-        host.apply(one("old", OLD))
+        host.apply(make_root("old", OLD))
         (host.anchors / "old.crt").unlink()
         host.update()
-        host.apply(one("old", OLD, "absent"))
+        host.apply(make_root("old", OLD, "absent"))
         assert host.ran[-1] == "openssl"
 
     @pytest.mark.parametrize("state", ["present", "absent"])
     def test_other_certificate_with_the_same_name_is_kept(self, host: Host, state: str) -> None:
-        host.apply(one("root", OLD))
+        host.apply(make_root("root", OLD))
         with pytest.raises(TlsError, match=f"fingerprint {fingerprint(REBUILT)}|fingerprint {fingerprint(OLD)}"):
-            host.store(one("root", REBUILT, state)).plan()
+            host.store(make_root("root", REBUILT, state)).plan()
 
     @pytest.mark.parametrize("leaves_it", [True, False])
     def test_failed_update_is_rolled_back(self, host: Host, leaves_it: bool) -> None:
-        host.apply(one("old", OLD))
+        host.apply(make_root("old", OLD))
         before = host.state()
 
-        def half() -> int:
+        def fail_halfway() -> int:
             host.bundle.write_bytes(b"")
             return 1
 
-        host.breaks = [half] if leaves_it else [half, half]
+        host.breaks = [fail_halfway] if leaves_it else [fail_halfway, fail_halfway]
         with pytest.raises(TlsError, match="exited with 1: no space left All changes were rolled back") as caught:
-            host.apply(one("old", OLD), one("new", NEW))
+            host.apply(make_root("old", OLD), make_root("new", NEW))
         assert ("again during the rollback" in str(caught.value)) is not leaves_it
         assert host.state() == before
 
     def test_failed_removal_is_rolled_back(self, host: Host) -> None:
-        host.apply(one("old", OLD))
+        host.apply(make_root("old", OLD))
         before = host.state()
         host.breaks = [lambda: 1]
         with pytest.raises(TlsError, match="All changes were rolled back"):
-            host.apply(one("old", OLD, "absent"))
+            host.apply(make_root("old", OLD, "absent"))
         assert host.state() == before
 
     def test_update_without_effect_fails(self, host: Host) -> None:
         before = host.state()
         host.breaks = [lambda: 0]
         with pytest.raises(TlsError, match=r"succeeded, but .* does not contain new. All changes were rolled back"):
-            host.apply(one("new", NEW))
+            host.apply(make_root("new", NEW))
         assert host.state() == before
 
     def test_root_in_another_file_fails_and_names_the_file(self, host: Host) -> None:
         (host.anchors / "theirs.crt").write_bytes(OLD.pem)
         host.update()
         with pytest.raises(TlsError, match=r"still has old: .*theirs\.crt also contains it"):
-            host.apply(one("old", OLD, "absent"))
+            host.apply(make_root("old", OLD, "absent"))
         with pytest.raises(TlsError, match="still has x: the distribution ships it"):
-            host.apply(one("x", DISTRIBUTION, "absent"))
+            host.apply(make_root("x", DISTRIBUTION, "absent"))
 
     def test_missing_update_program_fails(self, host: Host) -> None:
         host.breaks = [lambda: 127, lambda: 127]
         with pytest.raises(TlsError, match="Cannot find update-ca-certificates on this host: install it"):
-            host.apply(one("new", NEW))
+            host.apply(make_root("new", NEW))
         assert not list(host.anchors.iterdir())
 
     @pytest.mark.parametrize("number", [0, 1, 2])
     def test_find_system(self, tmp_path: Path, number: int) -> None:
-        known = trust_store.SYSTEMS[number]
+        expected = trust_store.SYSTEMS[number]
         assert trust_store.find_system(str(tmp_path)) is None
-        Path(str(tmp_path) + known.anchors).mkdir(parents=True)
-        found = trust_store.find_system(str(tmp_path))
-        assert found
-        assert (found.anchors, found.update) == (str(tmp_path) + known.anchors, known.update)
-        assert bool(found.links) is (number == 2)
+        Path(str(tmp_path) + expected.anchors).mkdir(parents=True)
+        result = trust_store.find_system(str(tmp_path))
+        assert result
+        assert (result.anchors, result.update) == (str(tmp_path) + expected.anchors, expected.update)
+        assert bool(result.links) is (number == 2)
 
     def test_missing_system_trust_store_fails(self, host: Host) -> None:
         with pytest.raises(TlsError, match="no system trust store"):
@@ -317,18 +320,20 @@ class TestExpired:
 
     def test_system(self, host: Host) -> None:
         with pytest.raises(TlsError, match=r"The root x expired on .* not added to .*local/share/ca-certificates"):
-            host.store(one("x", EXPIRED)).plan()
+            host.store(make_root("x", EXPIRED)).plan()
         (host.anchors / "x.crt").write_bytes(EXPIRED.pem)
         host.update()
-        assert not host.store(one("x", EXPIRED)).plan().changed
-        host.apply(one("x", EXPIRED), one("new", NEW))
+        assert not host.store(make_root("x", EXPIRED)).plan().changed
+        host.apply(make_root("x", EXPIRED), make_root("new", NEW))
         assert {fingerprint(EXPIRED), fingerprint(NEW)} < host.held
-        host.apply(one("x", EXPIRED, "absent"), one("new", NEW))
+        host.apply(make_root("x", EXPIRED, "absent"), make_root("new", NEW))
         assert fingerprint(EXPIRED) not in host.held
 
     def test_bundle(self, host: Host, tmp_path: Path) -> None:
         file = BundleFile(str(tmp_path / "app.pem"))
-        store = TrustStore(read_roots([one("x", EXPIRED), one("new", NEW)], NOW), None, host.run, anchors=False)
+        store = TrustStore(
+            read_roots([make_root("x", EXPIRED), make_root("new", NEW)], NOW), None, host.run, anchors=False
+        )
         with pytest.raises(TlsError, match=r"not added to .*app\.pem"):
             store.plan([file])
         Path(file.path).write_bytes(EXPIRED.pem)
@@ -337,13 +342,15 @@ class TestExpired:
 
     def test_external_bundle(self, host: Host) -> None:
         with pytest.raises(TlsError, match="not added to external_bundle"):
-            host.store(one("x", EXPIRED), one("new", NEW), anchors=False, external_bundle=NEW.pem.decode()).plan()
-        host.store(one("x", EXPIRED), anchors=False, external_bundle=EXPIRED.pem.decode()).plan()
+            host.store(
+                make_root("x", EXPIRED), make_root("new", NEW), anchors=False, external_bundle=NEW.pem.decode()
+            ).plan()
+        host.store(make_root("x", EXPIRED), anchors=False, external_bundle=EXPIRED.pem.decode()).plan()
 
     def test_keystore(self, tmp_path: Path) -> None:
         (tmp_path / "password").write_text("changeit\n")
         keystore = Keystore(str(tmp_path / "trust.p12"), str(tmp_path / "password"), Keytool().run)
-        store = TrustStore(read_roots([one("x", EXPIRED)], NOW), None, Keytool().run, anchors=False)
+        store = TrustStore(read_roots([make_root("x", EXPIRED)], NOW), None, Keytool().run, anchors=False)
         with pytest.raises(TlsError, match=r"not added to .*trust\.p12"):
             store.plan((), [keystore])
         Path(keystore.path).write_text(f"Alias name: x\n\n{EXPIRED.pem.decode()}\n")
@@ -353,44 +360,44 @@ class TestExpired:
 class TestBundles:
     def test_bundle_contains_the_roots(self, host: Host, tmp_path: Path) -> None:
         file = BundleFile(str(tmp_path / "app.pem"), mode=0o640)
-        host.apply(one("old", OLD), one("new", NEW), bundles=[file])
-        written = Path(file.path)
-        assert list(certificates(written.read_bytes(), "it")) == [fingerprint(OLD), fingerprint(NEW)]
-        assert written.stat().st_mode & 0o777 == 0o640
-        assert not host.store(one("old", OLD), one("new", NEW)).plan([file]).changed
+        host.apply(make_root("old", OLD), make_root("new", NEW), bundles=[file])
+        bundle_path = Path(file.path)
+        assert list(certificates(bundle_path.read_bytes(), "it")) == [fingerprint(OLD), fingerprint(NEW)]
+        assert bundle_path.stat().st_mode & 0o777 == 0o640
+        assert not host.store(make_root("old", OLD), make_root("new", NEW)).plan([file]).changed
 
     def test_bundle_with_the_roots_of_the_system(self, host: Host, tmp_path: Path) -> None:
         file = BundleFile(str(tmp_path / "app.pem"), system=True)
-        foreseen = host.store(one("old", OLD)).plan([file]).bundles[0].after
-        host.apply(one("old", OLD), bundles=[file])
-        assert foreseen
-        assert foreseen.data == Path(file.path).read_bytes()
-        assert set(certificates(foreseen.data, "it")) == {fingerprint(OLD), fingerprint(DISTRIBUTION)}
-        assert not host.store(one("old", OLD)).plan([file]).changed
+        predicted = host.store(make_root("old", OLD)).plan([file]).bundles[0].after
+        host.apply(make_root("old", OLD), bundles=[file])
+        assert predicted
+        assert predicted.data == Path(file.path).read_bytes()
+        assert set(certificates(predicted.data, "it")) == {fingerprint(OLD), fingerprint(DISTRIBUTION)}
+        assert not host.store(make_root("old", OLD)).plan([file]).changed
         # The distribution removes a root.
         host.bundle.write_bytes(OLD.pem)
-        host.apply(one("old", OLD), bundles=[file])
+        host.apply(make_root("old", OLD), bundles=[file])
         assert set(certificates(Path(file.path).read_bytes(), "it")) == {fingerprint(OLD)}
 
     def test_bundle_with_an_unlisted_certificate_fails(self, host: Host, tmp_path: Path) -> None:
         file = BundleFile(str(tmp_path / "app.pem"))
         Path(file.path).write_bytes(OLD.pem)
-        for wanted in (file, file._replace(system=True)):
+        for bundle in (file, file._replace(system=True)):
             with pytest.raises(
                 TlsError, match=f"removed but is not listed in roots, with the fingerprint {fingerprint(OLD)}"
             ):
-                host.store(one("new", NEW)).plan([wanted])
-        assert [root.name for root in host.store(one("x", OLD, "absent")).plan([file]).leaving] == ["x"]
+                host.store(make_root("new", NEW)).plan([bundle])
+        assert [root.name for root in host.store(make_root("x", OLD, "absent")).plan([file]).leaving] == ["x"]
 
     def test_empty_bundle_is_removed(self, host: Host, tmp_path: Path) -> None:
         file = BundleFile(str(tmp_path / "app.pem"))
-        host.apply(one("old", OLD), bundles=[file])
-        host.apply(one("old", OLD, "absent"), bundles=[file])
+        host.apply(make_root("old", OLD), bundles=[file])
+        host.apply(make_root("old", OLD, "absent"), bundles=[file])
         assert not Path(file.path).exists()
 
     def test_link_is_followed(self, host: Host, tmp_path: Path) -> None:
         (tmp_path / "link.pem").symlink_to(tmp_path / "app.pem")
-        host.apply(one("old", OLD), bundles=[BundleFile(str(tmp_path / "link.pem"))])
+        host.apply(make_root("old", OLD), bundles=[BundleFile(str(tmp_path / "link.pem"))])
         assert (tmp_path / "link.pem").is_symlink()
         assert b"# old\n" in (tmp_path / "app.pem").read_bytes()
 
@@ -398,29 +405,30 @@ class TestBundles:
         before = host.state()
         with pytest.raises(TlsError, match=r"Create the folder.* All changes were rolled back"):
             host.apply(
-                one("old", OLD), bundles=[BundleFile(str(tmp_path / "a.pem")), BundleFile(str(tmp_path / "no/b.pem"))]
+                make_root("old", OLD),
+                bundles=[BundleFile(str(tmp_path / "a.pem")), BundleFile(str(tmp_path / "no/b.pem"))],
             )
         assert host.state() == before
         assert not (tmp_path / "a.pem").exists()
 
     def test_bundle_only_leaves_the_system_trust_store_unchanged(self, host: Host, tmp_path: Path) -> None:
-        store = TrustStore(read_roots([one("old", OLD)], NOW), host.system, host.run, anchors=False)
+        store = TrustStore(read_roots([make_root("old", OLD)], NOW), host.system, host.run, anchors=False)
         store.apply(store.plan([BundleFile(str(tmp_path / "app.pem"))]))
         assert host.ran == []
         assert fingerprint(OLD) not in host.held
 
     def test_external_bundle(self, host: Host) -> None:
         external = OLD.pem.decode()
-        assert [root.name for root in host.store(one("x", OLD, "absent"), external_bundle=external).plan().leaving] == [
-            "x"
-        ]
+        assert [
+            root.name for root in host.store(make_root("x", OLD, "absent"), external_bundle=external).plan().leaving
+        ] == ["x"]
         with pytest.raises(TlsError, match="external_bundle has a certificate that would be removed"):
-            host.store(one("new", NEW), external_bundle=external).plan()
+            host.store(make_root("new", NEW), external_bundle=external).plan()
 
     @pytest.mark.parametrize(("mode", "is_"), [("0640", 0o640), ("640", 0o640), (0o640, 0o640)])
     def test_permissions(self, mode: Any, is_: int) -> None:
-        given = {"path": "x", "system": False, "owner": None, "group": None, "mode": mode}
-        assert BundleFile.from_options(given).mode == is_
+        options = {"path": "x", "system": False, "owner": None, "group": None, "mode": mode}
+        assert BundleFile.from_options(options).mode == is_
 
     @pytest.mark.parametrize(
         ("more", "reason"),
@@ -484,72 +492,72 @@ class TestKeystores:
         store.apply(store.plan((), [keystore]))
 
     def test_add_and_remove_roots(self, keystore: Keystore, keytool: Keytool) -> None:
-        self.apply(keystore, one("Old", OLD))
-        self.apply(keystore, one("Old", OLD), one("new", NEW))
+        self.apply(keystore, make_root("Old", OLD))
+        self.apply(keystore, make_root("Old", OLD), make_root("new", NEW))
         assert keystore.entries() == {"old": fingerprint(OLD), "new": fingerprint(NEW)}
-        plan = self.store(one("Old", OLD, "absent"), one("new", NEW)).plan((), [keystore])
+        plan = self.store(make_root("Old", OLD, "absent"), make_root("new", NEW)).plan((), [keystore])
         assert [root.name for root in plan.leaving] == ["Old"]
         assert plan.diff()[0]["before"].startswith(f"Old {fingerprint(OLD)}\n")
-        self.apply(keystore, one("Old", OLD, "absent"), one("new", NEW))
+        self.apply(keystore, make_root("Old", OLD, "absent"), make_root("new", NEW))
         assert keystore.entries() == {"new": fingerprint(NEW)}
-        assert not self.store(one("Old", OLD, "absent"), one("new", NEW)).plan((), [keystore]).changed
+        assert not self.store(make_root("Old", OLD, "absent"), make_root("new", NEW)).plan((), [keystore]).changed
         assert not any("changeit" in part for command in keytool.commands for part in command)
 
     def test_keytool_only_changes_a_copy(self, keystore: Keystore, keytool: Keytool) -> None:
         Path(keystore.path).write_text("")
         Path(keystore.path).chmod(0o640)
-        self.apply(keystore, one("old", OLD))
+        self.apply(keystore, make_root("old", OLD))
         for command in keytool.commands:
             assert ("-list" in command) or keystore.path not in command
             # An application user may own the directory and could replace a root-owned file with a link.
-            worked_on = Path(command[command.index("-keystore") + 1])
-            assert "-list" in command or worked_on.parent.parent != Path(keystore.path).parent
+            working_copy = Path(command[command.index("-keystore") + 1])
+            assert "-list" in command or working_copy.parent.parent != Path(keystore.path).parent
         assert Path(keystore.path).stat().st_mode & 0o777 == 0o640
         assert sorted(file.name for file in Path(keystore.path).parent.iterdir()) == ["password", "trust.p12"]
 
     def test_other_entries_are_kept(self, keystore: Keystore) -> None:
         Path(keystore.path).write_text(f"Alias name: theirs\n\n{DISTRIBUTION.pem.decode()}\n")
-        self.apply(keystore, one("old", OLD))
-        self.apply(keystore, one("old", OLD, "absent"))
+        self.apply(keystore, make_root("old", OLD))
+        self.apply(keystore, make_root("old", OLD, "absent"))
         assert keystore.entries() == {"theirs": fingerprint(DISTRIBUTION)}
 
     def test_other_certificate_with_the_same_alias_is_kept(self, keystore: Keystore) -> None:
-        self.apply(keystore, one("root", OLD))
+        self.apply(keystore, make_root("root", OLD))
         with pytest.raises(TlsError, match=r"Alias root of .* removed but is not listed in roots"):
-            self.store(one("root", NEW)).plan((), [keystore])
+            self.store(make_root("root", NEW)).plan((), [keystore])
 
     def test_root_under_another_alias_fails(self, keystore: Keystore) -> None:
         Path(keystore.path).write_text(f"Alias name: theirs\n\n{OLD.pem.decode()}\n")
-        gone = one("old", OLD, "absent")
-        assert [root.name for root in self.store(gone).plan((), [keystore]).leaving] == ["old"]
+        absent_root = make_root("old", OLD, "absent")
+        assert [root.name for root in self.store(absent_root).plan((), [keystore]).leaving] == ["old"]
         before = Path(keystore.path).read_bytes()
         with pytest.raises(TlsError, match=r"still has old: alias theirs also contains it\. Remove that"):
-            self.apply(keystore, gone)
+            self.apply(keystore, absent_root)
         assert Path(keystore.path).read_bytes() == before
         # The root is also stored under its own alias.
         Path(keystore.path).write_bytes(before + f"Alias name: old\n\n{OLD.pem.decode()}\n".encode())
         with pytest.raises(TlsError, match="alias theirs also contains it"):
-            self.apply(keystore, gone)
+            self.apply(keystore, absent_root)
         # A present root may have several aliases.
-        assert not self.store(one("old", OLD)).plan((), [keystore]).changed
+        assert not self.store(make_root("old", OLD)).plan((), [keystore]).changed
 
     def test_keytool_error(self, keystore: Keystore, keytool: Keytool) -> None:
         Path(keystore.path).write_text("")
         keytool.answer = (1, "keytool error: java.io.IOException: keystore password was incorrect")
         with pytest.raises(TlsError, match="password was incorrect Nothing was changed"):
-            self.store(one("old", OLD)).plan((), [keystore])
+            self.store(make_root("old", OLD)).plan((), [keystore])
 
     def test_missing_keytool_fails(self, keystore: Keystore, keytool: Keytool) -> None:
         keytool.answer = (127, "")
         with pytest.raises(TlsError, match="Cannot find keytool"):
-            self.apply(keystore, one("old", OLD))
+            self.apply(keystore, make_root("old", OLD))
         assert not Path(keystore.path).exists()
 
     def test_keytool_without_effect_fails(self, keystore: Keystore, keytool: Keytool) -> None:
         Path(keystore.path).write_text("")
         keytool.answer = (0, "")
         with pytest.raises(TlsError, match="succeeded, but old is not present"):
-            self.apply(keystore, one("old", OLD))
+            self.apply(keystore, make_root("old", OLD))
 
     def test_missing_password_file_fails(self, keytool: Keytool, tmp_path: Path) -> None:
         with pytest.raises(TlsError, match="no password_file"):
@@ -577,41 +585,41 @@ class TestModule:
 
     def test_check_mode_and_idempotence(self, module: Runner, host: Host, tmp_path: Path) -> None:
         bundles = [{"path": str(tmp_path / "app.pem"), "mode": "0600"}]
-        _check, done, _again, _last = module.four_runs(roots=[one("old", OLD)], bundles=bundles)
-        assert done["changed_files"] == [str(host.anchors / "old.crt"), str(tmp_path / "app.pem")]
-        assert done["roots"][0]["fingerprint_sha256"] == fingerprint(OLD)
-        assert (done["diff"][0]["before"], done["diff"][0]["after"]) == ("", OLD.pem.decode())
+        _check, applied, _again, _last = module.four_runs(roots=[make_root("old", OLD)], bundles=bundles)
+        assert applied["changed_files"] == [str(host.anchors / "old.crt"), str(tmp_path / "app.pem")]
+        assert applied["roots"][0]["fingerprint_sha256"] == fingerprint(OLD)
+        assert (applied["diff"][0]["before"], applied["diff"][0]["after"]) == ("", OLD.pem.decode())
 
     def test_reload_marker_stays_until_it_is_removed(self, module: Runner, tmp_path: Path) -> None:
         marker = tmp_path / "reload"
-        given = {"roots": [one("old", OLD)], "reload_marker": str(marker)}
-        assert module(**given, check=True)["reload_pending"]
+        options = {"roots": [make_root("old", OLD)], "reload_marker": str(marker)}
+        assert module(**options, check=True)["reload_pending"]
         assert not marker.exists()
-        assert module(**given)["reload_pending"]
+        assert module(**options)["reload_pending"]
         assert (marker.read_bytes(), marker.stat().st_mode & 0o777) == (b"", 0o600)
-        again = module(**given)
-        assert (again["changed"], again["reload_pending"]) == (False, True)
-        assert module(**given, check=True)["reload_pending"]
+        second_run = module(**options)
+        assert (second_run["changed"], second_run["reload_pending"]) == (False, True)
+        assert module(**options, check=True)["reload_pending"]
         marker.unlink()
-        assert not module(**given)["reload_pending"]
+        assert not module(**options)["reload_pending"]
         assert not marker.exists()
-        assert not module(roots=[one("old", OLD, "present"), one("new", NEW)])["reload_pending"]
+        assert not module(roots=[make_root("old", OLD, "present"), make_root("new", NEW)])["reload_pending"]
 
     def test_reload_marker_is_created_before_the_first_change(self, module: Runner, host: Host, tmp_path: Path) -> None:
-        result = module.fails(roots=[one("old", OLD)], reload_marker=str(tmp_path / "none/reload"))
+        result = module.fails(roots=[make_root("old", OLD)], reload_marker=str(tmp_path / "none/reload"))
         assert "none" in result["msg"]
         assert not list(host.anchors.iterdir())
         broken = [{"path": str(tmp_path / "no/b.pem")}]
-        module.fails(roots=[one("old", OLD)], bundles=broken, reload_marker=str(tmp_path / "reload"))
+        module.fails(roots=[make_root("old", OLD)], bundles=broken, reload_marker=str(tmp_path / "reload"))
         assert (tmp_path / "reload").exists()
 
     def test_removal_requires_a_census(self, module: Runner, host: Host) -> None:
-        module(roots=[one("old", OLD)])
-        result = module.fails(roots=[one("old", OLD, "absent")], check=True)
+        module(roots=[make_root("old", OLD)])
+        result = module.fails(roots=[make_root("old", OLD, "absent")], check=True)
         assert "without an endpoint scan" in result["msg"]
         now = dt.datetime.now(dt.timezone.utc).isoformat()
-        seen = {"name": "www:443", "anchor": {"fingerprint_sha256": fingerprint(NEW)}, "checked_at": now}
-        module.four_runs(roots=[one("old", OLD, "absent")], census=[seen])
+        scan_result = {"name": "www:443", "anchor": {"fingerprint_sha256": fingerprint(NEW)}, "checked_at": now}
+        module.four_runs(roots=[make_root("old", OLD, "absent")], census=[scan_result])
         # The root is already removed, so no census is required.
-        assert not module(roots=[one("old", OLD, "absent")])["changed"]
+        assert not module(roots=[make_root("old", OLD, "absent")])["changed"]
         assert not list(host.anchors.iterdir())

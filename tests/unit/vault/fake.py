@@ -23,7 +23,7 @@ THIRD = "https://vault-3:8200"
 
 
 @dataclass
-class Seen:
+class RecordedRequest:
     """A request that a simulated node received."""
 
     method: str
@@ -57,7 +57,7 @@ class Answer:
     raises: BaseException | None = None
 
 
-Script = Union[Answer, Callable[[Seen], Answer]]
+Script = Union[Answer, Callable[[RecordedRequest], Answer]]
 
 
 class Stream(io.RawIOBase):
@@ -85,7 +85,7 @@ class FakeVault:
     """
 
     def __init__(self) -> None:
-        self.seen: list[Seen] = []
+        self.seen: list[RecordedRequest] = []
         self.sessions: list[FakeSession] = []
         self._answers: dict[tuple[str, str, str | None], list[Script]] = {}
         # A standby with no leader returns this response to a request that it must not forward.
@@ -101,7 +101,7 @@ class FakeVault:
         at: str | None = None,
         headers: dict[str, str] | None = None,
         raises: BaseException | None = None,
-        call: Callable[[Seen], Answer] | None = None,
+        call: Callable[[RecordedRequest], Answer] | None = None,
     ) -> FakeVault:
         """Add an answer to `method` on `path` (below /v1/), for one node or for all."""
         answer: Script = call or Answer(status, body, headers or {}, raises)
@@ -124,22 +124,22 @@ class FakeVault:
         connection = Connection(url, **{"retries": 0, **options})
         return VaultClient(connection, token, sleep=lambda _seconds: None, session=self.session())
 
-    def sent(self, method: str, path: str) -> list[Seen]:
+    def sent(self, method: str, path: str) -> list[RecordedRequest]:
         """Return the received requests with this method and path."""
-        return [seen for seen in self.seen if (seen.method, seen.path) == (method, path)]
+        return [received for received in self.seen if (received.method, received.path) == (method, path)]
 
     def tokens_at(self, node: str) -> set[str]:
         """Return the tokens that a node received."""
-        return {seen.token for seen in self.seen if seen.node == node and seen.token}
+        return {received.token for received in self.seen if received.node == node and received.token}
 
-    def answer(self, seen: Seen) -> Answer:
-        self.seen.append(seen)
-        for key in ((seen.method, seen.path, seen.node), (seen.method, seen.path, None)):
+    def answer(self, received: RecordedRequest) -> Answer:
+        self.seen.append(received)
+        for key in ((received.method, received.path, received.node), (received.method, received.path, None)):
             queue = self._answers.get(key)
             if queue:
                 script = queue.pop(0) if len(queue) > 1 else queue[0]
-                return script if isinstance(script, Answer) else script(seen)
-        raise AssertionError(f"unexpected request: {seen.method} {seen.url}")
+                return script if isinstance(script, Answer) else script(received)
+        raise AssertionError(f"unexpected request: {received.method} {received.url}")
 
 
 class FakeSession:
@@ -157,16 +157,16 @@ class FakeSession:
     ) -> requests.Response:
         data = options.pop("data", None)
         body = data.read() if hasattr(data, "read") else data
-        seen = Seen(method.upper(), url, dict(headers), options.pop("json", None), body, options)
-        answer = self._vault.answer(seen)
+        received = RecordedRequest(method.upper(), url, dict(headers), options.pop("json", None), body, options)
+        answer = self._vault.answer(received)
         if answer.raises is not None:
             raise answer.raises
         if allow_redirects and "Location" in answer.headers:
             return self.request(method, answer.headers["Location"], headers, allow_redirects, **options)
-        made = response(answer)
+        http_response = response(answer)
         if not options.get("stream"):
-            _unused = made.content
-        return made
+            _unused = http_response.content
+        return http_response
 
     def close(self) -> None:
         """Do nothing."""
@@ -174,16 +174,18 @@ class FakeSession:
 
 def response(answer: Answer) -> requests.Response:
     """Convert an answer to a response of `requests` with an unread body."""
-    made = requests.Response()
-    made.status_code = answer.status
-    made.headers.update(answer.headers)
+    http_response = requests.Response()
+    http_response.status_code = answer.status
+    http_response.headers.update(answer.headers)
     if isinstance(answer.body, Stream):
         body: Any = answer.body
     else:
         content = answer.body if isinstance(answer.body, bytes) else b""
         body = io.BytesIO(json.dumps(answer.body).encode() if isinstance(answer.body, (dict, list)) else content)
-    made.raw = HTTPResponse(body=body, status=answer.status, headers=dict(answer.headers), preload_content=False)
-    return made
+    http_response.raw = HTTPResponse(
+        body=body, status=answer.status, headers=dict(answer.headers), preload_content=False
+    )
+    return http_response
 
 
 class Clock:
@@ -210,25 +212,25 @@ def chained(outer: BaseException, *causes: BaseException) -> BaseException:
 
 def refused() -> BaseException:
     """Return the exception of requests for a refused connection, as in requests 2.34 and urllib3 2.8."""
-    system = ConnectionRefusedError(111, "Connection refused")
-    new = NewConnectionError(None, f"Failed to establish a new connection: {system}")  # type: ignore[arg-type]
-    most = MaxRetryError(None, "/v1/x", new)  # type: ignore[arg-type]
-    return chained(requests.ConnectionError(most), most, new, system)
+    os_error = ConnectionRefusedError(111, "Connection refused")
+    cause = NewConnectionError(None, f"Failed to establish a new connection: {os_error}")  # type: ignore[arg-type]
+    retry_error = MaxRetryError(None, "/v1/x", cause)  # type: ignore[arg-type]
+    return chained(requests.ConnectionError(retry_error), retry_error, cause, os_error)
 
 
 def silent() -> BaseException:
     """Return the exception of requests for a read timeout."""
-    read = ReadTimeoutError(None, None, "Read timed out. (read timeout=30)")  # type: ignore[arg-type]
-    return chained(requests.ReadTimeout(read), read, TimeoutError("timed out"))
+    timeout_error = ReadTimeoutError(None, None, "Read timed out. (read timeout=30)")  # type: ignore[arg-type]
+    return chained(requests.ReadTimeout(timeout_error), timeout_error, TimeoutError("timed out"))
 
 
 def reset() -> BaseException:
     """Return the exception of requests for a connection reset."""
     from urllib3.exceptions import ProtocolError
 
-    system = ConnectionResetError(104, "Connection reset by peer")
-    protocol = ProtocolError("Connection aborted.", system)
-    return chained(requests.ConnectionError(protocol), protocol, system)
+    os_error = ConnectionResetError(104, "Connection reset by peer")
+    protocol = ProtocolError("Connection aborted.", os_error)
+    return chained(requests.ConnectionError(protocol), protocol, os_error)
 
 
 def errors(*messages: str) -> dict[str, Any]:
@@ -292,7 +294,7 @@ def node(vault: FakeVault, url: str, status: int = 200, leader: str | None = Non
 def redact(vault: FakeVault, url: str, leader: str | None) -> None:
     """Make a node answer like Vault 1.21.0 with a listener that redacts addresses, versions and cluster names."""
     for path in ("sys/health", "sys/seal-status", "sys/leader"):
-        answer = vault.answer(Seen("GET", f"{url}/v1/{path}", {}))
+        answer = vault.answer(RecordedRequest("GET", f"{url}/v1/{path}", {}))
         body = {name: value for name, value in answer.body.items() if name != "cluster_name"}
         body.update({name: "" for name in ("version", "leader_address") if name in body})
         if path == "sys/health":
@@ -300,8 +302,8 @@ def redact(vault: FakeVault, url: str, leader: str | None) -> None:
         vault.clear("GET", path, url).on("GET", path, body, answer.status, at=url)
     vault.clear("GET", "sys/internal/ui/mounts", url)
     if leader is not None:
-        where = {"Location": f"{leader}/v1/sys/internal/ui/mounts"}
-        vault.on("GET", "sys/internal/ui/mounts", b"", 307, at=url, headers=where)
+        headers = {"Location": f"{leader}/v1/sys/internal/ui/mounts"}
+        vault.on("GET", "sys/internal/ui/mounts", b"", 307, at=url, headers=headers)
 
 
 def down(vault: FakeVault, url: str) -> None:

@@ -8,7 +8,7 @@ from __future__ import annotations
 import traceback
 from typing import Any
 
-from unit.vault.fake import SEAL, Answer, FakeVault, Seen
+from unit.vault.fake import SEAL, Answer, FakeVault, RecordedRequest
 
 SHARES = ["shareOne", "shareTwo", "shareThree"]
 
@@ -20,35 +20,37 @@ ROOT = "hvs.jCaW3j8rrrebgOaVK6FQB5hO"
 
 def holds_no_share(error: BaseException) -> bool:
     """Return True if the message and the traceback of an error contain no key share."""
-    shown = "".join(traceback.format_exception(error)) + str(error)
-    return not any(share in shown.replace("SHARES", "") for share in SHARES)
+    text = "".join(traceback.format_exception(error)) + str(error)
+    return not any(share in text.replace("SHARES", "") for share in SHARES)
 
 
 def sealed(vault: FakeVault, threshold: int = 2, **state: Any) -> dict[str, Any]:
     """Simulate a sealed node that counts key shares, and return its state."""
-    now: dict[str, Any] = {**SEAL, "sealed": True, "t": threshold, "progress": 0, "nonce": "n-1", **state}
+    status: dict[str, Any] = {**SEAL, "sealed": True, "t": threshold, "progress": 0, "nonce": "n-1", **state}
 
-    def take(seen: Seen) -> Answer:
-        if seen.json.get("reset"):
-            now["progress"] = 0
+    def accept_share(request: RecordedRequest) -> Answer:
+        if request.json.get("reset"):
+            status["progress"] = 0
         else:
-            now["progress"] += 1
-            if now["progress"] == threshold:
-                now.update(sealed=False, progress=0)
-        return Answer(200, dict(now))
+            status["progress"] += 1
+            if status["progress"] == threshold:
+                status.update(sealed=False, progress=0)
+        return Answer(200, dict(status))
 
-    vault.on("GET", "sys/seal-status", call=lambda _seen: Answer(200, dict(now))).on("PUT", "sys/unseal", call=take)
-    return now
+    vault.on("GET", "sys/seal-status", call=lambda _request: Answer(200, dict(status))).on(
+        "PUT", "sys/unseal", call=accept_share
+    )
+    return status
 
 
 def generating(vault: FakeVault, required: int = 2, started: bool = False) -> None:
     """Simulate a node that generates a root token."""
     attempt = {"started": started, "progress": int(started), "required": required, "nonce": "n-1"}
-    given = iter(range(1, 99))
+    share_counter = iter(range(1, 99))
 
-    def update(_seen: Seen) -> Answer:
-        done = next(given) >= required
-        return Answer(200, {"complete": done, "encoded_token": ENCODED if done else ""})
+    def update(_request: RecordedRequest) -> Answer:
+        complete = next(share_counter) >= required
+        return Answer(200, {"complete": complete, "encoded_token": ENCODED if complete else ""})
 
     vault.on("GET", "sys/generate-root/attempt", attempt)
     vault.on("DELETE", "sys/generate-root/attempt", status=204)

@@ -61,10 +61,10 @@ class TestToken:
         (folder / ".vault-token").write_text(" hvs.path\n")
         (folder / "file").write_text("hvs.file")
         environment = {"VAULT_TOKEN": "hvs.environment"}
-        where = {"token_path": str(folder), "token_file": "file"}
+        file_options = {"token_path": str(folder), "token_file": "file"}
         return {
-            "hvs.option": ({"token": "hvs.option", **where}, environment),
-            "hvs.file": (where, environment),
+            "hvs.option": ({"token": "hvs.option", **file_options}, environment),
+            "hvs.file": (file_options, environment),
             "hvs.path": ({"token_path": str(folder)}, environment),
             "hvs.homeOther": ({"token_file": "other"}, environment),
             "hvs.environment": ({}, environment),
@@ -130,10 +130,10 @@ class TestLogin:
         vault.on("POST", path, LOGGED_IN)
         client = vault.client()
         auth.authenticate(client, {"auth_method": method, **options}, {"VAULT_TOKEN": "hvs.unused"})
-        (seen,) = vault.seen
-        assert seen.token is None
+        (request,) = vault.seen
+        assert request.token is None
         if body is not None:
-            assert {name: value for name, value in seen.json.items() if value is not None} == body
+            assert {name: value for name, value in request.json.items() if value is not None} == body
         assert (client.token, client.owns_token) == ("hvs.login", True)
 
     @each_login

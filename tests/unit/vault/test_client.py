@@ -46,15 +46,15 @@ from urllib3.exceptions import MaxRetryError, ProtocolError, SSLError
 TOKEN = "hvs.aToken"
 
 
-def retrying(vault: FakeVault, clock: Clock, retries: int = 2) -> VaultClient:
+def make_retrying_client(vault: FakeVault, clock: Clock, retries: int = 2) -> VaultClient:
     return VaultClient(Connection(URL, retries=retries), TOKEN, clock.sleep, vault.session())
 
 
 def tls_broken() -> BaseException:
     """Return the exception of requests for a TLS connection that ends unexpectedly."""
     inner = SSLError("EOF occurred in violation of protocol (_ssl.c:1006)")
-    most = MaxRetryError(None, "/v1/x", inner)  # type: ignore[arg-type]
-    return chained(requests.exceptions.SSLError(most), most, inner)
+    retry_error = MaxRetryError(None, "/v1/x", inner)  # type: ignore[arg-type]
+    return chained(requests.exceptions.SSLError(retry_error), retry_error, inner)
 
 
 class TestTokenDestination:
@@ -100,9 +100,9 @@ class TestTokenDestination:
         vault.on("GET", "x", {}, at=OTHER)
         leader = vault.client(token=TOKEN, ca_cert=str(ca), namespace="team").at_leader()
         leader.request("GET", "x")
-        seen = vault.seen[-1]
-        assert (seen.node, seen.token, seen.options["verify"]) == (OTHER, TOKEN, str(ca))
-        assert seen.headers["X-Vault-Namespace"] == "team"
+        request = vault.seen[-1]
+        assert (request.node, request.token, request.options["verify"]) == (OTHER, TOKEN, str(ca))
+        assert request.headers["X-Vault-Namespace"] == "team"
 
     @pytest.mark.parametrize(
         "message",
@@ -155,22 +155,22 @@ class TestRetries:
     @pytest.mark.parametrize("status", [412, 429, 502, 503, 504])
     def test_retries_temporary_errors(self, vault: FakeVault, clock: Clock, status: int) -> None:
         vault.on("GET", "x", errors("busy"), status).on("GET", "x", b"<html>", status).on("GET", "x", {"data": 1})
-        assert retrying(vault, clock).request("GET", "x") == {"data": 1}
+        assert make_retrying_client(vault, clock).request("GET", "x") == {"data": 1}
         assert clock.slept == [0.4, 0.8]
 
     @pytest.mark.parametrize("method", ["GET", "LIST"])
     def test_retries_reads_after_a_lost_connection(self, vault: FakeVault, clock: Clock, method: str) -> None:
         vault.on(method, "x", raises=reset()).on(method, "x", raises=tls_broken()).on(method, "x", {"data": 1})
-        assert retrying(vault, clock).request(method, "x") == {"data": 1}
+        assert make_retrying_client(vault, clock).request(method, "x") == {"data": 1}
 
     def test_stops_after_the_configured_number_of_retries(self, vault: FakeVault, clock: Clock) -> None:
         vault.on("GET", "x", errors("busy"), 502)
         with pytest.raises(VaultApiError):
-            retrying(vault, clock, retries=3).request("GET", "x")
+            make_retrying_client(vault, clock, retries=3).request("GET", "x")
         assert len(vault.seen) == 4
         vault.on("GET", "y", raises=reset())
         with pytest.raises(VaultUnreachableError):
-            retrying(vault, clock, retries=0).request("GET", "y")
+            make_retrying_client(vault, clock, retries=0).request("GET", "y")
         assert len(vault.sent("GET", "y")) == 1
 
     @pytest.mark.parametrize(
@@ -180,7 +180,7 @@ class TestRetries:
     def test_does_not_retry_permanent_errors(self, vault: FakeVault, clock: Clock, status: int, message: str) -> None:
         vault.on("GET", "x", errors(message), status)
         with pytest.raises(VaultError):
-            retrying(vault, clock).request("GET", "x")
+            make_retrying_client(vault, clock).request("GET", "x")
         assert len(vault.seen) == 1
 
     @pytest.mark.parametrize("method", ["PUT", "POST", "DELETE"])
@@ -190,7 +190,7 @@ class TestRetries:
     ) -> None:
         vault.on(method, "x", raises=failure()).on(method, "x", {})
         with pytest.raises(VaultUnreachableError):
-            retrying(vault, clock).request(method, "x", json={})
+            make_retrying_client(vault, clock).request(method, "x", json={})
         assert len(vault.seen) == 1
 
     @pytest.mark.parametrize("method", ["PUT", "POST", "DELETE"])
@@ -200,24 +200,24 @@ class TestRetries:
     ) -> None:
         vault.on(method, "x", errors("busy"), status).on(method, "x", {})
         with pytest.raises(VaultApiError):
-            retrying(vault, clock).request(method, "x", json={})
+            make_retrying_client(vault, clock).request(method, "x", json={})
         assert len(vault.seen) == 1
 
     def test_does_not_retry_an_upload(self, vault: FakeVault, clock: Clock) -> None:
         vault.on("POST", "x", raises=reset())
         with pytest.raises(VaultUnreachableError):
-            retrying(vault, clock).upload("x", io.BytesIO(b"snapshot"), 1.0)
-        assert [seen.body for seen in vault.seen] == [b"snapshot"]
+            make_retrying_client(vault, clock).upload("x", io.BytesIO(b"snapshot"), 1.0)
+        assert [request.body for request in vault.seen] == [b"snapshot"]
 
     @pytest.mark.parametrize("method", ["GET", "PUT", "POST"])
     def test_retries_requests_that_were_never_sent(self, vault: FakeVault, clock: Clock, method: str) -> None:
         vault.on(method, "x", raises=refused()).on(method, "x", raises=refused()).on(method, "x", {"data": 1})
-        assert retrying(vault, clock).request(method, "x") == {"data": 1}
+        assert make_retrying_client(vault, clock).request(method, "x") == {"data": 1}
 
     def test_does_not_retry_after_a_read_timeout(self, vault: FakeVault, clock: Clock) -> None:
         vault.on("GET", "x", raises=silent()).on("GET", "x", {})
         with pytest.raises(VaultUnreachableError, match="no response within 30 s"):
-            retrying(vault, clock).request("GET", "x")
+            make_retrying_client(vault, clock).request("GET", "x")
         assert len(vault.seen) == 1
 
 
@@ -235,7 +235,7 @@ class TestResponses:
     @pytest.mark.parametrize("code", [200, 429, 472, 473, 474, 501, 503, 530, 404])
     def test_status_returns_the_code_without_a_retry(self, vault: FakeVault, clock: Clock, code: int) -> None:
         vault.on("GET", "sys/health", {"version": "1.21.0"}, code)
-        assert retrying(vault, clock).status("sys/health") == (code, {"version": "1.21.0"})
+        assert make_retrying_client(vault, clock).status("sys/health") == (code, {"version": "1.21.0"})
         assert len(vault.seen) == 1
 
     def test_status_accepts_responses_without_json(self, vault: FakeVault) -> None:
@@ -279,13 +279,16 @@ class TestStreams:
     @pytest.mark.parametrize("encoding", ["gzip", "X-GZip", "deflate"])
     def test_download_removes_the_encoding_of_a_proxy(self, vault: FakeVault, encoding: str) -> None:
         snapshot = gzip.compress(os.urandom(1000)) + bytes(3 * CHUNK)
-        sent = zlib.compress(snapshot) if encoding == "deflate" else gzip.compress(snapshot)
-        pieces: list[bytes | BaseException] = [sent[:1], *(sent[at : at + 100] for at in range(1, len(sent), 100))]
+        encoded_body = zlib.compress(snapshot) if encoding == "deflate" else gzip.compress(snapshot)
+        pieces: list[bytes | BaseException] = [
+            encoded_body[:1],
+            *(encoded_body[offset : offset + 100] for offset in range(1, len(encoded_body), 100)),
+        ]
         vault.on("GET", "x", Stream(pieces), headers={"Content-Encoding": encoding})
         with vault.client().download("x", 600.0) as chunks:
-            found = list(chunks)
-        assert b"".join(found) == snapshot
-        assert max(map(len, found)) <= CHUNK
+            received_chunks = list(chunks)
+        assert b"".join(received_chunks) == snapshot
+        assert max(map(len, received_chunks)) <= CHUNK
 
     @pytest.mark.parametrize(
         ("encoding", "body", "kind", "message"),

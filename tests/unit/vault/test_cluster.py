@@ -25,7 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors 
     VaultUnreachableError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
-from unit.vault.fake import OTHER, THIRD, URL, Answer, Clock, FakeVault, Seen, down, errors, node, redact
+from unit.vault.fake import OTHER, THIRD, URL, Answer, Clock, FakeVault, RecordedRequest, down, errors, node, redact
 
 NODES = (URL, OTHER, THIRD)
 ACTIVE = NodeHealth(URL, True, None, 200, "active", True, False, leader_address=URL, is_leader=True)
@@ -48,12 +48,12 @@ def autopilot(
     }
 
 
-GOOD = ClusterState([ACTIVE, STANDBY, replace(STANDBY, url=THIRD)], [PEER] * 3, autopilot())
+HEALTHY_CLUSTER = ClusterState([ACTIVE, STANDBY, replace(STANDBY, url=THIRD)], [PEER] * 3, autopilot())
 
 
 @pytest.mark.parametrize("goal", GOALS)
 def test_healthy_cluster_meets_every_goal(goal: str) -> None:
-    assert missing_for(GOOD, goal) == []
+    assert missing_for(HEALTHY_CLUSTER, goal) == []
 
 
 def test_standby_with_a_known_leader_is_serving() -> None:
@@ -62,7 +62,7 @@ def test_standby_with_a_known_leader_is_serving() -> None:
 
 @pytest.mark.parametrize("goal", GOALS)
 def test_unreachable_node_misses_every_goal(goal: str) -> None:
-    assert missing_for(replace(GOOD, nodes=[ACTIVE, STANDBY, DEAD]), goal) == [DEAD.problem]
+    assert missing_for(replace(HEALTHY_CLUSTER, nodes=[ACTIVE, STANDBY, DEAD]), goal) == [DEAD.problem]
 
 
 @pytest.mark.parametrize(
@@ -108,7 +108,7 @@ def test_unreachable_node_misses_every_goal(goal: str) -> None:
     ],
 )
 def test_reports_the_missing_condition(goal: str, change: dict[str, Any], expected: str) -> None:
-    (reason,) = missing_for(replace(GOOD, **change), goal)
+    (reason,) = missing_for(replace(HEALTHY_CLUSTER, **change), goal)
     assert expected in reason
 
 
@@ -125,7 +125,7 @@ def test_reports_the_missing_condition(goal: str, change: dict[str, Any], expect
     ],
 )
 def test_accepts_the_minimum_for_a_goal(goal: str, change: dict[str, Any]) -> None:
-    assert missing_for(replace(GOOD, **change), goal) == []
+    assert missing_for(replace(HEALTHY_CLUSTER, **change), goal) == []
 
 
 class TestRead:
@@ -134,7 +134,7 @@ class TestRead:
         node(vault, OTHER, 200)
         down(vault, THIRD)
         state = read_cluster([vault.client(url) for url in NODES])
-        assert [one.http_status for one in state.nodes] == [429, 200, None]
+        assert [server.http_status for server in state.nodes] == [429, 200, None]
         assert state.leader_address == OTHER
         assert (state.peers, state.autopilot, state.waiting_for) == (None, None, [])
 
@@ -151,7 +151,7 @@ class TestRead:
         node(vault, URL, 429, leader=OTHER)
         node(vault, OTHER, 200)
         vault.on("GET", "sys/storage/raft/configuration", {"data": {"config": {"servers": [PEER]}}}, at=OTHER)
-        servers = {one["id"]: one for one in autopilot()["servers"]}
+        servers = {server["id"]: server for server in autopilot()["servers"]}
         vault.on("GET", "sys/storage/raft/autopilot/state", {"data": {**autopilot(), "servers": servers}}, at=OTHER)
         vault.on("GET", "sys/storage/raft/autopilot/state", errors(), 404, at=URL)
         state = read_cluster([vault.client(url, "hvs.t") for url in (URL, OTHER)])
@@ -178,12 +178,12 @@ class TestWait:
     def test_waits_until_the_goal_is_reached(self, vault: FakeVault, clock: Clock) -> None:
         node(vault, URL, 503)
 
-        def wake(seen: Seen) -> Answer:
+        def unseal(request: RecordedRequest) -> Answer:
             node(vault, URL, 200)
             return Answer(503, {"initialized": True, "sealed": True})
 
         vault.clear("GET", "sys/health", URL)
-        vault.on("GET", "sys/health", {"sealed": True}, 503, at=URL).on("GET", "sys/health", call=wake, at=URL)
+        vault.on("GET", "sys/health", {"sealed": True}, 503, at=URL).on("GET", "sys/health", call=unseal, at=URL)
         assert self.wait(vault, clock, "serving", 10).waiting_for == []
         assert clock.slept == [0.5, 0.5]
 

@@ -76,9 +76,9 @@ def test_repr_hides_the_proxies() -> None:
     assert "hunter2" not in repr(Connection(URL, proxies={"https": "http://me:hunter2@proxy:3128"}))
 
 
-def options(vault: FakeVault, **given: Any) -> dict[str, Any]:
+def get_request_options(vault: FakeVault, **client_options: Any) -> dict[str, Any]:
     vault.on("GET", "x", {})
-    vault.client(**given).request("GET", "x")
+    vault.client(**client_options).request("GET", "x")
     return vault.seen[-1].options
 
 
@@ -90,45 +90,45 @@ class TestTrust:
             monkeypatch.setenv(name, "/etc/other.pem")
         ca = tmp_path / "ca.pem"
         ca.touch()
-        assert options(vault, ca_cert=str(ca))["verify"] == str(ca)
+        assert get_request_options(vault, ca_cert=str(ca))["verify"] == str(ca)
         # With trust_env, requests would read the environment again for each request.
         assert vault.sessions[-1].trust_env is False
 
     def test_ca_of_the_environment_takes_precedence_over_the_system(
         self, vault: FakeVault, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        assert options(vault)["verify"] is True
+        assert get_request_options(vault)["verify"] is True
         monkeypatch.setenv("REQUESTS_CA_BUNDLE", "/etc/other.pem")
-        assert options(vault)["verify"] == "/etc/other.pem"
+        assert get_request_options(vault)["verify"] == "/etc/other.pem"
 
     def test_only_the_option_disables_the_verification(self, vault: FakeVault, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv("REQUESTS_CA_BUNDLE", "/etc/other.pem")
-        assert options(vault, validate_certs=False)["verify"] is False
+        assert get_request_options(vault, validate_certs=False)["verify"] is False
 
     def test_uses_the_client_certificate(self, vault: FakeVault, tmp_path: Path) -> None:
         pair = (str(tmp_path / "cert.pem"), str(tmp_path / "key.pem"))
         for name in pair:
             Path(name).touch()
-        assert options(vault, client_cert=pair)["cert"] == pair
+        assert get_request_options(vault, client_cert=pair)["cert"] == pair
 
 
 class TestProxies:
     def test_uses_the_proxies_of_the_environment(self, vault: FakeVault, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setenv("https_proxy", "http://proxy:3128")
         monkeypatch.setenv("no_proxy", "vault-2")
-        assert options(vault)["proxies"]["https"] == "http://proxy:3128"
-        assert not options(vault, url=OTHER)["proxies"]
+        assert get_request_options(vault)["proxies"]["https"] == "http://proxy:3128"
+        assert not get_request_options(vault, url=OTHER)["proxies"]
 
     @pytest.mark.parametrize("given", [{"https": "http://mine:3128"}, {}])
     def test_proxy_option_takes_precedence_over_the_environment(
         self, vault: FakeVault, monkeypatch: pytest.MonkeyPatch, given: dict[str, str]
     ) -> None:
         monkeypatch.setenv("https_proxy", "http://proxy:3128")
-        assert (options(vault, proxies=given)["proxies"] or {}) == given
+        assert (get_request_options(vault, proxies=given)["proxies"] or {}) == given
 
 
 def test_connect_and_read_have_separate_timeouts(vault: FakeVault) -> None:
-    assert options(vault, connect_timeout=3.0, timeout=20.0)["timeout"] == (3.0, 20.0)
+    assert get_request_options(vault, connect_timeout=3.0, timeout=20.0)["timeout"] == (3.0, 20.0)
 
 
 def test_connect_timeout_does_not_limit_an_upload(vault: FakeVault) -> None:
@@ -138,7 +138,7 @@ def test_connect_timeout_does_not_limit_an_upload(vault: FakeVault) -> None:
 
 
 def test_sends_the_namespace(vault: FakeVault) -> None:
-    options(vault, namespace="admin/team")
+    get_request_options(vault, namespace="admin/team")
     assert vault.seen[-1].headers["X-Vault-Namespace"] == "admin/team"
-    options(vault)
+    get_request_options(vault)
     assert "X-Vault-Namespace" not in vault.seen[-1].headers

@@ -24,82 +24,100 @@ from urllib3 import exceptions as lower
 CONFIG, UNREACHABLE = ours.VaultConfigError, ours.VaultUnreachableError
 
 
-def tls(text: str) -> BaseException:
+def make_tls_error(text: str) -> BaseException:
     inner = lower.SSLError(ssl.SSLError(1, text))
-    most = lower.MaxRetryError(None, "/v1/x", inner)  # type: ignore[arg-type]
-    return chained(requests.exceptions.SSLError(most), most, inner, ssl.SSLError(1, text))
+    retry_error = lower.MaxRetryError(None, "/v1/x", inner)  # type: ignore[arg-type]
+    return chained(requests.exceptions.SSLError(retry_error), retry_error, inner, ssl.SSLError(1, text))
 
 
-def certificate(reason: str) -> BaseException:
-    return tls(f"[SSL: CERTIFICATE_VERIFY_FAILED] certificate verify failed: {reason} (_ssl.c:1006)")
+def make_certificate_error(reason: str) -> BaseException:
+    return make_tls_error(f"[SSL: CERTIFICATE_VERIFY_FAILED] certificate verify failed: {reason} (_ssl.c:1006)")
 
 
-def unconnected(inner: BaseException, *system: BaseException) -> BaseException:
-    most = lower.MaxRetryError(None, "/v1/x", inner)  # type: ignore[arg-type]
-    return chained(requests.ConnectionError(most), most, inner, *system)
+def make_connection_error(inner: BaseException, *cause: BaseException) -> BaseException:
+    retry_error = lower.MaxRetryError(None, "/v1/x", inner)  # type: ignore[arg-type]
+    return chained(requests.ConnectionError(retry_error), retry_error, inner, *cause)
 
 
-def new_connection(system: OSError) -> BaseException:
-    text = f"Failed to establish a new connection: {system}"
-    return unconnected(lower.NewConnectionError(None, text), system)  # type: ignore[arg-type]
+def make_new_connection_error(cause: OSError) -> BaseException:
+    text = f"Failed to establish a new connection: {cause}"
+    return make_connection_error(lower.NewConnectionError(None, text), cause)  # type: ignore[arg-type]
 
 
-def unresolved() -> BaseException:
-    system = socket.gaierror(-2, "Name or service not known")
-    return unconnected(lower.NameResolutionError("vault-1", None, system), system)  # type: ignore[arg-type]
+def make_dns_error() -> BaseException:
+    cause = socket.gaierror(-2, "Name or service not known")
+    return make_connection_error(lower.NameResolutionError("vault-1", None, cause), cause)  # type: ignore[arg-type]
 
 
-def unanswered() -> BaseException:
+def make_connect_timeout() -> BaseException:
     inner = lower.ConnectTimeoutError(None, "Connection to vault-1 timed out. (connect timeout=5)")
-    most = lower.MaxRetryError(None, "/v1/x", inner)  # type: ignore[arg-type]
-    return chained(requests.ConnectTimeout(most), most, inner, TimeoutError("timed out"))
+    retry_error = lower.MaxRetryError(None, "/v1/x", inner)  # type: ignore[arg-type]
+    return chained(requests.ConnectTimeout(retry_error), retry_error, inner, TimeoutError("timed out"))
 
 
-def proxy_refused() -> BaseException:
-    system = ConnectionRefusedError(111, "Connection refused")
-    new = lower.NewConnectionError(None, f"Failed to establish a new connection: {system}")  # type: ignore[arg-type]
-    inner = lower.ProxyError("Unable to connect to proxy", new)
-    most = lower.MaxRetryError(None, "/v1/x", inner)  # type: ignore[arg-type]
-    return chained(requests.exceptions.ProxyError(most), most, inner, new, system)
+def make_proxy_error() -> BaseException:
+    cause = ConnectionRefusedError(111, "Connection refused")
+    error = lower.NewConnectionError(None, f"Failed to establish a new connection: {cause}")  # type: ignore[arg-type]
+    inner = lower.ProxyError("Unable to connect to proxy", error)
+    retry_error = lower.MaxRetryError(None, "/v1/x", inner)  # type: ignore[arg-type]
+    return chained(requests.exceptions.ProxyError(retry_error), retry_error, inner, error, cause)
 
 
-def unsent() -> BaseException:
-    system = TimeoutError("timed out")
-    inner = lower.ProtocolError("Connection aborted.", system)
-    return chained(requests.ConnectionError(inner), inner, system)
+def make_write_timeout() -> BaseException:
+    cause = TimeoutError("timed out")
+    inner = lower.ProtocolError("Connection aborted.", cause)
+    return chained(requests.ConnectionError(inner), inner, cause)
 
 
-def hung_up() -> BaseException:
-    system = http.client.RemoteDisconnected("Remote end closed connection without response")
-    inner = lower.ProtocolError("Connection aborted.", system)
-    return chained(requests.ConnectionError(inner), inner, system)
+def make_disconnect_error() -> BaseException:
+    cause = http.client.RemoteDisconnected("Remote end closed connection without response")
+    inner = lower.ProtocolError("Connection aborted.", cause)
+    return chained(requests.ConnectionError(inner), inner, cause)
 
 
-def cut_short() -> BaseException:
-    system = http.client.IncompleteRead(b"ab", 3)
-    inner = lower.ProtocolError(f"Connection broken: {system!r}", system)
-    return chained(requests.exceptions.ChunkedEncodingError(inner), inner, system)
+def make_incomplete_read() -> BaseException:
+    cause = http.client.IncompleteRead(b"ab", 3)
+    inner = lower.ProtocolError(f"Connection broken: {cause!r}", cause)
+    return chained(requests.exceptions.ChunkedEncodingError(inner), inner, cause)
 
 
 NO_CA = OSError("Could not find a suitable TLS CA certificate bundle, invalid path: /no/ca.pem")
 
 EXCEPTIONS = {
-    "expired": (certificate("certificate has expired"), CONFIG, "certificate has expired. Renew it", True, True),
-    "too early": (certificate("certificate is not yet valid"), CONFIG, "Compare the clocks", True, True),
+    "expired": (
+        make_certificate_error("certificate has expired"),
+        CONFIG,
+        "certificate has expired. Renew it",
+        True,
+        True,
+    ),
+    "too early": (make_certificate_error("certificate is not yet valid"), CONFIG, "Compare the clocks", True, True),
     "other host": (
-        certificate("Hostname mismatch, certificate is not valid for 'vault-1'."),
+        make_certificate_error("Hostname mismatch, certificate is not valid for 'vault-1'."),
         CONFIG,
         "is for another host name",
         True,
         True,
     ),
-    "other address": (certificate("IP address mismatch"), CONFIG, "is for another host name", True, True),
-    "other CA": (certificate("unable to get local issuer certificate"), CONFIG, "Set ca_cert", True, True),
-    "self-signed": (certificate("self-signed certificate in certificate chain"), CONFIG, "Set ca_cert", True, True),
-    "no TLS": (tls("[SSL: WRONG_VERSION_NUMBER] wrong version number"), CONFIG, "does not use TLS", True, True),
-    "no TLS, newer OpenSSL": (tls("[SSL] record layer failure"), CONFIG, "does not use TLS", True, True),
+    "other address": (make_certificate_error("IP address mismatch"), CONFIG, "is for another host name", True, True),
+    "other CA": (make_certificate_error("unable to get local issuer certificate"), CONFIG, "Set ca_cert", True, True),
+    "self-signed": (
+        make_certificate_error("self-signed certificate in certificate chain"),
+        CONFIG,
+        "Set ca_cert",
+        True,
+        True,
+    ),
+    "no TLS": (
+        make_tls_error("[SSL: WRONG_VERSION_NUMBER] wrong version number"),
+        CONFIG,
+        "does not use TLS",
+        True,
+        True,
+    ),
+    "no TLS, newer OpenSSL": (make_tls_error("[SSL] record layer failure"), CONFIG, "does not use TLS", True, True),
     "CA file without a CA": (
-        tls("[X509: NO_CERTIFICATE_OR_CRL_FOUND] no certificate or crl found"),
+        make_tls_error("[X509: NO_CERTIFICATE_OR_CRL_FOUND] no certificate or crl found"),
         CONFIG,
         "has no certificate in PEM format. Check ca_cert",
         True,
@@ -107,25 +125,43 @@ EXCEPTIONS = {
     ),
     "no CA file": (NO_CA, CONFIG, "Check ca_cert", True, True),
     "TLS broken": (
-        tls("[SSL] EOF occurred in violation of protocol"),
+        make_tls_error("[SSL] EOF occurred in violation of protocol"),
         UNREACHABLE,
         "TLS connection failed",
         False,
         True,
     ),
-    "TLS refused": (tls("[SSL] sslv3 alert bad certificate"), UNREACHABLE, "alert bad certificate", False, True),
+    "TLS refused": (
+        make_tls_error("[SSL] sslv3 alert bad certificate"),
+        UNREACHABLE,
+        "alert bad certificate",
+        False,
+        True,
+    ),
     "bad address": (requests.exceptions.InvalidURL("bad"), CONFIG, "the address is not valid", True, True),
-    "name": (unresolved(), UNREACHABLE, "cannot be resolved. Check DNS", True, True),
+    "name": (make_dns_error(), UNREACHABLE, "cannot be resolved. Check DNS", True, True),
     "refused": (refused(), UNREACHABLE, "connection refused. Vault is not running there", True, True),
-    "proxy": (proxy_refused(), UNREACHABLE, "connection refused", True, True),
-    "no route": (new_connection(OSError(113, "No route to host")), UNREACHABLE, "No route to host", True, True),
-    "connect": (unanswered(), UNREACHABLE, "no connection within 5 s", True, False),
+    "proxy": (make_proxy_error(), UNREACHABLE, "connection refused", True, True),
+    "no route": (
+        make_new_connection_error(OSError(113, "No route to host")),
+        UNREACHABLE,
+        "No route to host",
+        True,
+        True,
+    ),
+    "connect": (make_connect_timeout(), UNREACHABLE, "no connection within 5 s", True, False),
     "read": (silent(), UNREACHABLE, "connected, but no response within 30 s", False, False),
-    "write": (unsent(), UNREACHABLE, "connected, but no response within 30 s", False, False),
+    "write": (make_write_timeout(), UNREACHABLE, "connected, but no response within 30 s", False, False),
     "reset": (reset(), UNREACHABLE, "the connection was lost ([Errno 104] Connection reset by peer)", False, True),
-    "hung up": (hung_up(), UNREACHABLE, "the connection was lost (Remote end closed connection", False, True),
+    "hung up": (
+        make_disconnect_error(),
+        UNREACHABLE,
+        "the connection was lost (Remote end closed connection",
+        False,
+        True,
+    ),
     "cut short": (
-        cut_short(),
+        make_incomplete_read(),
         UNREACHABLE,
         "the connection was lost (IncompleteRead(2 bytes read, 3 more expected))",
         False,
@@ -152,17 +188,20 @@ def test_error_for_an_exception(
 
 def test_failure_of_the_proxy_is_not_reported_as_a_failure_of_vault() -> None:
     tunnel = OSError("Tunnel connection failed: 403 Forbidden")
-    for raised, message in (
-        (proxy_refused(), "the proxy refused the connection. Nothing was sent to Vault"),
-        (unresolved(), "the host name of the proxy cannot be resolved. "),
-        (unanswered(), "no connection to the proxy within 5 s. "),
+    for exception, message in (
+        (make_proxy_error(), "the proxy refused the connection. Nothing was sent to Vault"),
+        (make_dns_error(), "the host name of the proxy cannot be resolved. "),
+        (make_connect_timeout(), "no connection to the proxy within 5 s. "),
         (
-            new_connection(OSError(113, "No route to host")),
+            make_new_connection_error(OSError(113, "No route to host")),
             "no connection to the proxy ([Errno 113] No route to host). ",
         ),
-        (unconnected(lower.ProxyError("Unable to connect to proxy", tunnel), tunnel), "(Tunnel connection failed: 403"),
+        (
+            make_connection_error(lower.ProxyError("Unable to connect to proxy", tunnel), tunnel),
+            "(Tunnel connection failed: 403",
+        ),
     ):
-        error, unsent = from_exception(raised, "POST", "https://v through …", "/v1/x", (5.0, 30.0), proxied=True)
+        error, unsent = from_exception(exception, "POST", "https://v through …", "/v1/x", (5.0, 30.0), proxied=True)
         assert error.__class__ is UNREACHABLE
         assert message in str(error)
         assert "set proxies to {}" in str(error)
@@ -170,21 +209,26 @@ def test_failure_of_the_proxy_is_not_reported_as_a_failure_of_vault() -> None:
 
 
 def test_reports_an_invalid_proxy() -> None:
-    for raised in (requests.exceptions.InvalidProxyURL("http://u:secret@"), requests.exceptions.InvalidSchema("SOCKS")):
-        error, _unsent = from_exception(raised, "GET", "https://v", "/v1/x", 5.0, proxied=True)
+    for exception in (
+        requests.exceptions.InvalidProxyURL("http://u:secret@"),
+        requests.exceptions.InvalidSchema("SOCKS"),
+    ):
+        error, _unsent = from_exception(exception, "GET", "https://v", "/v1/x", 5.0, proxied=True)
         assert error.__class__ is CONFIG
         assert "the proxy cannot be used" in str(error)
         assert "secret" not in str(error)
 
 
 def test_request_through_a_proxy_may_have_arrived() -> None:
-    for raised in (hung_up(), silent(), reset()):
-        _error, unsent = from_exception(raised, "POST", "http://v", "/v1/x", 5.0, proxied=True)
+    for exception in (make_disconnect_error(), silent(), reset()):
+        _error, unsent = from_exception(exception, "POST", "http://v", "/v1/x", 5.0, proxied=True)
         assert unsent is False
 
 
 def test_accepts_one_timeout_for_connect_and_read() -> None:
-    assert "no connection within 7 s" in str(from_exception(unanswered(), "GET", "https://v", "/v1/x", 7.0)[0])
+    assert "no connection within 7 s" in str(
+        from_exception(make_connect_timeout(), "GET", "https://v", "/v1/x", 7.0)[0]
+    )
 
 
 ANSWERS = {

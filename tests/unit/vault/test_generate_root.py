@@ -23,7 +23,7 @@ class TestGenerateRoot:
         generating(vault)
         assert generate_root(vault.client(), SHARES) == ROOT
         updates = vault.sent("PUT", "sys/generate-root/update")
-        assert [seen.json for seen in updates] == [{"key": share, "nonce": "n-1"} for share in SHARES[:2]]
+        assert [request.json for request in updates] == [{"key": share, "nonce": "n-1"} for share in SHARES[:2]]
         assert vault.sent("DELETE", "sys/generate-root/attempt") == []
 
     def test_cancels_the_attempt_if_key_shares_are_missing(self, vault: FakeVault) -> None:
@@ -55,12 +55,12 @@ class TestGenerateRoot:
             VaultApiError, match=r"another attempt is in progress .* \(1 of 2 key shares sent\).*cancel_existing"
         ):
             generate_root(vault.client(), SHARES)
-        assert [seen.method for seen in vault.seen] == ["GET"]
+        assert [request.method for request in vault.seen] == ["GET"]
 
     def test_cancels_an_existing_attempt_on_request(self, vault: FakeVault) -> None:
         generating(vault, started=True)
         assert generate_root(vault.client(), SHARES, cancel_existing=True) == ROOT
-        assert [seen.method for seen in vault.seen] == ["GET", "DELETE", "PUT", "PUT", "PUT"]
+        assert [request.method for request in vault.seen] == ["GET", "DELETE", "PUT", "PUT", "PUT"]
 
     def test_reads_the_field_of_older_versions(self, vault: FakeVault) -> None:
         generating(vault)
@@ -82,7 +82,7 @@ class TestGenerateRoot:
             VaultConfigError, match=f"{message}.*vault_recovery_auth.*disable_unauthed_generate_root"
         ) as caught:
             generate_root(vault.client(), SHARES)
-        assert [seen.method for seen in vault.seen] == ["GET"]
+        assert [request.method for request in vault.seen] == ["GET"]
         assert holds_no_share(caught.value)
 
 
@@ -92,27 +92,27 @@ def test_queries_whether_a_node_allows_generate_root(vault: FakeVault, status: i
     assert is_allowed(vault.client()) is allowed
 
 
-def running(product: str | None, version: str) -> dict[str, Any]:
+def make_node(product: str | None, version: str) -> dict[str, Any]:
     return {"url": URL, "product": product, "version": version}
 
 
-OLD, NEW = running("Vault", "1.21.0"), running("OpenBao", "2.6.2")
+VAULT_NODE, OPENBAO_NODE = make_node("Vault", "1.21.0"), make_node("OpenBao", "2.6.2")
 
 
 @pytest.mark.parametrize(
     ("nodes", "allowed", "enabled", "message"),
     [
-        ([OLD], None, False, None),
-        ([OLD, NEW], None, False, f"{URL} runs OpenBao 2.6.2, which by default refuses"),
-        ([NEW], None, True, None),
-        ([NEW], True, False, None),
+        ([VAULT_NODE], None, False, None),
+        ([VAULT_NODE, OPENBAO_NODE], None, False, f"{URL} runs OpenBao 2.6.2, which by default refuses"),
+        ([OPENBAO_NODE], None, True, None),
+        ([OPENBAO_NODE], True, False, None),
         # The answer of a node takes precedence over the option.
-        ([NEW], False, True, f"{URL} runs OpenBao 2.6.2, which refuses"),
-        ([OLD], False, False, f"{URL} runs Vault 1.21.0, which refuses"),
+        ([OPENBAO_NODE], False, True, f"{URL} runs OpenBao 2.6.2, which refuses"),
+        ([VAULT_NODE], False, False, f"{URL} runs Vault 1.21.0, which refuses"),
     ],
 )
 def test_reports_servers_that_refuse(
     nodes: list[dict[str, Any]], allowed: bool | None, enabled: bool, message: str | None
 ) -> None:
-    found = problem(nodes, allowed, enabled)
-    assert (found is None) if message is None else (message in str(found))
+    result = problem(nodes, allowed, enabled)
+    assert (result is None) if message is None else (message in str(result))

@@ -84,14 +84,14 @@ class TestUnseal:
         sealed(vault)
         status = operator.unseal(vault.client(), SHARES)
         assert (status["sealed"], "nonce" in status) == (False, False)
-        assert [seen.json["key"] for seen in vault.sent("PUT", "sys/unseal")] == SHARES[:2]
+        assert [request.json["key"] for request in vault.sent("PUT", "sys/unseal")] == SHARES[:2]
 
     def test_does_not_start_a_second_round_while_the_node_joins(self, vault: FakeVault) -> None:
         vault.on("GET", "sys/seal-status", {**SEAL, "sealed": True, "t": 2, "progress": 0})
         vault.on("PUT", "sys/unseal", {**SEAL, "sealed": True, "t": 2, "progress": 1})
         vault.on("PUT", "sys/unseal", {**SEAL, "sealed": True, "t": 2, "progress": 0})
         assert operator.unseal(vault.client(), SHARES)["sealed"] is True
-        assert [seen.json["key"] for seen in vault.sent("PUT", "sys/unseal")] == SHARES[:2]
+        assert [request.json["key"] for request in vault.sent("PUT", "sys/unseal")] == SHARES[:2]
 
     def test_returns_the_progress_if_key_shares_are_missing(self, vault: FakeVault) -> None:
         sealed(vault, 5)
@@ -114,7 +114,7 @@ class TestUnseal:
     def test_reset_discards_earlier_key_shares(self, vault: FakeVault, progress: int, reset: bool, times: int) -> None:
         sealed(vault, 3, progress=progress)
         operator.unseal(vault.client(), SHARES, reset=reset)
-        bodies = [seen.json for seen in vault.sent("PUT", "sys/unseal")]
+        bodies = [request.json for request in vault.sent("PUT", "sys/unseal")]
         assert bodies.count({"reset": True}) == times
         assert {"reset": True} not in bodies[1:]
 
@@ -153,9 +153,9 @@ def test_checks_and_revokes_a_token(vault: FakeVault, status: int, message: str,
 
 def test_unreachable_server_does_not_make_a_token_invalid(vault: FakeVault) -> None:
     vault.on("GET", "auth/token/lookup-self", raises=refused()).on("POST", "auth/token/revoke-self", raises=refused())
-    for ask in (operator.is_valid, operator.revoke):
+    for operation in (operator.is_valid, operator.revoke):
         with pytest.raises(VaultUnreachableError):
-            ask(vault.client(token="hvs.t"))
+            operation(vault.client(token="hvs.t"))
 
 
 class TestStepDown:

@@ -29,7 +29,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_
 
 KEY = "-----BEGIN PRIVATE KEY-----\ns3cret-key\n"
 SECRET = 'AWS_SECRET_ACCESS_KEY="s3cret"\n'
-DIAGNOSED = """\
+DIAGNOSE_OUTPUT = """\
 [ success ] Parse Configuration
 [ warning ] \x1b[33mCheck HCP link: failure ] HCP link: HCP link check will not run\x1b[0m
 [ \x1b[31mfailure ] Create Vault Server Configuration Seals: error encrypting: NotFoundException.\x1b[0m
@@ -65,11 +65,11 @@ class Host:
         code, out, err = self.diagnosed
         return code, out.replace("STAGE", str(stage)), err
 
-    def files(self, *, check: bool = False, **changed: str) -> ServerFiles:
+    def files(self, *, check: bool = False, **overrides: str) -> ServerFiles:
         folders = [Folder(self.path("etc"), 0o755, False), Folder(self.path("etc/tls"), 0o750, False)]
         certificates = [
             Certificate("ca.pem", self.path("etc/ca.pem"), "authority\n", 0o644),
-            Certificate("server.key", self.path("etc/tls/server.key"), changed.get("key", KEY), 0o640),
+            Certificate("server.key", self.path("etc/tls/server.key"), overrides.get("key", KEY), 0o640),
         ]
         wanted = Wanted(
             program=self.path("vault"),
@@ -77,18 +77,18 @@ class Host:
             folders=[*folders, Folder(self.path("data"), 0o700, True)],
             certificates=certificates,
             environment=Text(self.path("etc/vault.env"), SECRET),
-            config=Text(self.path("etc/vault.hcl"), changed.get("config", "ui = false\n")),
+            config=Text(self.path("etc/vault.hcl"), overrides.get("config", "ui = false\n")),
             trial=f'path = "{STAGE}/data"\n',
             unit=Text(self.path("vault.service"), "[Unit]\n"),
         )
         return ServerFiles(wanted, self.run, (os.geteuid(), os.getegid()), check=check)
 
-    def apply(self, *, check: bool = False, **changed: str) -> Outcome:
-        return self.files(check=check, **changed).apply()
+    def apply(self, *, check: bool = False, **overrides: str) -> Outcome:
+        return self.files(check=check, **overrides).apply()
 
     def tree(self) -> dict[str, int]:
-        found = sorted(path for path in self.root.rglob("*") if path.name != "vault")
-        return {str(path.relative_to(self.root)): stat.S_IMODE(path.stat().st_mode) for path in found}
+        paths = sorted(path for path in self.root.rglob("*") if path.name != "vault")
+        return {str(path.relative_to(self.root)): stat.S_IMODE(path.stat().st_mode) for path in paths}
 
 
 @pytest.fixture
@@ -99,19 +99,19 @@ def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Host:
     return Host(tmp_path / "host")
 
 
-def names(host: Host, outcome: Outcome) -> list[str]:
+def get_changed_paths(host: Host, outcome: Outcome) -> list[str]:
     return [os.path.relpath(path, host.root) for path in outcome.changed]
 
 
-EVERYTHING = ["etc", "etc/tls", "data", "etc/ca.pem", "etc/tls/server.key", "etc/vault.env", "etc/vault.hcl"]
+MANAGED_PATHS = ["etc", "etc/tls", "data", "etc/ca.pem", "etc/tls/server.key", "etc/vault.env", "etc/vault.hcl"]
 
 
 def test_check_mode_predicts_the_changes_and_a_second_run_changes_nothing(host: Host) -> None:
     predicted = host.apply(check=True)
     assert host.tree() == {}
-    done = host.apply()
-    assert predicted == done
-    assert names(host, done) == [*EVERYTHING, "vault.service"]
+    result = host.apply()
+    assert predicted == result
+    assert get_changed_paths(host, result) == [*MANAGED_PATHS, "vault.service"]
     assert host.tree() == {
         "data": 0o700,
         "etc": 0o755,
@@ -152,14 +152,14 @@ def test_validates_an_unchanged_configuration_as_the_program_may_be_new(host: Ho
     assert [command[0] for command in host.commands] == ["systemd-run"]
 
 
-@pytest.mark.parametrize(("code", "out"), [(1, DIAGNOSED), (0, DIAGNOSED), (2, DIAGNOSED)])
+@pytest.mark.parametrize(("code", "out"), [(1, DIAGNOSE_OUTPUT), (0, DIAGNOSE_OUTPUT), (2, DIAGNOSE_OUTPUT)])
 def test_does_not_write_a_configuration_that_vault_refuses(host: Host, code: int, out: str) -> None:
     host.apply()
     before = host.tree()
     host.diagnosed = (code, out, "")
-    with pytest.raises(VaultConfigError) as refused:
+    with pytest.raises(VaultConfigError) as caught:
         host.apply(config="ui = true\n", key="another key\n")
-    assert str(refused.value) == (
+    assert str(caught.value) == (
         f"Vault refuses the new configuration {host.path('etc/vault.hcl')}: [ failure ] Create Vault Server "
         "Configuration Seals: error encrypting: NotFoundException; Unknown or unsupported field lisstener found in "
         "configuration at STAGE/vault.hcl:3:1. The current configuration was not touched."
@@ -195,15 +195,15 @@ def test_check_mode_skips_the_validation_before_the_installation(host: Host, abs
         (host.root / "vault").unlink()
     else:
         host.user = Account("vault", -1, -1)
-    assert names(host, host.apply(check=True)) == [*EVERYTHING, "vault.service"]
+    assert get_changed_paths(host, host.apply(check=True)) == [*MANAGED_PATHS, "vault.service"]
     assert host.commands == []
 
 
 def test_diff_hides_secrets(host: Host) -> None:
     host.apply()
-    done = host.apply(check=True, config="ui = true\n", key="another key\n")
-    assert names(host, done) == ["etc/tls/server.key", "etc/vault.hcl"]
-    assert [(one["before"], one["after"]) for one in done.diff] == [
+    result = host.apply(check=True, config="ui = true\n", key="another key\n")
+    assert get_changed_paths(host, result) == ["etc/tls/server.key", "etc/vault.hcl"]
+    assert [(diff["before"], diff["after"]) for diff in result.diff] == [
         ("(hidden)\n", "(hidden)\nnew\n"),
         ("ui = false\n", "ui = true\n"),
     ]
@@ -213,7 +213,7 @@ def test_corrects_modes(host: Host) -> None:
     host.apply()
     (host.root / "data").chmod(0o755)
     (host.root / "etc/vault.env").chmod(0o644)
-    assert names(host, host.apply()) == ["data", "etc/vault.env"]
+    assert get_changed_paths(host, host.apply()) == ["data", "etc/vault.env"]
     assert (host.tree()["data"], host.tree()["etc/vault.env"]) == (0o700, 0o600)
 
 
@@ -229,45 +229,45 @@ def test_refuses_a_link_instead_of_a_folder(host: Host, tmp_path: Path) -> None:
 def test_detects_changes_since_the_start_of_vault(host: Host, changed: str) -> None:
     files = host.files()
     files.apply()
-    started, file = host.root / "started", host.root / changed
-    assert files.newer_than(str(started)), "Vault was never started"
-    started.touch()
-    others = max(path.stat().st_ctime for path in host.root.rglob("*"))
-    os.utime(started, (others, others))
-    assert not files.newer_than(str(started))
-    while file.stat().st_ctime <= others:
+    started_file, file = host.root / "started", host.root / changed
+    assert files.newer_than(str(started_file)), "Vault was never started"
+    started_file.touch()
+    latest_ctime = max(path.stat().st_ctime for path in host.root.rglob("*"))
+    os.utime(started_file, (latest_ctime, latest_ctime))
+    assert not files.newer_than(str(started_file))
+    while file.stat().st_ctime <= latest_ctime:
         file.chmod(stat.S_IMODE(file.stat().st_mode))
-    assert files.newer_than(str(started))
+    assert files.newer_than(str(started_file))
 
 
 def test_ignores_a_start_time_that_the_user_of_vault_can_change(host: Host) -> None:
     files = host.files()
     files.apply()
-    started = host.root / "started"
-    started.touch()
-    os.utime(started, (2**31, 2**31))
-    assert not files.newer_than(str(started))
+    started_file = host.root / "started"
+    started_file.touch()
+    os.utime(started_file, (2**31, 2**31))
+    assert not files.newer_than(str(started_file))
     files._root = (os.geteuid() + 1, 0)
-    assert files.newer_than(str(started))
+    assert files.newer_than(str(started_file))
 
 
 def test_unit_records_the_start_time_as_root() -> None:
     role = Path(__file__).resolve().parents[3] / "roles/vault_server"
     unit = (role / "templates/vault.service.j2").read_text()
-    started = yaml.safe_load((role / "vars/main.yml").read_text())["__vault_server_started_file"]
+    started_file = yaml.safe_load((role / "vars/main.yml").read_text())["__vault_server_started_file"]
     assert "ExecStartPre=+/usr/bin/touch {{ __vault_server_started_file }}\n" in unit
-    assert Path(started).parent == Path("/run")
+    assert Path(started_file).parent == Path("/run")
 
 
 def test_new_certificates_do_not_require_a_restart(host: Host) -> None:
     files = host.files()
     files.apply()
-    started = host.root / "started"
-    started.touch()
+    started_file = host.root / "started"
+    started_file.touch()
     now = max(path.stat().st_ctime for path in host.root.rglob("*")) + 10
-    os.utime(started, (now, now))
+    os.utime(started_file, (now, now))
     host.apply(key="another key\n")
-    assert not files.newer_than(str(started))
+    assert not files.newer_than(str(started_file))
 
 
 @pytest.mark.parametrize(("mode", "bits"), [("0640", 0o640), ("755", 0o755)])

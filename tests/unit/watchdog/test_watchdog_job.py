@@ -23,12 +23,12 @@ START = 1_800_000_000.0
 STEP = 30.0
 
 
-def config(**changed: Any) -> dict[str, Any]:
+def make_config(**overrides: Any) -> dict[str, Any]:
     return {
         "prometheus": [{"name": "one", "url": "http://127.0.0.1:9090/"}],
         "alertmanager": [{"name": "am", "url": "http://127.0.0.1:9093"}],
         "delivery": {"destinations": [{"name": "pager", "url": "https://hook.example.com/x"}]},
-        **changed,
+        **overrides,
     }
 
 
@@ -36,7 +36,7 @@ class World:
     """Simulate Prometheus, Alertmanager and a webhook that can fail. The watchdog runs every 30 seconds."""
 
     def __init__(self, folder: Path) -> None:
-        self.settings = Settings.from_config(config(state_directory=str(folder)))
+        self.settings = Settings.from_config(make_config(state_directory=str(folder)))
         self.now = START - STEP
         self.ready = 200
         self.unreachable = ""
@@ -75,25 +75,25 @@ class World:
         self.now += step
         return heartbeat.run(self.settings, "1", lambda: self.now, self.fetch, self.post)
 
-    def until_notified(self, most: int = 20) -> float:
+    def until_notified(self, max_runs: int = 20) -> float:
         """Return the seconds until the webhook gets an event."""
-        began, known = self.now, len(self.received)
-        for _time in range(most):
+        started_at, initial_count = self.now, len(self.received)
+        for _iteration in range(max_runs):
             self.look()
-            if len(self.received) > known:
-                return self.now - began
+            if len(self.received) > initial_count:
+                return self.now - started_at
         pytest.fail("no notification was sent")
 
 
 @pytest.fixture
 def world(tmp_path: Path) -> World:
-    made = World(tmp_path)
-    assert made.look()["findings"] == []
-    return made
+    simulation = World(tmp_path)
+    assert simulation.look()["findings"] == []
+    return simulation
 
 
 def test_no_notification_while_everything_works(world: World) -> None:
-    for _time in range(10):
+    for _iteration in range(10):
         world.look()
     assert world.received == []
 
@@ -121,7 +121,7 @@ def test_restart_causes_no_alert(world: World) -> None:
     world.look()
     world.look()
     world.sent = START
-    for _time in range(10):
+    for _iteration in range(10):
         world.look()
     assert world.received == []
 
@@ -206,10 +206,10 @@ def test_time_while_the_host_was_suspended_does_not_count(world: World) -> None:
 
 def test_outage_is_reported_once_and_again_after_the_reminder_interval(world: World) -> None:
     world.unreachable = "9093"
-    for _time in range(30):
+    for _iteration in range(30):
         world.look()
     assert [event["state"] for event in world.received] == ["new"]
-    for _time in range(120):
+    for _iteration in range(120):
         world.look()
     assert [event["state"] for event in world.received] == ["new", "reminded"]
 
@@ -218,7 +218,7 @@ def test_failure_lasts_until_the_heartbeat_is_back(world: World) -> None:
     world.unreachable = "9093"
     world.until_notified()
     world.unreachable, world.sent = "", None
-    for _time in range(3):
+    for _iteration in range(3):
         world.look()
     assert [event["state"] for event in world.received] == ["new"]
     world.sent = START
@@ -228,7 +228,7 @@ def test_failure_lasts_until_the_heartbeat_is_back(world: World) -> None:
 
 def test_undelivered_event_is_sent_later(world: World) -> None:
     world.hook, world.unreachable = 503, "9093"
-    for _time in range(4):
+    for _iteration in range(4):
         report = world.look()
     assert report["delivery"]["destinations"]["pager"]["problem"] == "It returned HTTP 503."
     assert report["problem"] is None
@@ -239,9 +239,9 @@ def test_undelivered_event_is_sent_later(world: World) -> None:
 
 def test_refused_alert_fails_the_runs_during_the_outage(world: World) -> None:
     world.unreachable, world.hook = "9093", 401
-    reports = [world.look() for _time in range(6)]
-    refused = "The webhook pager refused 1 alert (HTTP 401)."
-    assert [report["problem"] for report in reports[-3:]] == [refused] * 3
+    reports = [world.look() for _iteration in range(6)]
+    refusal = "The webhook pager refused 1 alert (HTTP 401)."
+    assert [report["problem"] for report in reports[-3:]] == [refusal] * 3
     # The destination does not know about the outage, so it gets no resolved event either.
     world.unreachable = ""
     assert world.look()["problem"] is None
@@ -277,20 +277,20 @@ def test_unreadable_ca_file_is_reported_as_a_blind_spot(world: World, monkeypatc
 )
 def test_invalid_configuration_is_rejected(changed: dict[str, Any], text: str) -> None:
     with pytest.raises(ConfigError, match=text):
-        Settings.from_config(config(**changed))
+        Settings.from_config(make_config(**changed))
 
 
 def test_command_validates_its_configuration_and_prints_its_last_run(tmp_path: Path) -> None:
     file = tmp_path / "watchdog.json"
-    file.write_text(json.dumps(config(state_directory=str(tmp_path))))
+    file.write_text(json.dumps(make_config(state_directory=str(tmp_path))))
 
-    def custodes(**asked: Any) -> tuple[int, str]:
+    def run_command(**overrides: Any) -> tuple[int, str]:
         out = io.StringIO()
-        options = {"run": False, "last": False, "check_config": False, "json": False, "config": str(file), **asked}
+        options = {"run": False, "last": False, "check_config": False, "json": False, "config": str(file), **overrides}
         return Watchdog.run(SimpleNamespace(**options), {}, out), out.getvalue()
 
-    assert custodes(check_config=True) == (0, f"{file} is valid.\n")
-    assert "no recorded run" in custodes(last=True)[1]
-    file.write_text(json.dumps(config(alertmanager=[])))
+    assert run_command(check_config=True) == (0, f"{file} is valid.\n")
+    assert "no recorded run" in run_command(last=True)[1]
+    file.write_text(json.dumps(make_config(alertmanager=[])))
     with pytest.raises(ConfigError, match="Add at least one server"):
-        custodes(check_config=True)
+        run_command(check_config=True)

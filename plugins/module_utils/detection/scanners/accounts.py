@@ -40,24 +40,26 @@ class Accounts(NamedTuple):
 
 def read(reader: Reader) -> Accounts:
     """Return the accounts and homes of a host. Call this through `reader.once`."""
-    seen = empty()
-    text = reader.text(seen, PASSWD)
+    inventory = empty()
+    text = reader.text(inventory, PASSWD)
     if len(os.fsencode(text)) >= HASHED:
-        seen.add_blind(PASSWD, f"{PASSWD} is longer than {HASHED} bytes; the remaining accounts were not read.")
+        inventory.add_blind(PASSWD, f"{PASSWD} is longer than {HASHED} bytes; the remaining accounts were not read.")
     accounts = parse(text)
-    if seen.unseen:
+    if inventory.unseen:
         # Some home directories may be unknown, so missing files must not be reported as deleted.
-        seen.unseen.add("/")
+        inventory.unseen.add("/")
     homes: dict[str, None] = {}
-    for path in dict.fromkeys(["/root", *(account.home for account in accounts), *_in_home(reader, seen)]):
+    for path in dict.fromkeys(["/root", *(account.home for account in accounts), *_list_homes(reader, inventory)]):
         if len(homes) >= MOST_HOMES:
-            seen.add_blind("/home", f"There are more than {MOST_HOMES} home directories; the rest was not scanned.")
+            inventory.add_blind(
+                "/home", f"There are more than {MOST_HOMES} home directories; the rest was not scanned."
+            )
             break
         try:
             homes[reader.real(path)] = None
         except OSError as error:
-            reader.failed(seen, path, error)
-    return Accounts(accounts, list(homes), seen)
+            reader.failed(inventory, path, error)
+    return Accounts(accounts, list(homes), inventory)
 
 
 def parse(text: str) -> list[Account]:
@@ -79,6 +81,6 @@ def parse(text: str) -> list[Account]:
     return accounts
 
 
-def _in_home(reader: Reader, seen: Inventory) -> list[str]:
-    place, entries = reader.entries(seen, "/home")
-    return [f"{place}/{entry.name}" for entry in entries if entry.is_dir(follow_symlinks=False)]
+def _list_homes(reader: Reader, inventory: Inventory) -> list[str]:
+    folder, entries = reader.entries(inventory, "/home")
+    return [f"{folder}/{entry.name}" for entry in entries if entry.is_dir(follow_symlinks=False)]

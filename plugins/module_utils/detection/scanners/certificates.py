@@ -25,34 +25,34 @@ def expiries(data: bytes) -> list[datetime]:
 
     Raises ValueError if the data contains no certificate, or a damaged one.
     """
-    started = len(_BEGIN.findall(data))
-    if not started:
+    header_count = len(_BEGIN.findall(data))
+    if not header_count:
         return [not_after(data)]
     blocks = _PEM.findall(data)
-    if len(blocks) != started:
+    if len(blocks) != header_count:
         raise ValueError("it contains a truncated certificate")
     return [not_after(binascii.a2b_base64(text)) for _label, text in blocks]
 
 
 def not_after(der: bytes) -> datetime:
     """Return the expiry date of a DER certificate. Raises ValueError if the data is not a certificate."""
-    start, end = _element(der, 0, len(der), _SEQUENCE)
-    at, end = _element(der, start, end, _SEQUENCE)
-    if der[at : at + 1] == bytes([_VERSION]):
-        at = _element(der, at, end, _VERSION)[1]
+    start, end = _read_element(der, 0, len(der), _SEQUENCE)
+    offset, end = _read_element(der, start, end, _SEQUENCE)
+    if der[offset : offset + 1] == bytes([_VERSION]):
+        offset = _read_element(der, offset, end, _VERSION)[1]
     for tag in (_INTEGER, _SEQUENCE, _SEQUENCE):  # serial number, signature algorithm, issuer
-        at = _element(der, at, end, tag)[1]
-    at, end = _element(der, at, end, _SEQUENCE)
-    at = _element(der, at, end, _UTC_TIME, _GENERALIZED_TIME)[1]
-    start, stop = _element(der, at, end, _UTC_TIME, _GENERALIZED_TIME)
-    return _time(der[at], der[start:stop])
+        offset = _read_element(der, offset, end, tag)[1]
+    offset, end = _read_element(der, offset, end, _SEQUENCE)
+    offset = _read_element(der, offset, end, _UTC_TIME, _GENERALIZED_TIME)[1]
+    start, stop = _read_element(der, offset, end, _UTC_TIME, _GENERALIZED_TIME)
+    return _time(der[offset], der[start:stop])
 
 
-def _element(der: bytes, at: int, end: int, *tags: int) -> tuple[int, int]:
-    """Return start and end of the content of the element at `at`: it must have one of `tags` and end by `end`."""
-    if at + 2 > end or der[at] not in tags:
+def _read_element(der: bytes, offset: int, end: int, *tags: int) -> tuple[int, int]:
+    """Return start and end of the content of the element at `offset`: it must have one of `tags` and end by `end`."""
+    if offset + 2 > end or der[offset] not in tags:
         raise ValueError("it contains no certificate")
-    size, start = der[at + 1], at + 2
+    size, start = der[offset + 1], offset + 2
     if size >= 0x80:
         count = size - 0x80
         if not 1 <= count <= 4 or start + count > end:
@@ -69,7 +69,7 @@ def _time(tag: int, value: bytes) -> datetime:
         raise ValueError("it contains a certificate with a date that RFC 5280 does not allow")
     if tag == _UTC_TIME:
         digits = ("19" if digits >= "50" else "20") + digits
-    year, rest = int(digits[:4]), [int(digits[at : at + 2]) for at in range(4, 14, 2)]
+    year, rest = int(digits[:4]), [int(digits[offset : offset + 2]) for offset in range(4, 14, 2)]
     return datetime(year, *rest, tzinfo=timezone.utc)  # type: ignore[misc,arg-type]  # five numbers
 
 
@@ -82,15 +82,15 @@ def judge(name: str, times: Sequence[datetime], now: datetime, days: float) -> l
         now: the current time, with a time zone.
         days: report a certificate that expires in fewer than this number of days.
     """
-    first = min(times)
-    if first - now >= timedelta(days=days):
+    earliest = min(times)
+    if earliest - now >= timedelta(days=days):
         return []
-    which = f"Certificate {times.index(first) + 1} of {len(times)} in {name}" if len(times) > 1 else name
-    date = first.strftime("%Y-%m-%d %H:%M UTC")
-    if first <= now:
-        return [problem(name, f"{which} expired on {date}.", {"not_after": date}, "critical")]
-    left = (first - now) / timedelta(days=1)
-    return [problem(name, f"{which} expires on {date}, in {left:.1f} days.", {"not_after": date})]
+    label = f"Certificate {times.index(earliest) + 1} of {len(times)} in {name}" if len(times) > 1 else name
+    date = earliest.strftime("%Y-%m-%d %H:%M UTC")
+    if earliest <= now:
+        return [problem(name, f"{label} expired on {date}.", {"not_after": date}, "critical")]
+    days_left = (earliest - now) / timedelta(days=1)
+    return [problem(name, f"{label} expires on {date}, in {days_left:.1f} days.", {"not_after": date})]
 
 
 def problem(name: str, summary: str, evidence: dict[str, str], severity: str = "high") -> Finding:

@@ -97,21 +97,23 @@ class Options(NamedTuple):
             store = read(options["log_store"], "infrastructure.log_store", _LOG_STORE)
             if store["type"] not in ("loki", "http"):
                 raise ConfigError("The configuration's infrastructure.log_store.type must be loki or http.")
-            probes.append(_probe("log_store", store["type"], "", store, "infrastructure.log_store"))
+            probes.append(_parse_probe("log_store", store["type"], "", store, "infrastructure.log_store"))
         for kind in ("vault", "prometheus", "alertmanager"):
-            for number, given in enumerate(options[kind]):
+            for number, entry in enumerate(options[kind]):
                 where = f"infrastructure.{kind}[{number}]"
-                server = read(given, where, _SERVER)
-                probes.append(_probe(kind, kind, server["name"], server, where))
-        several = [
-            _certificate(given, f"infrastructure.certificates[{number}]", options["days"])
-            for number, given in enumerate(options["certificates"])
+                server = read(entry, where, _SERVER)
+                probes.append(_parse_probe(kind, kind, server["name"], server, where))
+        certificates = [
+            _parse_certificate(entry, f"infrastructure.certificates[{number}]", options["days"])
+            for number, entry in enumerate(options["certificates"])
         ]
-        named = [("certificate", one.name) for one in several] + [(one.kind, one.name) for one in probes]
-        for kind, name in named:
-            if named.count((kind, name)) > 1:
+        keys = [("certificate", target.name) for target in certificates] + [
+            (target.kind, target.name) for target in probes
+        ]
+        for kind, name in keys:
+            if keys.count((kind, name)) > 1:
                 raise ConfigError(f"The configuration's infrastructure lists the {kind} {name!r:.100} twice.")
-        return cls(options["timeout"], options["attempts"], tuple(probes), tuple(several))
+        return cls(options["timeout"], options["attempts"], tuple(probes), tuple(certificates))
 
 
 _OPTIONS: dict[str, tuple[type, Any]] = {
@@ -135,16 +137,16 @@ _CERTIFICATE: dict[str, tuple[type, Any]] = {
 }
 
 
-def _probe(kind: str, form: str, name: str, options: Mapping[str, Any], where: str) -> Probe:
-    url, path = options["url"], _PATHS[form]
+def _parse_probe(kind: str, server_type: str, name: str, options: Mapping[str, Any], where: str) -> Probe:
+    url, path = options["url"], _PATHS[server_type]
     transport.parse_url(url, f"{where}.url")
     if path and not url.endswith(path):
         url = url.rstrip("/") + path
-    return Probe(kind, form, name, url, options["ca_cert"])
+    return Probe(kind, server_type, name, url, options["ca_cert"])
 
 
-def _certificate(given: Any, where: str, days: float) -> Certificate:
-    options = read(given, where, _CERTIFICATE)
+def _parse_certificate(entry: Any, where: str, days: float) -> Certificate:
+    options = read(entry, where, _CERTIFICATE)
     path, endpoint, days = options["path"], options["endpoint"], options["days"] or days
     if (path is None) == (endpoint is None):
         raise ConfigError(f"The configuration's {where} must have either path or endpoint.")
@@ -185,7 +187,7 @@ def scan(
     for number, target in enumerate(options.targets):
 
         def work(number: int = number, target: Target = target) -> None:
-            outcomes[number] = _judged(target, options, now, get, peer, sleep)
+            outcomes[number] = _check_target(target, options, now, get, peer, sleep)
 
         thread = threading.Thread(target=work, daemon=True)
         try:
@@ -198,11 +200,14 @@ def scan(
     deadline = time.monotonic() + options.longest
     for thread in threads:
         thread.join(max(0.0, deadline - time.monotonic()))
-    late = f"no result within {options.longest:g} seconds"
-    return _gathered(options, [outcomes.get(number) or _blind(t, late) for number, t in enumerate(options.targets)])
+    timeout_reason = f"no result within {options.longest:g} seconds"
+    return _combine_outcomes(
+        options,
+        [outcomes.get(number) or _make_blind_outcome(t, timeout_reason) for number, t in enumerate(options.targets)],
+    )
 
 
-def _gathered(options: Options, outcomes: list[Outcome]) -> tuple[Scan, str]:
+def _combine_outcomes(options: Options, outcomes: list[Outcome]) -> tuple[Scan, str]:
     state = "unconfigured"
     if options.probes and options.probes[0].kind == "log_store":
         state = outcomes[0].state
@@ -210,17 +215,17 @@ def _gathered(options: Options, outcomes: list[Outcome]) -> tuple[Scan, str]:
     return Scan(findings, [outcome.text for outcome in outcomes if outcome.text]), state
 
 
-def _title(target: Target) -> str:
+def _format_title(target: Target) -> str:
     if isinstance(target, Certificate):
         return f"The certificate {target.name}"
     return f"{_NAMES[target.kind]} {target.name}".strip()
 
 
-def _blind(target: Target, reason: str) -> Outcome:
-    return Outcome("blind", f"{_title(target)} could not be checked: {reason}.")
+def _make_blind_outcome(target: Target, reason: str) -> Outcome:
+    return Outcome("blind", f"{_format_title(target)} could not be checked: {reason}.")
 
 
-def _judged(
+def _check_target(
     target: Target,
     options: Options,
     now: float,
@@ -228,55 +233,55 @@ def _judged(
     peer: Callable[..., bytes],
     sleep: Callable[[float], None],
 ) -> Outcome:
-    outcome = _blind(target, "it was not queried")
+    outcome = _make_blind_outcome(target, "it was not queried")
     for attempt in range(options.attempts):
         if attempt:
             sleep(PAUSE)
         try:
             if isinstance(target, Probe):
-                outcome = _answered(target, get(target.url, target.ca_cert, options.timeout))
+                outcome = _evaluate_response(target, get(target.url, target.ca_cert, options.timeout))
             else:
-                outcome = _dated(target, options.timeout, now, peer)
+                outcome = _check_expiry(target, options.timeout, now, peer)
         except transport.HttpError as error:
-            outcome = _unreachable(target, error)
+            outcome = _evaluate_error(target, error)
         if outcome.state in ("ready", "blind"):
             break
     return outcome
 
 
-def _answered(probe: Probe, answer: transport.Answer) -> Outcome:
-    status = answer.status
+def _evaluate_response(probe: Probe, response: transport.Answer) -> Outcome:
+    status = response.status
     accepted = {"vault": status in _VAULT_GOOD, "http": 200 <= status < 300}
     if accepted.get(probe.type, status == 200):
         return Outcome("ready")
-    trouble = _VAULT_BAD.get(status) if probe.type == "vault" else None
-    summary = f"{_title(probe)} {trouble or 'is not ready'} (HTTP {status})."
-    return Outcome("unready", findings=(_finding("infrastructure.unhealthy", probe, summary, {"status": status}),))
+    problem = _VAULT_BAD.get(status) if probe.type == "vault" else None
+    summary = f"{_format_title(probe)} {problem or 'is not ready'} (HTTP {status})."
+    return Outcome("unready", findings=(_make_finding("infrastructure.unhealthy", probe, summary, {"status": status}),))
 
 
-def _unreachable(target: Target, error: transport.HttpError) -> Outcome:
+def _evaluate_error(target: Target, error: transport.HttpError) -> Outcome:
     if error.kind == "ca":
-        return _blind(target, str(error).rstrip("."))
+        return _make_blind_outcome(target, str(error).rstrip("."))
     if isinstance(target, Certificate) and error.certificate:
         from . import certificates  # noqa: PLC0415 - not needed in every run
 
         severity = "critical" if error.expired else "high"
         evidence = {"endpoint": target.name}
         return Outcome("unready", findings=(certificates.problem(target.name, str(error), evidence, severity),))
-    summary = f"{_title(target)} cannot be reached: {error}"
+    summary = f"{_format_title(target)} cannot be reached: {error}"
     return Outcome(
-        "unreachable", findings=(_finding("infrastructure.unreachable", target, summary, {"problem": error.kind}),)
+        "unreachable", findings=(_make_finding("infrastructure.unreachable", target, summary, {"problem": error.kind}),)
     )
 
 
-def _finding(rule: str, target: Target, summary: str, evidence: dict[str, Any]) -> Finding:
+def _make_finding(rule: str, target: Target, summary: str, evidence: dict[str, Any]) -> Finding:
     if isinstance(target, Certificate):
         return found(rule, target.name, summary, evidence, ("certificate", target.name))
     address = transport.parse_url(target.url, "url").address
     return found(rule, target.name or address, summary, {"address": address, **evidence}, (target.kind, target.name))
 
 
-def _dated(target: Certificate, timeout: float, now: float, peer: Callable[..., bytes]) -> Outcome:
+def _check_expiry(target: Certificate, timeout: float, now: float, peer: Callable[..., bytes]) -> Outcome:
     """Check the expiry of a certificate file, or of the certificate of an endpoint. Raises HttpError."""
     from datetime import datetime, timezone  # noqa: PLC0415 - only for runs that check certificates
 
@@ -291,7 +296,7 @@ def _dated(target: Certificate, timeout: float, now: float, peer: Callable[..., 
             ]
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else str(error)
-        return _blind(target, reason or str(error))
+        return _make_blind_outcome(target, reason or str(error))
     today = datetime.fromtimestamp(now, timezone.utc)
     return Outcome("ready", findings=tuple(certificates.judge(target.name, times, today, target.days)))
 
@@ -314,10 +319,13 @@ class Running:
             return scan(self._options, self._now)
         result = self._child.result()
         if result is None:
-            lost = [_blind(target, "the scanning process died or did not finish") for target in self._options.targets]
-            return _gathered(self._options, lost)
-        seen, state = result
-        return Scan.from_json(seen), state
+            outcomes = [
+                _make_blind_outcome(target, "the scanning process died or did not finish")
+                for target in self._options.targets
+            ]
+            return _combine_outcomes(self._options, outcomes)
+        scan_json, state = result
+        return Scan.from_json(scan_json), state
 
     def stop(self) -> None:
         """Stop the child process if it is still running."""

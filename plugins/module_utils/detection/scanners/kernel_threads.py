@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 
 # Compiled on demand, because compiling takes 2% of the scan time.
-_KERNEL = (
+_NAME_PATTERN = (
     r"\[?(?:kworker(?:/[\w:.+-]*)?|(?:ksoftirqd|migration|cpuhp|watchdog|idle_inject|posixcputmr|ktimers|rcuc|"
     r"rcuop|rcuog|rcuos|stopper|irq|jbd2|scsi_eh|card\d)/[\w:.+-]*|kthreadd|kswapd\d*|kcompactd\d*|khugepaged|kdevtmpfs|"
     r"kauditd|kblockd|khungtaskd|kintegrityd|ksmd|oom_reaper|oom_kill|rcu_(?:sched|bh|preempt|gp|par_gp|tasks\w*|exp\w*)|"
@@ -22,7 +22,7 @@ _KERNEL = (
     r"card\d-crtc\d|rcu\w*|perf|aio(?:/\d+)?|ksgxd|kgdbd)\]?"
 )
 # fmt: off
-_BEGINNINGS = (
+_PREFIXES = (
     "[", "k", "migration/", "cpuhp/", "watchdog", "idle_inject/", "posixcputmr/", "rcu", "stopper/", "irq/", "jbd2/",
     "scsi_", "card", "oom_", "nfsd_", "xfs", "ext4-rsv", "md_", "netns", "writeback", "mm_percpu_wq", "pool_workqueue",
     "inet_frag_wq", "ipv6_addrconf", "zswap", "charger_manager", "devfreq_wq", "edac-poller",
@@ -35,4 +35,4 @@ _COMMON_WORDS = frozenset(("netns", "writeback"))
 def is_name(name: str) -> bool:
     """Return whether a kernel thread could have this name, with or without brackets."""
     name = name.strip()
-    return name.startswith(_BEGINNINGS) and name not in _COMMON_WORDS and bool(re.fullmatch(_KERNEL, name))
+    return name.startswith(_PREFIXES) and name not in _COMMON_WORDS and bool(re.fullmatch(_NAME_PATTERN, name))

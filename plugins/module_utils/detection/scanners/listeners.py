@@ -101,49 +101,49 @@ class Options(NamedTuple):
             "defaults": (bool, True),
             "udp_ephemeral": (bool, False),
         }
-        given = read(config, "listeners", spec)
-        live, expired = allowlist.read(given["allowed"], "listeners.allowed", ENTRY, today)
-        ports = frozenset((protocol, port) for protocol, port, reason in DEFAULTS if given["defaults"])
-        return cls(ports, [_entry(one) for one in live], given["udp_ephemeral"], expired)
+        values = read(config, "listeners", spec)
+        active_entries, expired = allowlist.read(values["allowed"], "listeners.allowed", ENTRY, today)
+        ports = frozenset((protocol, port) for protocol, port, reason in DEFAULTS if values["defaults"])
+        return cls(ports, [_parse_entry(entry) for entry in active_entries], values["udp_ephemeral"], expired)
 
 
-def _entry(given: Mapping[str, Any]) -> Entry:
-    if all(given[name] is None for name in ENTRY):
+def _parse_entry(entry: Mapping[str, Any]) -> Entry:
+    if all(entry[name] is None for name in ENTRY):
         raise ConfigError(f"An entry of listeners.allowed allows everything. Set at least one of {', '.join(ENTRY)}.")
-    if given["protocol"] not in (None, "tcp", "udp"):
-        raise ConfigError(f"listeners.allowed has an invalid protocol {given['protocol']!r:.80}. Use tcp or udp.")
-    user = given["user"]
+    if entry["protocol"] not in (None, "tcp", "udp"):
+        raise ConfigError(f"listeners.allowed has an invalid protocol {entry['protocol']!r:.80}. Use tcp or udp.")
+    user = entry["user"]
     return Entry(
-        _ports(given["port"]),
-        given["protocol"],
-        _network(given["address"]),
+        _parse_ports(entry["port"]),
+        entry["protocol"],
+        _parse_network(entry["address"]),
         None if user is None else str(user),
-        given["program"],
+        entry["program"],
     )
 
 
-def _ports(given: Union[int, str, None]) -> Optional[tuple[int, int]]:
-    if given is None:
+def _parse_ports(value: Union[int, str, None]) -> Optional[tuple[int, int]]:
+    if value is None:
         return None
-    first, dash, last = str(given).partition("-")
+    first, dash, last = str(value).partition("-")
     bounds = [first, last if dash else first]
-    if not all(one.isascii() and one.isdigit() for one in bounds) or not 0 < int(first) <= int(bounds[1]) < 65536:
+    if not all(port.isascii() and port.isdigit() for port in bounds) or not 0 < int(first) <= int(bounds[1]) < 65536:
         raise ConfigError(
-            f'listeners.allowed has an invalid port {given!r:.80}. Use 1 to 65535, or a range such as "80-89".'
+            f'listeners.allowed has an invalid port {value!r:.80}. Use 1 to 65535, or a range such as "80-89".'
         )
     return int(first), int(bounds[1])
 
 
-def _network(given: Optional[str]) -> Union[Network, str, None]:
-    if given is None or given == "loopback":
-        return given
+def _parse_network(value: Optional[str]) -> Union[Network, str, None]:
+    if value is None or value == "loopback":
+        return value
     import ipaddress  # noqa: PLC0415 - only needed if the configuration contains an address
 
     try:
-        network = ipaddress.ip_network(given, strict=False)
+        network = ipaddress.ip_network(value, strict=False)
     except ValueError:
         raise ConfigError(
-            f"listeners.allowed has an invalid address {given!r:.80}. Use an address, a network such as 10.0.0.0/8, "
+            f"listeners.allowed has an invalid address {value!r:.80}. Use an address, a network such as 10.0.0.0/8, "
             "or loopback."
         ) from None
     return network.max_prefixlen // 8, int(network.network_address), int(network.netmask)
@@ -152,37 +152,39 @@ def _network(given: Optional[str]) -> Union[Network, str, None]:
 def scan(proc: Proc, options: Options) -> Scan:
     """Find listeners that are not allowed. There is one finding per protocol, address, port, program and user."""
     open_sockets, blind = proc.listening()
-    suspects = [one for one in dict.fromkeys(_looked_at(proc, open_sockets, options)) if not _allowed(one, options)]
+    suspects = [
+        sock for sock in dict.fromkeys(_select_sockets(proc, open_sockets, options)) if not _is_allowed(sock, options)
+    ]
     if not suspects:
         return Scan(list(options.expired), blind)
-    return Scan([*options.expired, *_Owned(proc, options, blind).findings(suspects)], blind)
+    return Scan([*options.expired, *_OwnerChecker(proc, options, blind).findings(suspects)], blind)
 
 
-def _looked_at(proc: Proc, sockets: Iterable[Socket], options: Options) -> Iterable[Socket]:
+def _select_sockets(proc: Proc, sockets: Iterable[Socket], options: Options) -> Iterable[Socket]:
     if options.udp_ephemeral:
         return sockets
     first, last = proc.ephemeral_ports()
-    return (one for one in sockets if one.protocol == "tcp" or not first <= one.port <= last)
+    return (sock for sock in sockets if sock.protocol == "tcp" or not first <= sock.port <= last)
 
 
-def _allowed(socket: Socket, options: Options) -> bool:
+def _is_allowed(socket: Socket, options: Options) -> bool:
     return (socket.protocol, socket.port) in options.ports or any(
         entry.fits(socket) for entry in options.entries if entry.user is None and entry.program is None
     )
 
 
-class _Owned:
+class _OwnerChecker:
     """Builds findings for sockets that require a lookup of the owning process."""
 
     def __init__(self, proc: Proc, options: Options, blind: list[str]) -> None:
         self._proc = proc
-        self._entries = [one for one in options.entries if one.user is not None or one.program is not None]
+        self._entries = [entry for entry in options.entries if entry.user is not None or entry.program is not None]
         self._blind = blind
         self._programs: dict[str, tuple[str, set[str], dict[str, Any]]] = {}
 
     def findings(self, sockets: Sequence[Socket]) -> list[Finding]:
         try:
-            owners = self._proc.owners(one.inode for one in sockets)
+            owners = self._proc.owners(sock.inode for sock in sockets)
         except OSError:
             owners = Owners({}, True, False)
         if owners.denied and len(owners.found) < len(sockets):
@@ -191,12 +193,12 @@ class _Owned:
             )
         if owners.cut:
             self._blind.append("Too many files are open to identify the processes of all listeners.")
-        found_ones: dict[tuple[str, ...], Finding] = {}
+        findings_by_key: dict[tuple[str, ...], Finding] = {}
         for socket in sockets:
             finding = self._finding(socket, owners.found.get(socket.inode))
             if finding is not None:
-                found_ones.setdefault(finding.key, finding)
-        return list(found_ones.values())
+                findings_by_key.setdefault(finding.key, finding)
+        return list(findings_by_key.values())
 
     def _finding(self, socket: Socket, pid: Optional[str]) -> Optional[Finding]:
         program, users, evidence = self._program(pid)
@@ -205,11 +207,11 @@ class _Owned:
             entry.fits(socket) and entry.fits_owner({*users, user, str(socket.uid)}, program) for entry in self._entries
         ):
             return None
-        where = with_port(socket.address, socket.port)
+        endpoint = with_port(socket.address, socket.port)
         return found(
             "listener.unexpected_loopback" if socket.loopback else "listener.unexpected",
-            f"{socket.protocol} {where} {program}",
-            f"{program} listens on {socket.protocol} {where}, which is not allowed.",
+            f"{socket.protocol} {endpoint} {program}",
+            f"{program} listens on {socket.protocol} {endpoint}, which is not allowed.",
             {
                 "protocol": socket.protocol,
                 "address": text_of(socket.address),
@@ -234,8 +236,8 @@ class _Owned:
             program, uid = self._proc.link(f"{pid}/exe"), self._proc.uid(pid)
         except (OSError, KeyError, IndexError):
             return "an unknown program", set(), {"pid": int(pid)}
-        place = self._proc.place(pid)
+        location = self._proc.place(pid)
         # After an update the same program still runs from the deleted file.
         name = program[: -len(" (deleted)")] if program.endswith(" (deleted)") else program
         users = {self._proc.user(uid), str(uid)}
-        return f"{place}: {name}" if place else name, users, {"pid": int(pid), **self._proc.describe(pid)}
+        return f"{location}: {name}" if location else name, users, {"pid": int(pid), **self._proc.describe(pid)}

@@ -63,9 +63,9 @@ _FLAGS = frozenset((
     "--health-print-time", "--pause-on-battery", "--pause-on-active", "--self-select",
 ))
 """Options that only miners have."""
-_ALGORITHM = frozenset(("-a", "--algo", "--algorithm"))
-_SERVER = frozenset(("-o", "--url", "--pool", "--pools", "-pool", "-pool1", "--server", "--server1", "-s"))
-_WALLET = frozenset(("-u", "--user", "--wallet", "-wal", "--wal", "-w"))
+_ALGORITHM_OPTIONS = frozenset(("-a", "--algo", "--algorithm"))
+_SERVER_OPTIONS = frozenset(("-o", "--url", "--pool", "--pools", "-pool", "-pool1", "--server", "--server1", "-s"))
+_WALLET_OPTIONS = frozenset(("-u", "--user", "--wallet", "-wal", "--wal", "-w"))
 _COINS = frozenset((
     "xmr", "monero", "wow", "wownero", "zeph", "zephyr", "eth", "ethereum", "etc", "rvn", "ravencoin", "erg", "ergo",
     "kas", "kaspa", "arq", "arqma", "sal", "salvium",
@@ -75,15 +75,15 @@ _URL = (
     r"(?:stratum\d?s?(?:\+[a-z0-9]+)*|ethproxy(?:\+\w+)?|ethstratum\w*(?:\+\w+)?|daemon\+https?)://[^\s/*]{0,300}[\w\]]"
 )
 _HOST = r"(?:([a-z][a-z0-9+]{0,20})://)?(?:[^\s@/]{1,300}@)?([a-z0-9][a-z0-9.-]{2,252})(?::(\d{1,5}))?(?:/\S{0,300})?"
-_WEB = (None, "http", "https", "ssh", "git", "ftp")
+_WEB_SCHEMES = (None, "http", "https", "ssh", "git", "ftp")
 _MONERO = r"[48][1-9A-HJ-NP-Za-km-z]{94}(?:[1-9A-HJ-NP-Za-km-z]{11})?(?:[.+/:].*)?"
 _ADDRESS = r"(?:[a-z]{2,8}:)?(?:0x[0-9a-fA-F]{40}|bc1[0-9a-z]{25,60}|[13][1-9A-HJ-NP-Za-km-z]{25,34})(?:[.+/:].*)?"
 # A command line without any of these is not a miner's. Both patterns start with a fixed byte, which makes them fast.
-_WORTH_A_LOOK = re.compile(
+_OPTION_PREFILTER = re.compile(
     rb"-(?:-(?:donate-|nicehash|rig-id|randomx|cpu-|huge-pages-jit|argon2-impl|health-print|pause-on|self-select|coin|algo|"
     rb"server|url)|a(?:[\0 ]|rx/|cn/)|o[\0 ]|(?:u|-user|w|-wallet|-?wal)[\0= ]?(?:[a-z]{2,8}:)?[48013b][0-9a-z]{24})"
 )
-_NETWORK = re.compile(rb":(?://|[0-9]{2,5}(?:[\0/ ]|$))")
+_ADDRESS_PREFILTER = re.compile(rb":(?://|[0-9]{2,5}(?:[\0/ ]|$))")
 _SCHEMES = (b"stratum", b"ethproxy", b"daemon+http")
 
 
@@ -92,9 +92,11 @@ class Names:
 
     def __init__(self, names: Iterable[str]) -> None:
         """Set the names to match (case-insensitive)."""
-        every = sorted({name.lower() for name in names if name}, key=len, reverse=True)
+        sorted_names = sorted({name.lower() for name in names if name}, key=len, reverse=True)
         # The kernel truncates a process's name to 15 bytes.
-        parts = [re.escape(name) for name in every] + [f"{re.escape(name[:15])}$" for name in every if len(name) > 15]
+        parts = [re.escape(name) for name in sorted_names] + [
+            f"{re.escape(name[:15])}$" for name in sorted_names if len(name) > 15
+        ]
         self._pattern = re.compile(rf"(?<![a-z0-9])(?:{'|'.join(parts)})(?![a-z])") if parts else None
         self._known: dict[str, Optional[str]] = {}
 
@@ -121,37 +123,37 @@ class Arguments:
 
     def match(self, command: bytes) -> Optional[str]:
         """Return the arguments that identify a miner, or None. Passwords in them are replaced by ``***``."""
-        low = command.lower()
-        if b"pool" in low or _WORTH_A_LOOK.search(low):
+        lowercase = command.lower()
+        if b"pool" in lowercase or _OPTION_PREFILTER.search(lowercase):
             return self._look(command)
-        if _NETWORK.search(low):
-            for sign in self._signs:
-                if sign in low:
+        if _ADDRESS_PREFILTER.search(lowercase):
+            for indicator in self._signs:
+                if indicator in lowercase:
                     return self._look(command)
         return None
 
     def _look(self, command: bytes) -> Optional[str]:
         """Match on one miner-specific indicator, or on two indicators that other programs may also use."""
-        weak: dict[str, str] = {}
-        for option, value, shown in _options(command):
+        weak_indicators: dict[str, str] = {}
+        for option, value, text in _parse_options(command):
             if self._certain(option, value):
-                return commands.masked(shown)
-            kind = _hint(option, value)
+                return commands.masked(text)
+            kind = _classify_indicator(option, value)
             if kind:
-                weak.setdefault(kind, shown)
-            if len(weak) > 1:
-                return commands.masked(" ".join(weak.values()))
+                weak_indicators.setdefault(kind, text)
+            if len(weak_indicators) > 1:
+                return commands.masked(" ".join(weak_indicators.values()))
         return None
 
     def _certain(self, option: str, value: str) -> bool:
-        if option in _FLAGS or (option in _WALLET and re.fullmatch(_MONERO, value)):
+        if option in _FLAGS or (option in _WALLET_OPTIONS and re.fullmatch(_MONERO, value)):
             return True
-        low = value.lower()
-        if option in _ALGORITHM and re.fullmatch(_ALGORITHMS, low):
+        lowercase = value.lower()
+        if option in _ALGORITHM_OPTIONS and re.fullmatch(_ALGORITHMS, lowercase):
             return True
-        if "://" in low and re.match(_URL, low):
+        if "://" in lowercase and re.match(_URL, lowercase):
             return True
-        return ("." in low or ":" in low) and self._pool(option, low)
+        return ("." in lowercase or ":" in lowercase) and self._pool(option, lowercase)
 
     def _pool(self, option: str, value: str) -> bool:
         match = re.fullmatch(_HOST, value)
@@ -159,16 +161,18 @@ class Arguments:
             return False
         scheme, host, port = match.groups()
         labels = host.split(".")
-        if any(".".join(labels[at:]) in self._pools for at in range(min(len(labels), 9))):
-            return port is not None or option in _SERVER or scheme not in _WEB
-        return option in _SERVER and port is not None and "pool" in labels[:-2] and not host.endswith(".ntp.org")
+        if any(".".join(labels[index:]) in self._pools for index in range(min(len(labels), 9))):
+            return port is not None or option in _SERVER_OPTIONS or scheme not in _WEB_SCHEMES
+        return (
+            option in _SERVER_OPTIONS and port is not None and "pool" in labels[:-2] and not host.endswith(".ntp.org")
+        )
 
 
-def _options(command: bytes) -> Iterator[tuple[str, str, str]]:
+def _parse_options(command: bytes) -> Iterator[tuple[str, str, str]]:
     """Yield each option, its value (either may be empty), and their original text."""
     option = ""
-    for whole in commands.arguments(command):
-        argument = whole[:4096]
+    for full_argument in commands.arguments(command):
+        argument = full_argument[:4096]
         if not argument.startswith("-"):
             yield option, argument, f"{option} {argument}" if option else argument
             option = ""
@@ -180,11 +184,11 @@ def _options(command: bytes) -> Iterator[tuple[str, str, str]]:
         option = "" if equals or value else name
 
 
-def _hint(option: str, value: str) -> str:
+def _classify_indicator(option: str, value: str) -> str:
     if option == "--coin" and value.lower() in _COINS:
         return "coin"
-    if option in _WALLET and re.fullmatch(_ADDRESS, value):
+    if option in _WALLET_OPTIONS and re.fullmatch(_ADDRESS, value):
         return "wallet"
-    if option in _SERVER and re.fullmatch(_HOST, value.lower()) and re.search(r":\d{1,5}$", value):
+    if option in _SERVER_OPTIONS and re.fullmatch(_HOST, value.lower()) and re.search(r":\d{1,5}$", value):
         return "server"
     return ""

@@ -62,7 +62,7 @@ FOLDERS = {
     "/etc/update-motd.d": PROFILE,
     "/etc/zsh": PROFILE,
 }
-OF_A_HOME = (
+HOME_STARTUP_FILES = (
     ".bashrc",
     ".bash_profile",
     ".bash_login",
@@ -107,11 +107,11 @@ class Options(NamedTuple):
     @classmethod
     def from_config(cls, config: Any) -> Options:
         """Validate the "persistence" section. Raises ConfigError."""
-        given = read(config, "persistence", {"setuid_folders": (list, None), "skip_folders": (list, None)})
-        return cls(**{name: _paths(name, value) for name, value in given.items() if value is not None})
+        values = read(config, "persistence", {"setuid_folders": (list, None), "skip_folders": (list, None)})
+        return cls(**{name: _validate_paths(name, value) for name, value in values.items() if value is not None})
 
 
-def _paths(name: str, value: list[Any]) -> tuple[str, ...]:
+def _validate_paths(name: str, value: list[Any]) -> tuple[str, ...]:
     for path in value:
         if not isinstance(path, str) or not path.startswith("/") or "\0" in path:
             raise ConfigError(f"The configuration's persistence.{name} must contain absolute paths, not {path!r:.80}.")
@@ -120,55 +120,57 @@ def _paths(name: str, value: list[Any]) -> tuple[str, ...]:
 
 def scan(reader: Reader, options: Options) -> Inventory:
     """Return everything on this host that these rules cover."""
-    into = empty()
-    known = reader.once(accounts.read)
+    inventory = empty()
+    host_accounts = reader.once(accounts.read)
     for path, rule in FILES.items():
-        reader.file(into, path, rule)
+        reader.file(inventory, path, rule)
     for path, rule in FOLDERS.items():
-        reader.folder(into, path, rule)
-    for home in known.homes:
-        _home(reader, into, home.rstrip("/"))
-    _keys_elsewhere(reader, into, known.accounts)
+        reader.folder(inventory, path, rule)
+    for home in host_accounts.homes:
+        _scan_home(reader, inventory, home.rstrip("/"))
+    _scan_custom_key_files(reader, inventory, host_accounts.accounts)
     visited: set[str] = set()
     # Folders that contain another listed folder come last, so that each listed folder is scanned to its full depth.
-    for path in sorted(options.setuid_folders, key=lambda one: _holds_another(one, options.setuid_folders)):
-        _setuid(reader, into, path, visited)
-    _accounts(into, known.accounts)
-    every = reader.once(units.scan)
-    others = {path: item for path, item in every.items.items() if item.rule == units.UNIT}
-    return merge(into, Inventory(others, every.blind, every.unseen), known.seen)
+    for path in sorted(
+        options.setuid_folders, key=lambda folder: _contains_other_folder(folder, options.setuid_folders)
+    ):
+        _scan_setuid(reader, inventory, path, visited)
+    _add_uid0_accounts(inventory, host_accounts.accounts)
+    all_units = reader.once(units.scan)
+    non_timer_units = {path: item for path, item in all_units.items.items() if item.rule == units.UNIT}
+    return merge(inventory, Inventory(non_timer_units, all_units.blind, all_units.unseen), host_accounts.seen)
 
 
-def _home(reader: Reader, into: Inventory, home: str) -> None:
-    place, entries = reader.entries(into, f"{home}/.ssh")
+def _scan_home(reader: Reader, inventory: Inventory, home: str) -> None:
+    folder, entries = reader.entries(inventory, f"{home}/.ssh")
     for entry in entries:
         if entry.name in ("authorized_keys", "authorized_keys2"):
-            reader.entry(into, f"{place}/{entry.name}", entry, KEYS)
+            reader.entry(inventory, f"{folder}/{entry.name}", entry, KEYS)
         elif entry.name == "rc":
-            reader.entry(into, f"{place}/{entry.name}", entry, PROFILE)
-    for name in OF_A_HOME:
-        reader.file(into, f"{home}/{name}", PROFILE)
+            reader.entry(inventory, f"{folder}/{entry.name}", entry, PROFILE)
+    for name in HOME_STARTUP_FILES:
+        reader.file(inventory, f"{home}/{name}", PROFILE)
 
 
-def _keys_elsewhere(reader: Reader, into: Inventory, known: list[accounts.Account]) -> None:
+def _scan_custom_key_files(reader: Reader, inventory: Inventory, host_accounts: list[accounts.Account]) -> None:
     """Read the key files that sshd_config specifies. Source: sshd_config(5), AuthorizedKeysFile and TOKENS."""
-    files = [SSHD_CONFIG, *(path for path in into.items if path.startswith(f"{SSHD_FOLDER}/"))]
-    patterns = [pattern for path in files for pattern in key_patterns(reader.text(into, path))]
+    files = [SSHD_CONFIG, *(path for path in inventory.items if path.startswith(f"{SSHD_FOLDER}/"))]
+    patterns = [pattern for path in files for pattern in key_patterns(reader.text(inventory, path))]
     for pattern in dict.fromkeys(patterns):
         folder, _slash, name = pattern.rpartition("/")
         if pattern.startswith("/") and "%" not in folder and "%" in name:
-            reader.folder(into, folder, KEYS)
+            reader.folder(inventory, folder, KEYS)
             continue
-        for path in {_expanded(pattern, account) for account in known}:
-            reader.file(into, path, KEYS)
+        for path in {_expanded(pattern, account) for account in host_accounts}:
+            reader.file(inventory, path, KEYS)
 
 
 def key_patterns(text: str) -> list[str]:
     """Return the patterns of AuthorizedKeysFile in an sshd_config, except the default ones."""
     lines = re.findall(r"^[ \t]*AuthorizedKeysFile(?:[ \t]*=[ \t]*|[ \t]+)(.+)$", text, re.MULTILINE | re.IGNORECASE)
     names = [name.strip('"') for line in lines for name in line.split()]
-    usual = re.compile(r"(%h/)?\.ssh/authorized_keys2?\Z|none\Z", re.IGNORECASE)
-    return [name for name in names if name and not usual.match(name) and "\0" not in name]
+    default_pattern = re.compile(r"(%h/)?\.ssh/authorized_keys2?\Z|none\Z", re.IGNORECASE)
+    return [name for name in names if name and not default_pattern.match(name) and "\0" not in name]
 
 
 def _expanded(pattern: str, account: accounts.Account) -> str:
@@ -177,30 +179,30 @@ def _expanded(pattern: str, account: accounts.Account) -> str:
     return path if path.startswith("/") else f"{account.home.rstrip('/')}/{path}"
 
 
-def _holds_another(folder: str, folders: Sequence[str]) -> bool:
-    return any(one.startswith(f"{folder.rstrip('/')}/") and one.rstrip("/") != folder.rstrip("/") for one in folders)
+def _contains_other_folder(folder: str, folders: Sequence[str]) -> bool:
+    return any(path.startswith(f"{folder.rstrip('/')}/") and path.rstrip("/") != folder.rstrip("/") for path in folders)
 
 
-def _setuid(reader: Reader, into: Inventory, path: str, visited: set[str], *, below: bool = True) -> None:
+def _scan_setuid(reader: Reader, inventory: Inventory, path: str, visited: set[str], *, below: bool = True) -> None:
     """Add the setuid and setgid files of a folder and of its direct subfolders."""
-    place, entries = reader.entries(into, path, visited)
-    inner = 0
+    folder, entries = reader.entries(inventory, path, visited)
+    subfolder_count = 0
     for entry in entries:
         try:
             if entry.is_file(follow_symlinks=False):
                 if entry.stat(follow_symlinks=False).st_mode & (stat.S_ISUID | stat.S_ISGID):
-                    reader.entry(into, f"{place}/{entry.name}", entry, SETUID)
+                    reader.entry(inventory, f"{folder}/{entry.name}", entry, SETUID)
             elif below and entry.is_dir(follow_symlinks=False):
-                inner += 1
-                if inner <= MOST_FOLDERS:
-                    _setuid(reader, into, f"{place}/{entry.name}", visited, below=False)
+                subfolder_count += 1
+                if subfolder_count <= MOST_FOLDERS:
+                    _scan_setuid(reader, inventory, f"{folder}/{entry.name}", visited, below=False)
         except OSError as error:
-            reader.failed(into, f"{place}/{entry.name}", error)
-    if inner > MOST_FOLDERS:
-        into.add_blind(place, f"{place} contains more than {MOST_FOLDERS} folders; the rest was not scanned.")
+            reader.failed(inventory, f"{folder}/{entry.name}", error)
+    if subfolder_count > MOST_FOLDERS:
+        inventory.add_blind(folder, f"{folder} contains more than {MOST_FOLDERS} folders; the rest was not scanned.")
 
 
-def _accounts(into: Inventory, known: list[accounts.Account]) -> None:
-    for account in known:
+def _add_uid0_accounts(inventory: Inventory, host_accounts: list[accounts.Account]) -> None:
+    for account in host_accounts:
         if account.uid == 0:
-            into.items[f"{accounts.PASSWD}:{account.name}"] = Item(UID0, "account", "", 0, 0, 0)
+            inventory.items[f"{accounts.PASSWD}:{account.name}"] = Item(UID0, "account", "", 0, 0, 0)

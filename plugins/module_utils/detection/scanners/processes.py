@@ -24,7 +24,7 @@ from . import kernel_threads, miners
 
 TEMPORARY = ("/tmp", "/var/tmp", "/dev/shm", "/run/shm", "/run/user", "/run/lock")  # noqa: S108 - scanned for, not used
 """Temporary folders in which no program is installed."""
-NAMESPACES = 128
+MAX_NAMESPACES = 128
 """Maximum number of other network namespaces, such as those of containers, to scan; each takes up to 10 ms of CPU."""
 
 _DELETED = " (deleted)"
@@ -32,7 +32,7 @@ _MEMFD = "/memfd:"
 # Until its exec, the container runtime's first process runs from a copy of itself in memory (CVE-2019-5736).
 _RUNTIME_COPY = ("/memfd:runc_cloned:/proc/self/exe (deleted)", "runc:[")
 # fmt: off
-_READERS = frozenset(f"/usr/bin/{name}" for name in (
+_TEXT_TOOLS = frozenset(f"/usr/bin/{name}" for name in (
     "grep", "egrep", "rg", "ag", "less", "more", "vi", "vim", "vim.basic", "vim.tiny", "nvim", "nano", "sed", "mawk",
     "gawk", "cat", "tail", "head", "pgrep",
 ))
@@ -68,40 +68,40 @@ class Options(NamedTuple):
             "pool_names": (list, []),
             "temporary_folders": (list, []),
             "defaults": (bool, True),
-            "network_namespaces": (int, NAMESPACES),
+            "network_namespaces": (int, MAX_NAMESPACES),
         }
-        given = read(config, "processes", spec)
+        values = read(config, "processes", spec)
         for name in ("miner_names", "pool_names", "temporary_folders"):
-            if not all(isinstance(one, str) and one.strip() for one in given[name]):
+            if not all(isinstance(item, str) and item.strip() for item in values[name]):
                 raise ConfigError(f"The configuration's processes.{name} must be a list of non-empty strings.")
-        if not all(isinstance(one, int) and one is not True and 0 < one < 65536 for one in given["pool_ports"]):
+        if not all(isinstance(item, int) and item is not True and 0 < item < 65536 for item in values["pool_ports"]):
             raise ConfigError("The configuration's processes.pool_ports must be a list of numbers from 1 to 65535.")
-        folders = [*given["temporary_folders"], *(TEMPORARY if given["defaults"] else ())]
-        if not all(one.startswith("/") for one in folders):
+        folders = [*values["temporary_folders"], *(TEMPORARY if values["defaults"] else ())]
+        if not all(item.startswith("/") for item in folders):
             raise ConfigError("The configuration's processes.temporary_folders must be a list of absolute paths.")
         return cls(
-            miners.Names([*given["miner_names"], *(miners.NAMES if given["defaults"] else ())]),
-            miners.Arguments([*given["pool_names"], *(miners.POOLS if given["defaults"] else ())]),
-            frozenset(given["pool_ports"]) | (miners.PORTS if given["defaults"] else frozenset()),
-            tuple(f"{one.rstrip('/')}/" for one in folders),
-            given["network_namespaces"],
+            miners.Names([*values["miner_names"], *(miners.NAMES if values["defaults"] else ())]),
+            miners.Arguments([*values["pool_names"], *(miners.POOLS if values["defaults"] else ())]),
+            frozenset(values["pool_ports"]) | (miners.PORTS if values["defaults"] else frozenset()),
+            tuple(f"{item.rstrip('/')}/" for item in folders),
+            values["network_namespaces"],
         )
 
 
 def scan(proc: Proc, options: Options) -> Scan:
     """Scan every process and its connections. Identical processes are grouped into one finding."""
-    survey = _Survey(proc, options)
+    scanner = _ProcessScanner(proc, options)
     try:
         pids = proc.pids()
     except OSError as error:
         return Scan([], [f"{proc.root} cannot be listed: {error.strerror}."])
     if "1" not in pids:
-        survey.blind_at("Process 1 is hidden. Run the scan as root, and mount /proc without hidepid.")
+        scanner.blind_at("Process 1 is hidden. Run the scan as root, and mount /proc without hidepid.")
     for pid in pids:
-        survey.look(pid)
-    survey.look_at_mounts()
-    survey.look_at_connections()
-    return Scan(survey.findings(), survey.blind)
+        scanner.look(pid)
+    scanner.look_at_mounts()
+    scanner.look_at_connections()
+    return Scan(scanner.findings(), scanner.blind)
 
 
 class _Group:
@@ -117,7 +117,7 @@ class _Group:
         self.containers: list[str] = []
 
 
-class _Survey:
+class _ProcessScanner:
     def __init__(self, proc: Proc, options: Options) -> None:
         self.blind: list[str] = []
         self._proc = proc
@@ -129,12 +129,12 @@ class _Survey:
         self._harmless: set[tuple[str, bytes, bytes]] = set()
         self._networks: dict[str, str] = {}
 
-    def blind_at(self, sentence: str) -> None:
-        if sentence not in self.blind:
-            self.blind.append(sentence)
+    def blind_at(self, message: str) -> None:
+        if message not in self.blind:
+            self.blind.append(message)
 
     def findings(self) -> list[Finding]:
-        return [*(_finding(key, group) for key, group in self._groups.items()), *self._others]
+        return [*(_make_finding(key, group) for key, group in self._groups.items()), *self._others]
 
     def look(self, pid: str) -> None:
         """Scan one process. Skip it if it has exited or belongs to the kernel."""
@@ -181,23 +181,23 @@ class _Survey:
 
     def _suspicious(self, exe: str, name: bytes, command: bytes) -> bool:
         """Return whether any rule needs a closer look. Cached, because hosts run the same programs many times."""
-        alike = (exe, name, command)
-        if alike in self._harmless:
+        cache_key = (exe, name, command)
+        if cache_key in self._harmless:
             return False
-        names, own = self._options.names, os.fsdecode(name).rstrip("\n")
-        program, title = exe.rpartition("/")[2], _title(command)
+        names, process_name = self._options.names, os.fsdecode(name).rstrip("\n")
+        program, title = exe.rpartition("/")[2], _get_title(command)
         if (
             self._by_program(exe)
             or _is_loader(program)
-            or any(names.match(one) for one in (own, program, _started_as(title)))
-            or kernel_threads.is_name(own)
+            or any(names.match(text) for text in (process_name, program, _get_invoked_name(title)))
+            or kernel_threads.is_name(process_name)
             or kernel_threads.is_name(title)
             or self._options.arguments.match(command)
             or commands.too_long(command)
         ):
             return True
         if len(command) < 4096 and len(self._harmless) < 4096:
-            self._harmless.add(alike)
+            self._harmless.add(cache_key)
         return False
 
     def _judge(self, pid: str, exe: str, name: str, command: bytes) -> None:
@@ -208,11 +208,11 @@ class _Survey:
             self._add(rule, pid, exe, name, summary, severity="low" if low else None)
         if _is_loader(exe.rpartition("/")[2]):
             self._look_at_loaded(pid, exe, name, command)
-        self._look_at_names(pid, exe, name, _title(command))
+        self._look_at_names(pid, exe, name, _get_title(command))
         if pid not in self._ancestry:
-            sign = self._options.arguments.match(command)
-            if sign and not (exe in _READERS and not self._proc.place(pid)):
-                self._add("process.miner_arguments", pid, exe, name, "It has mining arguments.", {"matched": sign})
+            match = self._options.arguments.match(command)
+            if match and not (exe in _TEXT_TOOLS and not self._proc.place(pid)):
+                self._add("process.miner_arguments", pid, exe, name, "It has mining arguments.", {"matched": match})
         if commands.too_long(command):
             self.blind_at(f"A command line is too long to be scanned completely: {exe or name}")
 
@@ -243,10 +243,10 @@ class _Survey:
 
     def _look_at_names(self, pid: str, exe: str, name: str, title: str) -> None:
         names = self._options.names
-        match = names.match(name) or names.match(exe.rpartition("/")[2]) or names.match(_started_as(title))
+        match = names.match(name) or names.match(exe.rpartition("/")[2]) or names.match(_get_invoked_name(title))
         if match:
             self._add("process.miner_name", pid, exe, name, f"It has the name of a miner: {match}.", {"matched": match})
-        claimed = next((one for one in (name, title) if kernel_threads.is_name(one)), None)
+        claimed = next((text for text in (name, title) if kernel_threads.is_name(text)), None)
         if claimed is not None and self._imitates(pid, exe, name):
             summary = f"It is a program with the name of a kernel thread: {claimed}."
             self._add("process.kernel_thread_imitation", pid, exe, name, summary, {"matched": claimed})
@@ -267,7 +267,7 @@ class _Survey:
         exe: str,
         name: str,
         summary: str,
-        more: Optional[dict[str, Any]] = None,
+        extra: Optional[dict[str, Any]] = None,
         severity: Optional[str] = None,
     ) -> _Group:
         proc = self._proc
@@ -275,17 +275,17 @@ class _Survey:
             uid = str(proc.uid(pid))
         except (OSError, KeyError, IndexError, ValueError):
             uid = "unknown"
-        place, program = proc.place(pid), exe or f"process named {name}"
-        key = (rule, place, program, uid)
+        location, program = proc.place(pid), exe or f"process named {name}"
+        key = (rule, location, program, uid)
         group = self._groups.get(key)
         if group is None:
-            subject = f"{place}: {program}" if place else program
-            evidence = {"exe": exe, **proc.describe(pid), **(more or {})}
-            group = self._groups[key] = _Group(severity or _severity(rule, place), summary, subject, evidence)
+            subject = f"{location}: {program}" if location else program
+            evidence = {"exe": exe, **proc.describe(pid), **(extra or {})}
+            group = self._groups[key] = _Group(severity or _adjust_severity(rule, location), summary, subject, evidence)
         number = int(pid.partition("/")[0])
         if number not in group.pids:
             group.pids.append(number)
-        container = proc.container(pid) if place == "container" else ""
+        container = proc.container(pid) if location == "container" else ""
         if container and container not in group.containers:
             group.containers.append(container)
         return group
@@ -305,39 +305,39 @@ class _Survey:
     def look_at_mounts(self) -> None:
         """Find mounts that cover a process's folder in /proc and thereby hide the process."""
         try:
-            covered = self._proc.hidden()
+            mounts = self._proc.hidden()
         except OSError as error:
             self.blind_at(f"{self._proc.root}/self/mountinfo cannot be read: {error.strerror}.")
             return
         points: dict[str, list[str]] = {}
-        for point, source in covered:
+        for point, source in mounts:
             points.setdefault(source, []).append(point)
         summary = "A mount over the process's folder in /proc hides the process."
         self._others += [
             found(
-                "process.hidden", f"{source} on {over[0]}", summary, {"mounted": source, "mount_points": over}, [source]
+                "process.hidden", f"{source} on {dirs[0]}", summary, {"mounted": source, "mount_points": dirs}, [source]
             )
-            for source, over in points.items()
+            for source, dirs in points.items()
         ]
 
     def look_at_connections(self) -> None:
         """Find connections to mining pool ports, from the host and from containers."""
-        own = self._networks.pop("self", "")
-        self._networks.pop(own, None)
-        others = [pid for pid in self._networks.values() if self._proc.established(f"{pid}/net")]
+        own_namespace = self._networks.pop("self", "")
+        self._networks.pop(own_namespace, None)
+        other_pids = [pid for pid in self._networks.values() if self._proc.established(f"{pid}/net")]
         sockets, problems = self._proc.connections(self._options.ports)
         for problem in problems:
             self.blind_at(problem)
-        for pid in others[: self._options.namespaces]:
+        for pid in other_pids[: self._options.namespaces]:
             # If this cannot be read, the process and its network namespace no longer exist.
             sockets += self._proc.connections(self._options.ports, f"{pid}/net")[0]
-        if len(others) > self._options.namespaces:
+        if len(other_pids) > self._options.namespaces:
             self.blind_at("More containers have connections than processes.network_namespaces allows. Raise it.")
-        sockets = [one for one in dict.fromkeys(sockets) if not is_loopback(one.peer)]
+        sockets = [sock for sock in dict.fromkeys(sockets) if not is_loopback(sock.peer)]
         if not sockets:
             return
         try:
-            owners = self._proc.owners(one.inode for one in sockets)
+            owners = self._proc.owners(sock.inode for sock in sockets)
         except OSError:
             owners = Owners({}, True, False)
         if (owners.denied or owners.cut) and len(owners.found) < len(sockets):
@@ -369,7 +369,7 @@ class _Survey:
             group.peers.append(peer)
 
 
-def _finding(key: tuple[str, ...], group: _Group) -> Finding:
+def _make_finding(key: tuple[str, ...], group: _Group) -> Finding:
     evidence = {"pids": group.pids, **group.evidence}
     if group.peers:
         evidence["peers"] = group.peers
@@ -378,18 +378,18 @@ def _finding(key: tuple[str, ...], group: _Group) -> Finding:
     return found(key[0], group.subject, group.summary, evidence, key[1:], group.severity)
 
 
-def _severity(rule: str, place: str) -> Optional[str]:
+def _adjust_severity(rule: str, location: str) -> Optional[str]:
     """In containers, replaced images and programs in /tmp are more common than intruders."""
-    if place != "container":
+    if location != "container":
         return None
     return {"process.deleted_executable": "low", "process.temporary_executable": "medium"}.get(rule)
 
 
-def _title(command: bytes) -> str:
+def _get_title(command: bytes) -> str:
     return os.fsdecode(command[: command.find(b"\0")] if b"\0" in command else command[:4096])
 
 
-def _started_as(title: str) -> str:
+def _get_invoked_name(title: str) -> str:
     # A process title may end with user input, such as an account name: "postgres: xmrig".
     return title.split(None, 1)[0].rpartition("/")[2] if title.strip() else ""
 

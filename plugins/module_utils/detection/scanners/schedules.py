@@ -30,18 +30,18 @@ AT_FOLDERS = ("/var/spool/cron/atjobs", "/var/spool/atjobs", "/var/spool/at")
 
 def scan(reader: Reader) -> Inventory:
     """Return every scheduled job on this host, keyed by file path."""
-    into = empty()
+    inventory = empty()
     for path in CRON_FILES:
-        reader.file(into, path, "schedule.cron")
+        reader.file(inventory, path, "schedule.cron")
     for path in CRON_FOLDERS:
-        reader.folder(into, path, "schedule.cron")
+        reader.folder(inventory, path, "schedule.cron")
     for path in AT_FILES:
-        reader.file(into, path, "schedule.at")
+        reader.file(inventory, path, "schedule.at")
     for path in AT_FOLDERS:
-        reader.folder(into, path, "schedule.at", _is_at_job)
-    every = reader.once(units.scan)
-    timed = {path: item for path, item in every.items.items() if item.rule == units.TIMER}
-    return merge(into, Inventory(timed, every.blind, every.unseen), reader.once(accounts.read).seen)
+        reader.folder(inventory, path, "schedule.at", _is_at_job)
+    all_units = reader.once(units.scan)
+    timer_units = {path: item for path, item in all_units.items.items() if item.rule == units.TIMER}
+    return merge(inventory, Inventory(timer_units, all_units.blind, all_units.unseen), reader.once(accounts.read).seen)
 
 
 def _is_at_job(name: str) -> bool:

@@ -39,10 +39,10 @@ USER = (
     "/usr/local/lib/systemd/user",
     "/usr/lib/systemd/user",
 )
-OF_A_HOME = (".config/systemd/user.control", ".config/systemd/user", ".local/share/systemd/user")
-OF_A_SESSION = ("systemd/user.control", "systemd/transient", "systemd/user")
+HOME_FOLDERS = (".config/systemd/user.control", ".config/systemd/user", ".local/share/systemd/user")
+SESSION_FOLDERS = ("systemd/user.control", "systemd/transient", "systemd/user")
 
-_LARGEST_TIMER = 64 * 2**10
+_MAX_TIMER_BYTES = 64 * 2**10
 """Maximum bytes of a timer file to search for its unit name. The name only determines the rule."""
 
 _TRANSIENT = re.compile(r"/run/(?:user/[^/]+/)?systemd/transient(?:/|\Z)")
@@ -52,7 +52,7 @@ _SUBFOLDER = re.compile(r"(?P<unit>.+)\.(?P<kind>d|wants|requires|upholds)\Z", r
 _UNIT = re.compile(r"^[ \t]*Unit[ \t]*=[ \t]*(\S+)", re.MULTILINE)
 
 
-class _Found(NamedTuple):
+class _UnitFile(NamedTuple):
     """Attributes: entry, in the folder `place`; unit, to which it belongs; follow, whether to read a link's target."""
 
     entry: os.DirEntry[str]
@@ -63,72 +63,76 @@ class _Found(NamedTuple):
 
 def scan(reader: Reader) -> Inventory:
     """Return every unit, under TIMER if it is or belongs to a timer, else under UNIT. Call it through `reader.once`."""
-    into = empty()
-    found: list[_Found] = []
+    inventory = empty()
+    unit_files: list[_UnitFile] = []
     visited: set[str] = set()
-    for path in _places(reader):
-        place, entries = reader.entries(into, path, visited)
-        if place:
-            reader.file(into, place, UNIT)
+    for path in _list_unit_folders(reader):
+        folder, entries = reader.entries(inventory, path, visited)
+        if folder:
+            reader.file(inventory, folder, UNIT)
         for entry in entries:
             name = entry.name
             if _SUFFIX.search(name):
-                found.append(_Found(entry, place, name, follow=True))
-            elif part := _SUBFOLDER.match(name):
-                found.extend(_in_subfolder(reader, into, f"{place}/{name}", part["unit"], part["kind"]))
-    started = _started(reader, into, found)
-    for one in found:
-        is_timed = one.unit.endswith("timer") or one.unit in started or _template(one.unit) in started
-        if is_timed or not _TRANSIENT.match(one.place):
-            _add(reader, into, one, TIMER if is_timed else UNIT, visited)
-    return into
+                unit_files.append(_UnitFile(entry, folder, name, follow=True))
+            elif match := _SUBFOLDER.match(name):
+                unit_files.extend(_scan_subfolder(reader, inventory, f"{folder}/{name}", match["unit"], match["kind"]))
+    timer_targets = _find_timer_targets(reader, inventory, unit_files)
+    for file in unit_files:
+        is_timed = (
+            file.unit.endswith("timer") or file.unit in timer_targets or _get_template_name(file.unit) in timer_targets
+        )
+        if is_timed or not _TRANSIENT.match(file.place):
+            _add(reader, inventory, file, TIMER if is_timed else UNIT, visited)
+    return inventory
 
 
-def _places(reader: Reader) -> list[str]:
+def _list_unit_folders(reader: Reader) -> list[str]:
     homes = reader.once(accounts.read).homes
-    sessions = [f"{path}/{name}" for path in _sessions(reader) for name in OF_A_SESSION]
-    return [*SYSTEM, *USER, *(f"{home.rstrip('/')}/{name}" for home in homes for name in OF_A_HOME), *sessions]
+    sessions = [f"{path}/{name}" for path in _list_sessions(reader) for name in SESSION_FOLDERS]
+    return [*SYSTEM, *USER, *(f"{home.rstrip('/')}/{name}" for home in homes for name in HOME_FOLDERS), *sessions]
 
 
-def _sessions(reader: Reader) -> list[str]:
+def _list_sessions(reader: Reader) -> list[str]:
     """Return the runtime folders of logged-in users. Read errors are reported when the units in them are read."""
-    place, entries = reader.entries(empty(), "/run/user")
-    return [f"{place}/{entry.name}" for entry in entries]
+    folder, entries = reader.entries(empty(), "/run/user")
+    return [f"{folder}/{entry.name}" for entry in entries]
 
 
-def _in_subfolder(reader: Reader, into: Inventory, path: str, unit: str, kind: str) -> list[_Found]:
-    place, entries = reader.entries(into, path)
+def _scan_subfolder(reader: Reader, inventory: Inventory, path: str, unit: str, kind: str) -> list[_UnitFile]:
+    folder, entries = reader.entries(inventory, path)
     if kind == "d":
-        return [_Found(entry, place, unit, follow=True) for entry in entries if entry.name.endswith(".conf")]
+        return [_UnitFile(entry, folder, unit, follow=True) for entry in entries if entry.name.endswith(".conf")]
     # systemd uses only the name of such a link, and loads the unit with that name.
-    return [_Found(entry, place, entry.name, follow=False) for entry in entries]
+    return [_UnitFile(entry, folder, entry.name, follow=False) for entry in entries]
 
 
-def _started(reader: Reader, into: Inventory, found: list[_Found]) -> set[str]:
+def _find_timer_targets(reader: Reader, inventory: Inventory, unit_files: list[_UnitFile]) -> set[str]:
     """Return the names of the units that timers start: the named units, and services with the timer's own name."""
-    started = set()
-    for one in found:
-        if not one.unit.endswith(".timer"):
+    timer_targets = set()
+    for file in unit_files:
+        if not file.unit.endswith(".timer"):
             continue
-        started.add(f"{one.unit[: -len('.timer')]}.service")
-        if one.follow:
-            started.update(_UNIT.findall(reader.text(into, f"{one.place}/{one.entry.name}", _LARGEST_TIMER)))
-    return started | {_template(name) for name in started}
+        timer_targets.add(f"{file.unit[: -len('.timer')]}.service")
+        if file.follow:
+            timer_targets.update(
+                _UNIT.findall(reader.text(inventory, f"{file.place}/{file.entry.name}", _MAX_TIMER_BYTES))
+            )
+    return timer_targets | {_get_template_name(name) for name in timer_targets}
 
 
-def _template(name: str) -> str:
+def _get_template_name(name: str) -> str:
     """Return the template's name (`backup@.service`) for an instance (`backup@daily.service`), else the name itself."""
     before, at, after = name.partition("@")
     return f"{before}@.{after.rpartition('.')[2]}" if at else name
 
 
-def _add(reader: Reader, into: Inventory, one: _Found, rule: str, units: set[str]) -> None:
+def _add(reader: Reader, inventory: Inventory, file: _UnitFile, rule: str, unit_folders: set[str]) -> None:
     """Add the item. A link to another scanned unit is recorded without content, because that unit is its own item."""
-    path, follow = f"{one.place}/{one.entry.name}", one.follow
-    if follow and one.entry.is_symlink():
+    path, follow = f"{file.place}/{file.entry.name}", file.follow
+    if follow and file.entry.is_symlink():
         try:
             folder = reader.real(path).rpartition("/")[0]
         except OSError:
             folder = ""
-        follow = folder not in units
-    reader.entry(into, path, one.entry, rule, follow=follow)
+        follow = folder not in unit_folders
+    reader.entry(inventory, path, file.entry, rule, follow=follow)

@@ -16,9 +16,9 @@ from .options import BACKUP_OPTIONS, OPTIONS, REQUIRED
 from .s3 import S3Store
 from .s3_client import label_of
 
-_PYTHON = {"str": str, "path": str, "int": int, "dict": dict}
+_PYTHON_TYPES = {"str": str, "path": str, "int": int, "dict": dict}
 """Python types of the types in Ansible's argument specs."""
-_TOGETHER = (("access_key", "secret_key"), ("object_lock_mode", "object_lock_days"))
+_REQUIRED_TOGETHER = (("access_key", "secret_key"), ("object_lock_mode", "object_lock_days"))
 
 
 def open_store(options: Mapping[str, Any]) -> Store:
@@ -33,49 +33,49 @@ def open_store(options: Mapping[str, Any]) -> Store:
     Raises:
         StoreError: An option is unknown, missing or invalid, or boto3 is missing.
     """
-    given = {name: value for name, value in options.items() if value is not None}
-    kind = given.get("type")
+    set_options = {name: value for name, value in options.items() if value is not None}
+    kind = set_options.get("type")
     if kind not in OPTIONS:
         raise StoreError(f"A destination's type must be {' or '.join(sorted(OPTIONS))}, not {kind!r}.")
-    ours = {name: value for name, value in given.items() if name not in BACKUP_OPTIONS}
-    _check_names(kind, ours)
+    store_options = {name: value for name, value in set_options.items() if name not in BACKUP_OPTIONS}
+    _check_names(kind, store_options)
     if kind == "s3":
-        _check_s3(ours)
-        return S3Store(ours)
-    if not os.path.isabs(ours["path"]):
+        _check_s3(store_options)
+        return S3Store(store_options)
+    if not os.path.isabs(store_options["path"]):
         raise StoreError(
-            f"The destination {ours['path']} is not an absolute path. Use a path that starts with a slash."
+            f"The destination {store_options['path']} is not an absolute path. Use a path that starts with a slash."
         )
-    return FilesystemStore(ours["path"])
+    return FilesystemStore(store_options["path"])
 
 
-def _check_names(kind: str, given: Mapping[str, Any]) -> None:
-    known = {name: _PYTHON[spec["type"]] for name, spec in OPTIONS[kind].items()}
-    unknown = sorted(set(given) - set(known))
+def _check_names(kind: str, options: Mapping[str, Any]) -> None:
+    types = {name: _PYTHON_TYPES[spec["type"]] for name, spec in OPTIONS[kind].items()}
+    unknown = sorted(set(options) - set(types))
     if unknown:
-        raise StoreError(f"A {kind} destination has no option {', '.join(unknown)}. Valid options: {', '.join(known)}.")
-    missing = [name for name in REQUIRED[kind] if not given.get(name)]
+        raise StoreError(f"A {kind} destination has no option {', '.join(unknown)}. Valid options: {', '.join(types)}.")
+    missing = [name for name in REQUIRED[kind] if not options.get(name)]
     if missing:
         raise StoreError(f"A {kind} destination needs {', '.join(missing)}.")
-    for name, value in given.items():
-        if not isinstance(value, known[name]) or isinstance(value, bool):
+    for name, value in options.items():
+        if not isinstance(value, types[name]) or isinstance(value, bool):
             raise StoreError(
-                f"The option {name} of a {kind} destination must be of type {known[name].__name__}, not "
+                f"The option {name} of a {kind} destination must be of type {types[name].__name__}, not "
                 f"{type(value).__name__}."
             )
 
 
-def _check_s3(given: Mapping[str, Any]) -> None:
-    where = f"The destination {label_of(given)}"
-    for name, value in given.items():
+def _check_s3(options: Mapping[str, Any]) -> None:
+    subject = f"The destination {label_of(options)}"
+    for name, value in options.items():
         choices = OPTIONS["s3"][name].get("choices")
         if choices and value not in choices:
-            raise StoreError(f"{where} has {name} {value!r}. Valid: {', '.join(choices[:-1])} or {choices[-1]}.")
-    for pair in _TOGETHER:
-        if len(set(pair) & set(given)) == 1:
-            raise StoreError(f"{where} needs {' and '.join(pair)} together. Set both or neither.")
-    if "kms_key_id" in given and given.get("server_side_encryption", "aws:kms") != "aws:kms":
-        raise StoreError(f"{where} has a kms_key_id, which only server_side_encryption aws:kms uses.")
-    for name, least in (("object_lock_days", 1), ("timeout", 1), ("retries", 0)):
-        if given.get(name, least) < least:
-            raise StoreError(f"{where} has {name} {given[name]}. The minimum is {least}.")
+            raise StoreError(f"{subject} has {name} {value!r}. Valid: {', '.join(choices[:-1])} or {choices[-1]}.")
+    for pair in _REQUIRED_TOGETHER:
+        if len(set(pair) & set(options)) == 1:
+            raise StoreError(f"{subject} needs {' and '.join(pair)} together. Set both or neither.")
+    if "kms_key_id" in options and options.get("server_side_encryption", "aws:kms") != "aws:kms":
+        raise StoreError(f"{subject} has a kms_key_id, which only server_side_encryption aws:kms uses.")
+    for name, minimum in (("object_lock_days", 1), ("timeout", 1), ("retries", 0)):
+        if options.get(name, minimum) < minimum:
+            raise StoreError(f"{subject} has {name} {options[name]}. The minimum is {minimum}.")

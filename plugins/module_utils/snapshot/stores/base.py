@@ -18,7 +18,7 @@ MANIFEST_SUFFIX = ".json"
 LOCK = "recovery-lock-{}" + SUFFIX
 """Name of the lock of the recovery with this ID. It is a manifest without a snapshot, so no listing contains it."""
 
-LONGEST_NAME = 200
+MAX_NAME_BYTES = 200
 """Maximum length of a snapshot name in bytes.
 
 A file system allows 255, but manifests and partial files have longer names.
@@ -105,13 +105,13 @@ def check_name(name: str) -> None:
             f"{name!r} is not a valid snapshot name. It must end in {SUFFIX}, and must not contain a slash or start "
             "with a dot."
         )
-    if len(name.encode()) > LONGEST_NAME:
+    if len(name.encode()) > MAX_NAME_BYTES:
         raise StoreError(
-            f"{name!r} is too long for a snapshot name: the limit is {LONGEST_NAME} bytes, to leave room for the "
+            f"{name!r} is too long for a snapshot name: the limit is {MAX_NAME_BYTES} bytes, to leave room for the "
             "manifest suffix. Rename it, or use another snapshot."
         )
 
 
-def newest_first(found: Iterable[Stored]) -> list[Stored]:
+def newest_first(entries: Iterable[Stored]) -> list[Stored]:
     """Return the snapshots, newest first. Snapshots taken in the same second are ordered by name."""
-    return sorted(found, key=lambda stored: (stored.taken_at, stored.name), reverse=True)
+    return sorted(entries, key=lambda stored: (stored.taken_at, stored.name), reverse=True)

@@ -62,20 +62,20 @@ class FilesystemStore:
         try:
             with os.scandir(self._folder) as entries:
                 files = {entry.name: entry for entry in entries if entry.is_file(follow_symlinks=False)}
-            found = []
+            snapshots = []
             for name, entry in files.items():
                 if is_name(name):
                     # Retention may delete a snapshot after the scan.
                     with suppress(FileNotFoundError):
                         status = entry.stat(follow_symlinks=False)
-                        taken = taken_at(name, status.st_mtime)
-                        found.append(Stored(name, taken, status.st_size, name + MANIFEST_SUFFIX in files))
+                        timestamp = taken_at(name, status.st_mtime)
+                        snapshots.append(Stored(name, timestamp, status.st_size, name + MANIFEST_SUFFIX in files))
         except FileNotFoundError:
             self._check_parent()
             return []
         except OSError as error:
             raise self._unreadable(error) from error
-        return newest_first(found)
+        return newest_first(snapshots)
 
     @contextmanager
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:
@@ -101,8 +101,8 @@ class FilesystemStore:
         return read_manifest(self._path(name))
 
     def locks(self) -> list[str]:
-        found = self._folder.glob(LOCK.format("*") + MANIFEST_SUFFIX)
-        return [path.name[: -len(MANIFEST_SUFFIX)] for path in found]
+        paths = self._folder.glob(LOCK.format("*") + MANIFEST_SUFFIX)
+        return [path.name[: -len(MANIFEST_SUFFIX)] for path in paths]
 
     def delete(self, name: str) -> None:
         try:
@@ -128,16 +128,16 @@ class FilesystemStore:
             return []
         except OSError as error:
             raise self._unreadable(error) from error
-        found = []
+        messages = []
         if mode & 0o077:
-            found.append(f"{self._folder} has mode {mode:04o}, so other users have access: set its mode to 0700.")
+            messages.append(f"{self._folder} has mode {mode:04o}, so other users have access: set its mode to 0700.")
         largest = max((stored.size for stored in self.listing()), default=0)
         if free < 2 * largest:
-            found.append(
+            messages.append(
                 f"{self._folder} has {free} bytes free, but two more snapshots may need {2 * largest} bytes. Free "
                 "some space."
             )
-        return found
+        return messages
 
     def _path(self, name: str, suffix: str = "") -> Path:
         check_name(name)

@@ -53,8 +53,8 @@ class S3Store:
     def writer(self, name: str) -> Iterator[Upload]:
         key = self._key(name)
         # The key itself is the first one with this prefix.
-        found = self._bucket.send("list_objects_v2", f"upload {name}", Prefix=key, MaxKeys=1)
-        if any(entry["Key"] == key for entry in found.get("Contents", ())):
+        response = self._bucket.send("list_objects_v2", f"upload {name}", Prefix=key, MaxKeys=1)
+        if any(entry["Key"] == key for entry in response.get("Contents", ())):
             raise StoreError(
                 f"{self.label}/{name} already exists and was not overwritten. Check the clock of this host, and run "
                 "this again."
@@ -72,29 +72,29 @@ class S3Store:
         upload.close()
 
     def listing(self) -> list[Stored]:
-        found: dict[str, Any] = {}
+        objects: dict[str, Any] = {}
         for page in self._bucket.pages(
             "list_objects_v2", "list the snapshots", Prefix=self._bucket.prefix, Delimiter="/"
         ):
             for entry in page.get("Contents", ()):
-                found[entry["Key"][len(self._bucket.prefix) :]] = entry
+                objects[entry["Key"][len(self._bucket.prefix) :]] = entry
         return newest_first(
             Stored(
                 name,
                 taken_at(name, entry["LastModified"].timestamp()),
                 entry["Size"],
-                name + MANIFEST_SUFFIX in found,
+                name + MANIFEST_SUFFIX in objects,
             )
-            for name, entry in found.items()
+            for name, entry in objects.items()
             if is_name(name)
         )
 
     @contextmanager
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:
-        doing = f"read {name}"
-        body = self._bucket.send("get_object", doing, Key=self._key(name))["Body"]
+        action = f"read {name}"
+        body = self._bucket.send("get_object", action, Key=self._key(name))["Body"]
         try:
-            yield self._bucket.chunks(body, doing, _CHUNK)
+            yield self._bucket.chunks(body, action, _CHUNK)
         finally:
             body.close()
 
@@ -120,16 +120,16 @@ class S3Store:
         )
 
     def read_manifest(self, name: str) -> dict[str, Any] | None:
-        doing = f"read {name}{MANIFEST_SUFFIX}"
+        action = f"read {name}{MANIFEST_SUFFIX}"
         try:
-            body = self._bucket.send("get_object", doing, Key=self._key(name) + MANIFEST_SUFFIX)["Body"]
+            body = self._bucket.send("get_object", action, Key=self._key(name) + MANIFEST_SUFFIX)["Body"]
         except S3Error as error:
             if error.code == "NoSuchKey":
                 return None
             raise
         data = bytearray()
         try:
-            for chunk in self._bucket.chunks(body, doing, _CHUNK):
+            for chunk in self._bucket.chunks(body, action, _CHUNK):
                 data += chunk
                 if len(data) > LONGEST:
                     break
@@ -149,10 +149,10 @@ class S3Store:
             self._bucket.send("delete_object", f"delete {name}{suffix}", Key=self._key(name) + suffix)
 
     def clean(self, older_than: timedelta) -> list[str]:
-        doing = "look for unfinished uploads"
+        action = "look for unfinished uploads"
         limit = self._now() - older_than
         cleaned = []
-        for page in self._bucket.pages("list_multipart_uploads", doing, Prefix=self._bucket.prefix):
+        for page in self._bucket.pages("list_multipart_uploads", action, Prefix=self._bucket.prefix):
             for upload in page.get("Uploads", ()):
                 name = upload["Key"][len(self._bucket.prefix) :]
                 if is_name(name) and upload["Initiated"] <= limit:

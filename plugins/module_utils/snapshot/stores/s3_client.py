@@ -15,7 +15,7 @@ from typing import Any
 from ..errors import StoreError
 
 CONNECT_TIMEOUT = 5
-"""Timeout in seconds. urllib3 also uses it while it sends a body, so an upload without progress fails after it."""
+"""Timeout in seconds. urllib3 also uses it while it sends a body, so a stalled upload times out too."""
 
 TIMEOUT = 60
 RETRIES = 3
@@ -32,7 +32,7 @@ _ADVICE = {
     "AuthorizationHeaderMalformed": "Correct region.",
     "IllegalLocationConstraintException": "Correct region.",
 }
-_CREDENTIALS = {
+_CREDENTIAL_ERRORS = {
     "InvalidAccessKeyId",
     "SignatureDoesNotMatch",
     "ExpiredToken",
@@ -165,12 +165,12 @@ class Bucket:
         """Return the same bucket with a short timeout and without retries."""
         return Bucket(self.options, make_client(self.options, timeout=10, retries=0))
 
-    def send(self, operation: str, doing: str, **arguments: Any) -> dict[str, Any]:
+    def send(self, operation: str, action: str, **arguments: Any) -> dict[str, Any]:
         """Send one request, with retries for temporary errors.
 
         Args:
             operation: Name of the botocore method, such as ``upload_part``.
-            doing: Purpose for the error message, after "Cannot": ``upload vault-20261124T053000Z.snap``.
+            action: Purpose for the error message, after "Cannot": ``upload vault-20261124T053000Z.snap``.
             arguments: Arguments of the botocore method.
 
         Returns:
@@ -185,37 +185,37 @@ class Bucket:
         try:
             response: dict[str, Any] = getattr(self._client, operation)(Bucket=self.name, **arguments)
         except (ClientError, BotoCoreError) as error:
-            raise self._explain(error, doing, operation) from error
+            raise self._explain(error, action, operation) from error
         return response
 
-    def pages(self, operation: str, doing: str, **arguments: Any) -> Iterator[dict[str, Any]]:
+    def pages(self, operation: str, action: str, **arguments: Any) -> Iterator[dict[str, Any]]:
         """Yield every page of a paginated response. Raise the same errors as `send`."""
         from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
 
         try:
             yield from self._client.get_paginator(operation).paginate(Bucket=self.name, **arguments)
         except (ClientError, BotoCoreError) as error:
-            raise self._explain(error, doing, operation) from error
+            raise self._explain(error, action, operation) from error
 
-    def chunks(self, body: Any, doing: str, size: int) -> Iterator[bytes]:
+    def chunks(self, body: Any, action: str, size: int) -> Iterator[bytes]:
         """Stream the body of a response. Raise StoreError if the body is incomplete."""
         from botocore.exceptions import BotoCoreError  # noqa: PLC0415
 
         try:
             yield from body.iter_chunks(size)
         except BotoCoreError as error:
-            raise self._explain(error, doing, "get_object") from error
+            raise self._explain(error, action, "get_object") from error
 
-    def _explain(self, error: Any, doing: str, operation: str) -> StoreError:
+    def _explain(self, error: Any, action: str, operation: str) -> StoreError:
         endpoint = str(self._client.meta.endpoint_url)
         proxy = (self.options.get("proxies") or {}).get(endpoint.partition(":")[0], "")
-        through = f" through the proxy {proxy.rpartition('@')[2]}" if proxy else ""
-        where = f"in {self.label} at {endpoint}{through}"
+        proxy_note = f" through the proxy {proxy.rpartition('@')[2]}" if proxy else ""
+        location = f"in {self.label} at {endpoint}{proxy_note}"
         request = self._client.meta.method_to_api_mapping[operation]
         if not isinstance(getattr(error, "response", None), dict):
             reason = str(error).rstrip(".")
             return StoreError(
-                f"Cannot {doing} {where}: {request} got no response: {reason}. {_no_response_advice(error)}"
+                f"Cannot {action} {location}: {request} got no response: {reason}. {_get_no_response_advice(error)}"
             )
         response, meta = error.response.get("Error", {}), error.response.get("ResponseMetadata", {})
         code, status = str(response.get("Code") or "?"), int(meta.get("HTTPStatusCode") or 0)
@@ -223,14 +223,14 @@ class Bucket:
         tries = f" (tried {meta['RetryAttempts'] + 1} times)" if meta.get("RetryAttempts") else ""
         message = f"{status} {code}: {str(response.get('Message') or 'no reason given').rstrip('.')}"
         return S3Error(
-            f"Cannot {doing} {where}: {request} failed with {message}{tries}. {_advice(code, status, message)}",
+            f"Cannot {action} {location}: {request} failed with {message}{tries}. {_get_advice(code, status, message)}",
             code,
             status,
         )
 
 
-def _advice(code: str, status: int, message: str) -> str:
-    if code in _CREDENTIALS:
+def _get_advice(code: str, status: int, message: str) -> str:
+    if code in _CREDENTIAL_ERRORS:
         return "Check the credentials, whether they have expired, and this host's clock."
     if code.startswith("KMS"):
         return "Check that the KMS key is enabled, in the bucket's region, and may be used with these credentials."
@@ -249,7 +249,7 @@ def _advice(code: str, status: int, message: str) -> str:
     return _ADVICE.get(code, "Check the options of this destination against the bucket.")
 
 
-def _no_response_advice(error: Exception) -> str:
+def _get_no_response_advice(error: Exception) -> str:
     name = type(error).__name__
     if "Credential" in name or "Token" in name or "SSO" in name:
         return "Set access_key and secret_key, profile, or AWS_ACCESS_KEY_ID, or assign a role to this host."

@@ -13,12 +13,12 @@ from .s3_client import Bucket, S3Error
 Response = Mapping[str, Any]
 
 
-def _versioning(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001 - shared signature
+def _check_versioning(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
     if response.get("Status") != "Enabled":
         yield "versioning is not enabled: anyone with write access can overwrite every snapshot. Enable it."
 
 
-def _lock(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
+def _check_object_lock(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
     if response.get("ObjectLockConfiguration", {}).get("ObjectLockEnabled") == "Enabled":
         return
     lock_mode = options.get("object_lock_mode")
@@ -27,12 +27,12 @@ def _lock(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
     )
 
 
-def _encryption(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
+def _check_encryption(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
     if not response.get("ServerSideEncryptionConfiguration", {}).get("Rules"):
         yield "it has no default encryption, so other objects are not encrypted. Enable it, preferably with a KMS key."
 
 
-def _public(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
+def _check_public_access(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
     block = response.get("PublicAccessBlockConfiguration", {})
     names = ("BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy", "RestrictPublicBuckets")
     missing = [name for name in names if not block.get(name)]
@@ -40,7 +40,7 @@ def _public(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  #
         yield f"public access is not blocked ({', '.join(missing)} is off): a policy could make it public. Block it."
 
 
-def _region(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
+def _check_region(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
     headers = response.get("ResponseMetadata", {}).get("HTTPHeaders", {})
     region = response.get("BucketRegion") or headers.get("x-amz-bucket-region")
     if region is None:
@@ -52,11 +52,15 @@ def _region(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
 
 
 _CHECKS: dict[str, tuple[str, str, Callable[[Response, Mapping[str, Any]], Iterator[str]]]] = {
-    "head_bucket": ("its region", "", _region),
-    "get_bucket_versioning": ("versioning", "", _versioning),
-    "get_object_lock_configuration": ("object lock", "ObjectLockConfigurationNotFoundError", _lock),
-    "get_bucket_encryption": ("default encryption", "ServerSideEncryptionConfigurationNotFoundError", _encryption),
-    "get_public_access_block": ("public access", "NoSuchPublicAccessBlockConfiguration", _public),
+    "head_bucket": ("its region", "", _check_region),
+    "get_bucket_versioning": ("versioning", "", _check_versioning),
+    "get_object_lock_configuration": ("object lock", "ObjectLockConfigurationNotFoundError", _check_object_lock),
+    "get_bucket_encryption": (
+        "default encryption",
+        "ServerSideEncryptionConfigurationNotFoundError",
+        _check_encryption,
+    ),
+    "get_public_access_block": ("public access", "NoSuchPublicAccessBlockConfiguration", _check_public_access),
 }
 """For each request: the checked setting, the error code for a missing setting, and the check of the response."""
 
@@ -66,17 +70,17 @@ def check_bucket(bucket: Bucket) -> list[str]:
 
     Raise StoreError if the bucket does not exist or is unreachable.
     """
-    found = []
-    for operation, (what, missing_code, judge) in _CHECKS.items():
+    warnings = []
+    for operation, (setting, missing_code, check) in _CHECKS.items():
         response: Response
         try:
-            response = bucket.send(operation, f"check {what}")
+            response = bucket.send(operation, f"check {setting}")
         except S3Error as error:
             if error.code == "NoSuchBucket" or (error.status >= 500 and error.status != 501):
                 raise
             if error.code != missing_code:
-                found.append(f"{bucket.label}: cannot check {what}: {error.status} {error.code}.")
+                warnings.append(f"{bucket.label}: cannot check {setting}: {error.status} {error.code}.")
                 continue
             response = {}
-        found += [f"{bucket.label}: {sentence}" for sentence in judge(response, bucket.options)]
-    return found
+        warnings += [f"{bucket.label}: {sentence}" for sentence in check(response, bucket.options)]
+    return warnings

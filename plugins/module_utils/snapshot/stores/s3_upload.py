@@ -21,9 +21,9 @@ from .s3_client import Bucket, S3Error
 PART = 8 * 2**20
 """Size of a part in bytes. Each upload has three parts in memory, and there can be several uploads."""
 
-_SMALL_PARTS = 5000
+_SMALL_PART_COUNT = 5000
 _LARGE_PART_FACTOR = 8
-_PARALLEL = 2
+_PARALLEL_UPLOADS = 2
 
 
 @dataclass(frozen=True)
@@ -50,12 +50,12 @@ class _Part:
 
     @property
     def named(self) -> dict[str, Any]:
-        return {"PartNumber": self.number, "ETag": self.tag, "ChecksumSHA256": _base64(self.digest)}
+        return {"PartNumber": self.number, "ETag": self.tag, "ChecksumSHA256": _encode_base64(self.digest)}
 
 
 def part_size(number: int) -> int:
     """Return the size of a part. S3 allows 10,000 parts. The later ones are larger, for a total of 350 GiB."""
-    return PART if number <= _SMALL_PARTS else PART * _LARGE_PART_FACTOR
+    return PART if number <= _SMALL_PART_COUNT else PART * _LARGE_PART_FACTOR
 
 
 class Upload:
@@ -78,7 +78,7 @@ class Upload:
         self._number = 1
         self._size = 0
         self._id: str | None = None
-        self._pool = ThreadPoolExecutor(_PARALLEL, thread_name_prefix="s3-upload")
+        self._pool = ThreadPoolExecutor(_PARALLEL_UPLOADS, thread_name_prefix="s3-upload")
         self._in_flight: deque[Future[_Part]] = deque()
         self._sent: list[_Part] = []
 
@@ -86,13 +86,13 @@ class Upload:
         """Write the next bytes. Wait while two parts are being sent. Raise StoreError if a part failed."""
         rest = memoryview(data)
         while rest:
-            room = part_size(self._number) - self._part.tell()
-            if not room:
+            free_bytes = part_size(self._number) - self._part.tell()
+            if not free_bytes:
                 self._send_part()
                 continue
-            self._part.write(rest[:room])
-            self._size += len(rest[:room])
-            rest = rest[room:]
+            self._part.write(rest[:free_bytes])
+            self._size += len(rest[:free_bytes])
+            rest = rest[free_bytes:]
 
     def finish(self) -> Written:
         """Complete the upload. Raise StoreError if that fails."""
@@ -102,7 +102,7 @@ class Upload:
         self._send_part()
         self._wait_for_parts(0)
         digests = b"".join(part.digest for part in self._sent)
-        written = Written(self._size, _base64(hashlib.sha256(digests).digest()), at_once=False)
+        written = Written(self._size, _encode_base64(hashlib.sha256(digests).digest()), at_once=False)
         try:
             self._bucket.send(
                 "complete_multipart_upload",
@@ -140,7 +140,7 @@ class Upload:
                 **self._attributes,
             )
             self._id = str(response["UploadId"])
-        self._wait_for_parts(_PARALLEL - 1)
+        self._wait_for_parts(_PARALLEL_UPLOADS - 1)
         self._in_flight.append(self._pool.submit(self._upload, self._id, self._number, self._part))
         self._number += 1
         self._part = BytesIO()
@@ -151,7 +151,7 @@ class Upload:
             self._sent.append(self._in_flight.popleft().result())
 
     def _upload(self, upload: str, number: int, body: BytesIO) -> _Part:
-        digest = _digest(body)
+        digest = _compute_digest(body)
         response = self._bucket.send(
             "upload_part",
             f"{self._doing} (part {number})",
@@ -159,41 +159,41 @@ class Upload:
             UploadId=upload,
             PartNumber=number,
             Body=body,
-            ChecksumSHA256=_base64(digest),
+            ChecksumSHA256=_encode_base64(digest),
         )
         return _Part(number, str(response["ETag"]), digest)
 
 
-def put(bucket: Bucket, key: str, doing: str, body: BytesIO, attributes: Mapping[str, Any]) -> str:
+def put(bucket: Bucket, key: str, action: str, body: BytesIO, attributes: Mapping[str, Any]) -> str:
     """Send an object in a single request and return its SHA-256 in base64. Raise StoreError if that fails."""
-    checksum = _base64(_digest(body))
+    checksum = _encode_base64(_compute_digest(body))
     bucket.send(
-        "put_object", doing, Key=key, Body=body, ChecksumAlgorithm="SHA256", ChecksumSHA256=checksum, **attributes
+        "put_object", action, Key=key, Body=body, ChecksumAlgorithm="SHA256", ChecksumSHA256=checksum, **attributes
     )
     return checksum
 
 
-def is_stored(bucket: Bucket, key: str, doing: str, written: Written) -> bool | None:
+def is_stored(bucket: Bucket, key: str, action: str, written: Written) -> bool | None:
     """Return whether the service reports the expected size and checksum, or None if it reports no checksum."""
     try:
-        head = bucket.send("head_object", doing, Key=key, ChecksumMode="ENABLED")
+        head = bucket.send("head_object", action, Key=key, ChecksumMode="ENABLED")
     except S3Error as error:
         if error.status == 404:
             return False
         raise
     if head["ContentLength"] != written.size:
         return False
-    stated = head.get("ChecksumSHA256")
-    # The number of parts can follow after a dash.
-    return None if stated is None else stated.split("-")[0] == written.checksum
+    reported_checksum = head.get("ChecksumSHA256")
+    # The checksum may end with a dash and the part count.
+    return None if reported_checksum is None else reported_checksum.split("-")[0] == written.checksum
 
 
-def _digest(body: BytesIO) -> bytes:
+def _compute_digest(body: BytesIO) -> bytes:
     """Return the SHA-256 of the body, and rewind the body to its start."""
     body.seek(0)
     with body.getbuffer() as view:
         return hashlib.sha256(view).digest()
 
 
-def _base64(digest: bytes) -> str:
+def _encode_base64(digest: bytes) -> str:
     return base64.b64encode(digest).decode()

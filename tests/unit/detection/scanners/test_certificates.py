@@ -23,10 +23,10 @@ from hypothesis import strategies as st
 UTC = dt.timezone.utc
 KEY = ec.generate_private_key(ec.SECP256R1())
 NOW = dt.datetime(2026, 6, 1, tzinfo=UTC)
-EARLY = dt.datetime(1961, 1, 1, tzinfo=UTC)
+EARLIEST_EXPIRY = dt.datetime(1961, 1, 1, tzinfo=UTC)
 
 
-def certificate(end: dt.datetime, name: str = "host", serial: int = 1, extensions: int = 0) -> x509.Certificate:
+def make_certificate(end: dt.datetime, name: str = "host", serial: int = 1, extensions: int = 0) -> x509.Certificate:
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name)])
     builder = (
         x509.CertificateBuilder()
@@ -43,40 +43,40 @@ def certificate(end: dt.datetime, name: str = "host", serial: int = 1, extension
     return builder.sign(KEY, hashes.SHA256())
 
 
-def pem(*several: x509.Certificate) -> bytes:
-    return b"".join(one.public_bytes(serialization.Encoding.PEM) for one in several)
+def to_pem(*chain: x509.Certificate) -> bytes:
+    return b"".join(cert.public_bytes(serialization.Encoding.PEM) for cert in chain)
 
 
-def der(one: x509.Certificate) -> bytes:
-    return one.public_bytes(serialization.Encoding.DER)
+def to_der(cert: x509.Certificate) -> bytes:
+    return cert.public_bytes(serialization.Encoding.DER)
 
 
-WHOLE = der(certificate(NOW))
+VALID_DER = to_der(make_certificate(NOW))
 
 
 @settings(deadline=None, max_examples=60)
 @given(
-    seconds=st.integers(0, (dt.datetime.max.replace(tzinfo=UTC) - EARLY) // dt.timedelta(seconds=1)),
+    seconds=st.integers(0, (dt.datetime.max.replace(tzinfo=UTC) - EARLIEST_EXPIRY) // dt.timedelta(seconds=1)),
     name=st.text("abc é中", min_size=1, max_size=64),
     serial=st.integers(1, 2**158),
     extensions=st.integers(0, 20),
 )
 def test_expiry_date_matches_the_certificate(seconds: int, name: str, serial: int, extensions: int) -> None:
-    end = EARLY + dt.timedelta(seconds=seconds)
-    one = certificate(end, name, serial, extensions)
-    assert certificates.expiries(der(one)) == [end]
-    assert certificates.expiries(b"leaf:\n" + pem(one) + b"more text\n" + pem(one)) == [end, end]
+    end = EARLIEST_EXPIRY + dt.timedelta(seconds=seconds)
+    cert = make_certificate(end, name, serial, extensions)
+    assert certificates.expiries(to_der(cert)) == [end]
+    assert certificates.expiries(b"leaf:\n" + to_pem(cert) + b"more text\n" + to_pem(cert)) == [end, end]
 
 
 @settings(deadline=None)
 @given(st.data())
 def test_damaged_data_only_raises_value_error(data: st.DataObject) -> None:
-    whole = bytearray(WHOLE)
+    content = bytearray(VALID_DER)
     for _time in range(data.draw(st.integers(0, 4))):
-        whole[data.draw(st.integers(0, len(whole) - 1))] = data.draw(st.integers(0, 255))
-    length = data.draw(st.integers(0, len(whole)))
+        content[data.draw(st.integers(0, len(content) - 1))] = data.draw(st.integers(0, 255))
+    length = data.draw(st.integers(0, len(content)))
     with suppress(ValueError):
-        certificates.not_after(bytes(whole[:length]))
+        certificates.not_after(bytes(content[:length]))
 
 
 @given(st.binary(max_size=60))
@@ -87,14 +87,14 @@ def test_random_data_only_raises_value_error(noise: bytes) -> None:
 
 
 def test_truncated_certificate_in_a_chain_is_an_error() -> None:
-    chain = pem(certificate(NOW), certificate(NOW))
+    chain = to_pem(make_certificate(NOW), make_certificate(NOW))
     with pytest.raises(ValueError, match="truncated certificate"):
         certificates.expiries(chain[:-40])
 
 
 def test_private_key_in_the_same_file_is_ignored() -> None:
     key = KEY.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
-    assert certificates.expiries(key + pem(certificate(NOW))) == [NOW]
+    assert certificates.expiries(key + to_pem(make_certificate(NOW))) == [NOW]
     with pytest.raises(ValueError, match="contains no certificate"):
         certificates.expiries(key)
 
@@ -110,11 +110,11 @@ def test_certificate_that_expires_soon_is_reported_with_its_date() -> None:
 
 
 def test_expired_certificate_is_critical_with_the_same_fingerprint() -> None:
-    soon = certificates.judge("/x.pem", [NOW + dt.timedelta(days=1)], NOW, 14)[0]
+    early_warning = certificates.judge("/x.pem", [NOW + dt.timedelta(days=1)], NOW, 14)[0]
     (finding,) = certificates.judge("/x.pem", [NOW + dt.timedelta(days=99), NOW], NOW, 14)
     assert finding.severity == "critical"
     assert finding.summary == "Certificate 2 of 2 in /x.pem expired on 2026-06-01 00:00 UTC."
-    assert finding.fingerprint == soon.fingerprint
+    assert finding.fingerprint == early_warning.fingerprint
 
 
 def test_only_regular_files_of_limited_size_are_read(tmp_path: Path) -> None:

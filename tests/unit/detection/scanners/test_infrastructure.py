@@ -29,7 +29,7 @@ STORE = {"url": "https://loki:3100"}
 DAY = 86400.0
 
 
-def options(**config: Any) -> Options:
+def make_options(**config: Any) -> Options:
     return Options.from_config({"timeout": 2, **config})
 
 
@@ -37,19 +37,21 @@ def scan(
     config: dict[str, Any], *answers: Answer | HttpError | int, peer: Callable[..., bytes] | None = None
 ) -> tuple[Scan, str, list[str], list[float]]:
     """Scan one target that sends these responses in order. Return the result, the requested URLs and the delays."""
-    asked: list[str] = []
-    slept: list[float] = []
-    left = list(answers)
+    urls: list[str] = []
+    delays: list[float] = []
+    remaining_answers = list(answers)
 
     def get(url: str, _ca_cert: str | None, _timeout: float) -> Answer:
-        asked.append(url)
-        answer = left.pop(0)
+        urls.append(url)
+        answer = remaining_answers.pop(0)
         if isinstance(answer, HttpError):
             raise answer
         return Answer(answer) if isinstance(answer, int) else answer
 
-    seen, state = infrastructure.scan(options(**config), time.time(), get, peer or (lambda *_: b""), slept.append)
-    return seen, state, asked, slept
+    result, state = infrastructure.scan(
+        make_options(**config), time.time(), get, peer or (lambda *_: b""), delays.append
+    )
+    return result, state, urls, delays
 
 
 REFUSED = HttpError("refused", "Cannot connect to vault:8200: Connection refused.")
@@ -57,9 +59,9 @@ REFUSED = HttpError("refused", "Cannot connect to vault:8200: Connection refused
 
 @pytest.mark.parametrize("status", [200, 429, 472, 473])
 def test_vault_is_healthy_with_these_codes(status: int) -> None:
-    seen, _state, asked, _slept = scan({"vault": [VAULT]}, status)
-    assert seen == Scan([], [])
-    assert asked == ["https://vault:8200/v1/sys/health"]
+    result, _state, urls, _delays = scan({"vault": [VAULT]}, status)
+    assert result == Scan([], [])
+    assert urls == ["https://vault:8200/v1/sys/health"]
 
 
 @pytest.mark.parametrize(
@@ -76,13 +78,13 @@ def test_vault_is_healthy_with_these_codes(status: int) -> None:
     ],
 )
 def test_other_vault_status_codes_are_unhealthy_and_explained(status: int, words: str) -> None:
-    seen, _state, _asked, _slept = scan({"vault": [VAULT]}, status, status)
-    (finding,) = seen.findings
+    result, _state, _urls, _delays = scan({"vault": [VAULT]}, status, status)
+    (finding,) = result.findings
     assert finding.rule == "infrastructure.unhealthy"
     assert finding.summary == f"Vault main {words} (HTTP {status})."
     assert finding.evidence == {"address": "vault:8200", "status": status}
     assert finding.key == ("vault", "main")
-    assert not seen.blind
+    assert not result.blind
 
 
 @pytest.mark.parametrize(
@@ -94,14 +96,14 @@ def test_each_kind_uses_its_path_with_or_without_a_prefix(kind: str, path: str) 
 
 
 def test_prometheus_that_is_not_ready_is_unhealthy() -> None:
-    seen, _state, _asked, _slept = scan({"prometheus": [{"name": "m", "url": "http://m:9090"}]}, 503, 503)
-    assert [finding.summary for finding in seen.findings] == ["Prometheus m is not ready (HTTP 503)."]
+    result, _state, _urls, _delays = scan({"prometheus": [{"name": "m", "url": "http://m:9090"}]}, 503, 503)
+    assert [finding.summary for finding in result.findings] == ["Prometheus m is not ready (HTTP 503)."]
 
 
 def test_unreachable_server_has_the_same_fingerprint_for_every_error() -> None:
     first, *_rest = scan({"vault": [VAULT]}, REFUSED, REFUSED)
-    late = HttpError("timeout", "vault:8200 sent no full response within 5 seconds.")
-    second, *_rest = scan({"vault": [VAULT]}, late, late)
+    timeout_error = HttpError("timeout", "vault:8200 sent no full response within 5 seconds.")
+    second, *_rest = scan({"vault": [VAULT]}, timeout_error, timeout_error)
     assert first.findings[0].rule == "infrastructure.unreachable"
     assert first.findings[0].summary == (
         "Vault main cannot be reached: Cannot connect to vault:8200: Connection refused."
@@ -110,18 +112,18 @@ def test_unreachable_server_has_the_same_fingerprint_for_every_error() -> None:
 
 
 def test_one_lost_packet_causes_no_alert() -> None:
-    seen, _state, asked, slept = scan({"vault": [VAULT]}, REFUSED, 200)
-    assert (seen, len(asked), slept) == (Scan([], []), 2, [infrastructure.PAUSE])
+    result, _state, urls, delays = scan({"vault": [VAULT]}, REFUSED, 200)
+    assert (result, len(urls), delays) == (Scan([], []), 2, [infrastructure.PAUSE])
 
 
 def test_unusable_ca_file_is_a_blind_spot_and_tried_once() -> None:
-    broken = HttpError("ca", "Cannot use the CA certificates in /x: No such file or directory.")
-    seen, state, asked, _slept = scan({"log_store": STORE}, broken)
-    assert seen.findings == []
-    assert seen.blind == [
+    ca_error = HttpError("ca", "Cannot use the CA certificates in /x: No such file or directory.")
+    result, state, urls, _delays = scan({"log_store": STORE}, ca_error)
+    assert result.findings == []
+    assert result.blind == [
         "The log store could not be checked: Cannot use the CA certificates in /x: No such file or directory."
     ]
-    assert (state, len(asked)) == ("blind", 1)
+    assert (state, len(urls)) == ("blind", 1)
 
 
 @pytest.mark.parametrize(
@@ -134,42 +136,42 @@ def test_unusable_ca_file_is_a_blind_spot_and_tried_once() -> None:
     ],
 )
 def test_states_of_the_log_store(answer: Any, state: str, rules: list[str]) -> None:
-    seen, got, asked, _slept = scan({"log_store": STORE}, answer, answer)
-    assert (got, [finding.rule for finding in seen.findings]) == (state, rules)
-    assert set(asked) == {"https://loki:3100/ready"}
+    result, actual_state, urls, _delays = scan({"log_store": STORE}, answer, answer)
+    assert (actual_state, [finding.rule for finding in result.findings]) == (state, rules)
+    assert set(urls) == {"https://loki:3100/ready"}
 
 
 def test_http_log_store_uses_its_url_unchanged_and_accepts_any_2xx() -> None:
-    _seen, state, asked, _slept = scan({"log_store": {"url": "https://es:9200/_health?x=1", "type": "http"}}, 204)
-    assert (state, asked) == ("ready", ["https://es:9200/_health?x=1"])
+    _result, state, urls, _delays = scan({"log_store": {"url": "https://es:9200/_health?x=1", "type": "http"}}, 204)
+    assert (state, urls) == ("ready", ["https://es:9200/_health?x=1"])
 
 
 def test_without_a_log_store_the_state_is_unconfigured() -> None:
     assert scan({})[:2] == (Scan([], []), "unconfigured")
-    assert infrastructure.start(options(), time.time()).finish() == (Scan([], []), "unconfigured")
+    assert infrastructure.start(make_options(), time.time()).finish() == (Scan([], []), "unconfigured")
 
 
 def test_targets_are_checked_simultaneously() -> None:
     servers = [{"name": str(number), "url": "http://m"} for number in range(20)]
-    all_of_them = threading.Barrier(20)
+    barrier = threading.Barrier(20)
 
     def get(*_arguments: object) -> Answer:
-        all_of_them.wait(30)
+        barrier.wait(30)
         return Answer(200)
 
-    seen, _state = infrastructure.scan(options(prometheus=servers, timeout=30), time.time(), get)
-    assert seen.blind == []
-    assert not all_of_them.broken
+    result, _state = infrastructure.scan(make_options(prometheus=servers, timeout=30), time.time(), get)
+    assert result.blind == []
+    assert not barrier.broken
 
 
 def test_target_without_a_result_by_the_deadline_is_a_blind_spot(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(infrastructure, "GRACE", 0.05)
-    given = options(timeout=0.05, attempts=1, log_store=STORE)
-    never = threading.Event()
-    seen, state = infrastructure.scan(given, time.time(), lambda *_: Answer(200 if never.wait(30) else 500))
-    never.set()
+    scan_options = make_options(timeout=0.05, attempts=1, log_store=STORE)
+    release = threading.Event()
+    result, state = infrastructure.scan(scan_options, time.time(), lambda *_: Answer(200 if release.wait(30) else 500))
+    release.set()
     assert state == "blind"
-    assert seen.blind == ["The log store could not be checked: no result within 0.1 seconds."]
+    assert result.blind == ["The log store could not be checked: no result within 0.1 seconds."]
 
 
 def test_checks_run_sequentially_if_no_thread_can_start(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -177,17 +179,17 @@ def test_checks_run_sequentially_if_no_thread_can_start(monkeypatch: pytest.Monk
         raise RuntimeError("can't start new thread")
 
     monkeypatch.setattr("threading.Thread.start", start)
-    seen, _state, asked, _slept = scan({"vault": [VAULT, {"name": "b", "url": "http://b"}]}, 200, 200)
-    assert (seen, len(asked)) == (Scan([], []), 2)
+    result, _state, urls, _delays = scan({"vault": [VAULT, {"name": "b", "url": "http://b"}]}, 200, 200)
+    assert (result, len(urls)) == (Scan([], []), 2)
 
 
 def test_certificate_file_is_reported_only_if_it_expires_soon(authority: Authority) -> None:
-    soon, _key = authority.issue("soon", days=3)
-    seen, state, *_rest = scan({"certificates": [{"path": str(soon)}]})
-    assert [(finding.rule, finding.severity) for finding in seen.findings] == [("infrastructure.certificate", "high")]
+    expiring_cert, _key = authority.issue("soon", days=3)
+    result, state, *_rest = scan({"certificates": [{"path": str(expiring_cert)}]})
+    assert [(finding.rule, finding.severity) for finding in result.findings] == [("infrastructure.certificate", "high")]
     assert state == "unconfigured"
-    assert scan({"certificates": [{"path": str(soon), "days": 2}]})[0] == Scan([], [])
-    assert scan({"certificates": [{"path": str(soon)}], "days": 2})[0] == Scan([], [])
+    assert scan({"certificates": [{"path": str(expiring_cert), "days": 2}]})[0] == Scan([], [])
+    assert scan({"certificates": [{"path": str(expiring_cert)}], "days": 2})[0] == Scan([], [])
 
 
 @pytest.fixture(scope="module")
@@ -198,47 +200,47 @@ def authority(tmp_path_factory: pytest.TempPathFactory) -> Authority:
 def test_unreadable_certificate_file_is_a_blind_spot(tmp_path: Path) -> None:
     (tmp_path / "empty.pem").touch()
     names = [str(tmp_path / name) for name in ("none.pem", "empty.pem", "")]
-    seen, *_rest = scan({"certificates": [{"path": name} for name in names]})
-    assert seen.findings == []
-    assert [text.split(": ", 1)[1] for text in seen.blind] == [
+    result, *_rest = scan({"certificates": [{"path": name} for name in names]})
+    assert result.findings == []
+    assert [text.split(": ", 1)[1] for text in result.blind] == [
         "No such file or directory.",
         "it contains no certificate.",
         "it is not a regular file.",
     ]
 
 
-def endpoint(authority: Authority, tls: tuple[Path, Path], **more: Any) -> Scan:
+def scan_endpoint(authority: Authority, tls: tuple[Path, Path], **kwargs: Any) -> Scan:
     with serving(b"", tls) as server:
-        target = {"endpoint": f"127.0.0.1:{server.port}", "ca_cert": str(authority.ca_file), **more}
-        return infrastructure.scan(options(certificates=[target], attempts=1), time.time())[0]
+        target = {"endpoint": f"127.0.0.1:{server.port}", "ca_cert": str(authority.ca_file), **kwargs}
+        return infrastructure.scan(make_options(certificates=[target], attempts=1), time.time())[0]
 
 
 def test_certificate_of_an_endpoint_is_checked(authority: Authority) -> None:
-    assert endpoint(authority, authority.issue("fresh", days=20)) == Scan([], [])
-    (finding,) = endpoint(authority, authority.issue("soon", days=3)).findings
+    assert scan_endpoint(authority, authority.issue("fresh", days=20)) == Scan([], [])
+    (finding,) = scan_endpoint(authority, authority.issue("soon", days=3)).findings
     assert (finding.rule, finding.severity) == ("infrastructure.certificate", "high")
     assert "expires on" in finding.summary
 
 
 def test_endpoint_with_an_expired_certificate_is_reported_as_expired_not_as_unreachable(authority: Authority) -> None:
-    (finding,) = endpoint(authority, authority.issue("old", expired=True)).findings
+    (finding,) = scan_endpoint(authority, authority.issue("old", expired=True)).findings
     assert (finding.rule, finding.severity) == ("infrastructure.certificate", "critical")
     assert "certificate has expired" in finding.summary
 
 
 def test_hostname_mismatch_is_reported_unless_the_name_is_configured(authority: Authority) -> None:
     tls = authority.issue("elsewhere", ["vault.example"], days=20)
-    (finding,) = endpoint(authority, tls).findings
+    (finding,) = scan_endpoint(authority, tls).findings
     assert (finding.rule, finding.severity) == ("infrastructure.certificate", "high")
-    assert endpoint(authority, tls, server_name="vault.example") == Scan([], [])
+    assert scan_endpoint(authority, tls, server_name="vault.example") == Scan([], [])
 
 
 def test_endpoint_that_refuses_connections_is_unreachable() -> None:
     def peer(*_arguments: object) -> bytes:
         raise HttpError("refused", "Cannot connect.")
 
-    seen, *_rest = scan({"certificates": [{"endpoint": "h:443"}], "attempts": 1}, peer=peer)
-    assert [(finding.rule, finding.key) for finding in seen.findings] == [
+    result, *_rest = scan({"certificates": [{"endpoint": "h:443"}], "attempts": 1}, peer=peer)
+    assert [(finding.rule, finding.key) for finding in result.findings] == [
         ("infrastructure.unreachable", ("certificate", "h:443"))
     ]
 
@@ -264,20 +266,20 @@ def test_invalid_configuration_is_rejected(config: dict[str, Any], message: str)
 
 
 def test_scan_in_a_child_process_has_the_same_result(authority: Authority) -> None:
-    soon, _key = authority.issue("soon2", days=3)
+    expiring_cert, _key = authority.issue("soon2", days=3)
     with serving(b"HTTP/1.1 503 No\r\nContent-Length: 0\r\n\r\n") as server:
-        given = options(
+        scan_options = make_options(
             vault=[{"name": "v", "url": f"http://127.0.0.1:{server.port}"}],
-            certificates=[{"path": str(soon)}, {"path": "/none.pem"}],
+            certificates=[{"path": str(expiring_cert)}, {"path": "/none.pem"}],
             log_store={"url": f"http://127.0.0.1:{server.port}"},
         )
         now = time.time()
-        with infrastructure.start(given, now) as running:
-            got = running.finish()
-        assert got == infrastructure.scan(given, now)
-    assert got[1] == "unready"
-    assert len(got[0].findings) == 3
-    assert len(got[0].blind) == 1
+        with infrastructure.start(scan_options, now) as running:
+            result = running.finish()
+        assert result == infrastructure.scan(scan_options, now)
+    assert result[1] == "unready"
+    assert len(result[0].findings) == 3
+    assert len(result[0].blind) == 1
 
 
 def test_scan_runs_in_this_process_if_no_child_can_be_started(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -285,7 +287,7 @@ def test_scan_runs_in_this_process_if_no_child_can_be_started(monkeypatch: pytes
         raise BlockingIOError(11, "Resource temporarily unavailable")
 
     monkeypatch.setattr("os.fork", fork)
-    with infrastructure.start(options(certificates=[{"path": "/none.pem"}]), time.time()) as running:
+    with infrastructure.start(make_options(certificates=[{"path": "/none.pem"}]), time.time()) as running:
         assert len(running.finish()[0].blind) == 1
 
 
@@ -293,16 +295,16 @@ def test_failed_child_process_makes_every_check_a_blind_spot(monkeypatch: pytest
     import os
 
     monkeypatch.setattr(infrastructure, "scan", lambda *_: os._exit(9))
-    given = options(vault=[VAULT], log_store=STORE)
-    with infrastructure.start(given, time.time()) as running:
-        seen, state = running.finish()
-    assert (len(seen.blind), seen.findings, state) == (2, [], "blind")
+    scan_options = make_options(vault=[VAULT], log_store=STORE)
+    with infrastructure.start(scan_options, time.time()) as running:
+        result, state = running.finish()
+    assert (len(result.blind), result.findings, state) == (2, [], "blind")
 
 
 def test_findings_contain_no_url_path() -> None:
     store = {"url": "https://es/secret?key=secret", "type": "http"}
-    seen, *_rest = scan({"log_store": store}, 403, 403)
-    assert "secret" not in str(seen)
+    result, *_rest = scan({"log_store": store}, 403, 403)
+    assert "secret" not in str(result)
 
 
 def test_default_functions_are_the_real_ones() -> None:

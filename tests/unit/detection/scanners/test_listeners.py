@@ -30,16 +30,16 @@ def tree(tmp_path: Path) -> Tree:
     return Tree(tmp_path / "proc")
 
 
-def options(*allowed: dict[str, Any], **more: Any) -> Options:
-    return Options.from_config({"allowed": [{"reason": "Ours.", **one} for one in allowed], **more}, TODAY)
+def make_options(*allowed: dict[str, Any], **kwargs: Any) -> Options:
+    return Options.from_config({"allowed": [{"reason": "Ours.", **entry} for entry in allowed], **kwargs}, TODAY)
 
 
-def scan(tree: Tree, *allowed: dict[str, Any], **more: Any) -> Scan:
-    return listeners.scan(tree.proc(), options(*allowed, **more))
+def scan(tree: Tree, *allowed: dict[str, Any], **kwargs: Any) -> Scan:
+    return listeners.scan(tree.proc(), make_options(*allowed, **kwargs))
 
 
-def only(tree: Tree, *allowed: dict[str, Any], **more: Any) -> Finding:
-    result = scan(tree, *allowed, **more)
+def scan_single_finding(tree: Tree, *allowed: dict[str, Any], **kwargs: Any) -> Finding:
+    result = scan(tree, *allowed, **kwargs)
     assert result.blind == []
     assert len(result.findings) == 1, result.findings
     return result.findings[0]
@@ -61,7 +61,7 @@ def test_all_listeners_are_reported_without_built_in_entries(tree: Tree) -> None
 
 def test_allowed_tcp_port_does_not_allow_the_udp_port(tree: Tree) -> None:
     tree.socket("udp", ("0.0.0.0", 22), 1)
-    assert only(tree).subject == "udp 0.0.0.0:22 an unknown program"
+    assert scan_single_finding(tree).subject == "udp 0.0.0.0:22 an unknown program"
 
 
 @pytest.mark.parametrize(
@@ -71,7 +71,7 @@ def test_allowed_tcp_port_does_not_allow_the_udp_port(tree: Tree) -> None:
 def test_listener_with_its_process(tree: Tree, table: str, address: str, shown: str) -> None:
     tree.process(60, "nc", NC, ["nc", "-l", "4444"], uid=33, sockets=[500])
     tree.socket(table, (address, 4444), 500, uid=33)
-    finding = only(tree)
+    finding = scan_single_finding(tree)
     assert (finding.rule, finding.severity) == ("listener.unexpected", "high")
     assert finding.subject == f"tcp {shown} {NC}"
     assert finding.key == ("tcp", address, "4444", NC, "33")
@@ -82,19 +82,22 @@ def test_listener_with_its_process(tree: Tree, table: str, address: str, shown: 
 @pytest.mark.parametrize(("table", "address"), [("tcp", "127.0.0.53"), ("tcp6", "::1"), ("tcp6", "::ffff:127.0.0.1")])
 def test_listener_on_loopback_is_less_severe(tree: Tree, table: str, address: str) -> None:
     tree.socket(table, (address, 4444), 500)
-    assert (only(tree).rule, only(tree).severity) == ("listener.unexpected_loopback", "low")
+    assert (scan_single_finding(tree).rule, scan_single_finding(tree).severity) == (
+        "listener.unexpected_loopback",
+        "low",
+    )
 
 
 def test_workers_that_share_a_socket_are_one_finding(tree: Tree) -> None:
     for pid in (60, 61):
         tree.process(pid, "nc", NC, sockets=[500])
     tree.socket("tcp", ("0.0.0.0", 4444), 500)
-    first = only(tree)
+    first = scan_single_finding(tree)
     assert first.evidence["pid"] == 60
     for pid, inode in ((62, 501), (63, 502)):
         tree.process(pid, "nc", NC, sockets=[inode])
         tree.socket("tcp", ("0.0.0.0", 4444), inode)
-    assert only(tree).fingerprint == first.fingerprint
+    assert scan_single_finding(tree).fingerprint == first.fingerprint
 
 
 @pytest.mark.parametrize(
@@ -135,7 +138,7 @@ def test_loopback_can_be_allowed_by_name(tree: Tree) -> None:
     tree.socket("tcp", ("127.0.0.1", 4444), 500)
     tree.socket("tcp6", ("::1", 4444), 501)
     tree.socket("tcp6", ("::", 4445), 502)
-    assert only(tree, {"address": "loopback"}).evidence["port"] == 4445
+    assert scan_single_finding(tree, {"address": "loopback"}).evidence["port"] == 4445
 
 
 def test_user_matches_the_socket_creator_or_its_current_owner(tree: Tree) -> None:
@@ -148,7 +151,7 @@ def test_user_matches_the_socket_creator_or_its_current_owner(tree: Tree) -> Non
 def test_same_path_on_another_file_system_does_not_match(tree: Tree, more: dict[str, Any]) -> None:
     tree.process(60, "nginx", "/usr/sbin/nginx", sockets=[500], **more)
     tree.socket("tcp", ("0.0.0.0", 4444), 500)
-    assert only(tree, {"program": "/usr/sbin/*"}).evidence["program"].endswith(": /usr/sbin/nginx")
+    assert scan_single_finding(tree, {"program": "/usr/sbin/*"}).evidence["program"].endswith(": /usr/sbin/nginx")
     assert scan(tree, {"program": "*: /usr/sbin/nginx"}).findings == []
 
 
@@ -161,20 +164,20 @@ def test_updated_program_still_matches(tree: Tree) -> None:
 def test_ephemeral_udp_client_ports(tree: Tree) -> None:
     tree.socket("udp", ("0.0.0.0", 41000), 500)
     tree.socket("udp6", ("::", 20000), 501)
-    assert only(tree).evidence["port"] == 20000
+    assert scan_single_finding(tree).evidence["port"] == 20000
     assert len(scan(tree, udp_ephemeral=True).findings) == 2
     path = tree.root / "sys" / "net" / "ipv4" / "ip_local_port_range"
     path.parent.mkdir(parents=True)
     path.write_text("15000\t25000\n")
-    assert only(tree).evidence["port"] == 41000
+    assert scan_single_finding(tree).evidence["port"] == 41000
     path.write_text("")
-    assert only(tree).evidence["port"] == 20000
+    assert scan_single_finding(tree).evidence["port"] == 20000
 
 
 def test_expired_entry_allows_nothing(tree: Tree) -> None:
     tree.socket("tcp", ("0.0.0.0", 4444), 500)
     findings = scan(tree, {"port": 4444, "expires": "2026-06-30"}).findings
-    assert [one.rule for one in findings] == ["allowlist.expired", "listener.unexpected"]
+    assert [finding.rule for finding in findings] == ["allowlist.expired", "listener.unexpected"]
 
 
 def test_blind_spots_are_reported(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -207,7 +210,7 @@ def test_blind_spots_are_reported(tree: Tree, monkeypatch: pytest.MonkeyPatch) -
 )
 def test_error_identifies_the_invalid_entry(entry: dict[str, Any], message: str) -> None:
     with pytest.raises(ConfigError, match=message):
-        options(entry)
+        make_options(entry)
 
 
 @pytest.mark.parametrize("family", [socket.AF_INET, socket.AF_INET6])
@@ -219,16 +222,20 @@ def test_real_listener_of_this_process(family: int) -> None:
         pytest.skip(f"no such network here: {error}")
     with server:
         port = server.getsockname()[1]
-        mine = [one for one in listeners.scan(Proc(), options()).findings if one.evidence.get("port") == port]
-        assert [one.evidence["pid"] for one in mine] == [os.getpid()]
-        assert (mine[0].rule, mine[0].evidence["address"]) == ("listener.unexpected_loopback", host)
-        allowed = listeners.scan(Proc(), options({"port": port, "address": "loopback"})).findings
-        assert [one for one in allowed if one.evidence.get("port") == port] == []
+        own_findings = [
+            finding
+            for finding in listeners.scan(Proc(), make_options()).findings
+            if finding.evidence.get("port") == port
+        ]
+        assert [finding.evidence["pid"] for finding in own_findings] == [os.getpid()]
+        assert (own_findings[0].rule, own_findings[0].evidence["address"]) == ("listener.unexpected_loopback", host)
+        remaining_findings = listeners.scan(Proc(), make_options({"port": port, "address": "loopback"})).findings
+        assert [finding for finding in remaining_findings if finding.evidence.get("port") == port] == []
 
 
 def test_real_udp_socket_of_this_process() -> None:
-    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as bound:
-        bound.bind(("127.0.0.1", 0))
-        port = bound.getsockname()[1]
-        seen = listeners.scan(Proc(), options(udp_ephemeral=True)).findings
-        assert [one.evidence["protocol"] for one in seen if one.evidence.get("port") == port] == ["udp"]
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as udp_socket:
+        udp_socket.bind(("127.0.0.1", 0))
+        port = udp_socket.getsockname()[1]
+        findings = listeners.scan(Proc(), make_options(udp_ephemeral=True)).findings
+        assert [finding.evidence["protocol"] for finding in findings if finding.evidence.get("port") == port] == ["udp"]

@@ -50,14 +50,14 @@ arguments = Arguments(POOLS)
 )
 def test_names(name: str, miner: str | None) -> None:
     assert names.match(name) == miner
-    assert names.match(name) == miner, "remembered"
+    assert names.match(name) == miner, "the cached result is the same"
 
 
 def test_name_that_the_kernel_truncated() -> None:
-    own = Names(["Our-Very-Secret-Miner"])
-    assert own.match("our-very-secret-miner") == "our-very-secret-miner"
-    assert own.match("our-very-secret") == "our-very-secret"
-    assert own.match("our-very-secrets") is None
+    matcher = Names(["Our-Very-Secret-Miner"])
+    assert matcher.match("our-very-secret-miner") == "our-very-secret-miner"
+    assert matcher.match("our-very-secret") == "our-very-secret"
+    assert matcher.match("our-very-secrets") is None
     assert Names([]).match("xmrig") is None
 
 
@@ -96,7 +96,7 @@ def test_name_that_the_kernel_truncated() -> None:
     ],
 )
 def test_arguments_of_miners(command: list[str | bytes]) -> None:
-    assert arguments.match(_line(command))
+    assert arguments.match(_make_command_line(command))
 
 
 @pytest.mark.parametrize(
@@ -130,20 +130,20 @@ def test_arguments_of_miners(command: list[str | bytes]) -> None:
     ],
 )
 def test_arguments_of_harmless_programs(command: list[str | bytes]) -> None:
-    assert arguments.match(_line(command)) is None
+    assert arguments.match(_make_command_line(command)) is None
 
 
 def test_additional_pools() -> None:
-    own = Arguments(["Hidden.Example.", "xmrproxy"])
-    assert own.match(_line(["x", "a.hidden.example:443"]))
-    assert own.match(_line(["x", "-o", "hidden.example"]))
-    assert own.match(_line(["x", "-o", "xmrproxy:443"]))
-    assert own.match(_line(["x", "wss://hidden.example/x"]))
-    assert own.match(_line(["x", "-o", "xmr.nanopool.org:443"])) is None
+    matcher = Arguments(["Hidden.Example.", "xmrproxy"])
+    assert matcher.match(_make_command_line(["x", "a.hidden.example:443"]))
+    assert matcher.match(_make_command_line(["x", "-o", "hidden.example"]))
+    assert matcher.match(_make_command_line(["x", "-o", "xmrproxy:443"]))
+    assert matcher.match(_make_command_line(["x", "wss://hidden.example/x"]))
+    assert matcher.match(_make_command_line(["x", "-o", "xmr.nanopool.org:443"])) is None
 
 
 def test_matched_argument_contains_no_password() -> None:
-    matched = arguments.match(_line(["x", "-o", "stratum+tcp://wallet:sesame@pool.example:443"]))
+    matched = arguments.match(_make_command_line(["x", "-o", "stratum+tcp://wallet:sesame@pool.example:443"]))
     assert matched == "-o stratum+tcp://wallet:***@pool.example:443"
 
 
@@ -158,5 +158,5 @@ def test_indicator_is_found_at_any_position(command: list[bytes], at: int) -> No
     assert arguments.match(b"x\0" + b"\0".join(command) + b"\0")
 
 
-def _line(command: list[str | bytes]) -> bytes:
-    return b"".join((one if isinstance(one, bytes) else one.encode()) + b"\0" for one in command)
+def _make_command_line(command: list[str | bytes]) -> bytes:
+    return b"".join((argument if isinstance(argument, bytes) else argument.encode()) + b"\0" for argument in command)

@@ -129,9 +129,9 @@ def test_too_many_subfolders_are_a_blind_spot(tree: Tree, monkeypatch: pytest.Mo
     monkeypatch.setattr(persistence, "MOST_FOLDERS", 2)
     for number in range(3):
         tree.file(f"/tmp/{number}/x", "s", 0o4755)
-    seen = tree.everything()
-    assert seen.blind == ["/tmp contains more than 2 folders; the rest was not scanned."]
-    assert sum(item.rule == SETUID for item in seen.items.values()) == 2
+    inventory = tree.everything()
+    assert inventory.blind == ["/tmp contains more than 2 folders; the rest was not scanned."]
+    assert sum(item.rule == SETUID for item in inventory.items.values()) == 2
 
 
 def test_accounts_with_uid_0_are_recorded(tree: Tree) -> None:
@@ -141,9 +141,9 @@ def test_accounts_with_uid_0_are_recorded(tree: Tree) -> None:
 
 def test_accounts_beyond_the_size_limit_are_reported(tree: Tree) -> None:
     tree.file("/etc/passwd", f"{PASSWD}#{'x' * HASHED}\ntoor:x:0:0::/:/bin/sh\n")
-    seen = tree.everything()
-    assert seen.blind == ["/etc/passwd is longer than 4194304 bytes; the remaining accounts were not read."]
-    assert seen.is_unseen("/etc/passwd:toor")
+    inventory = tree.everything()
+    assert inventory.blind == ["/etc/passwd is longer than 4194304 bytes; the remaining accounts were not read."]
+    assert inventory.is_unseen("/etc/passwd:toor")
 
 
 @pytest.mark.parametrize("line", ["a::0:0", "a::0:0:", "a:x:0:0:Ada", "a:x:0:0:Ada:/x"])
@@ -183,8 +183,8 @@ def test_invalid_user_ids_cause_no_error(number: str) -> None:
 
 def test_homes_are_scanned_once_and_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     tree.file("/etc/passwd", f"{PASSWD}daemon:x:1:1::/:/x\nbin:x:2:2::/nonexistent:/x\neve:x:3:3::/home/ada:/x\n")
-    known = accounts.read(tree.reader())
-    assert known.homes == ["/root", "/home/ada", "/"]
+    result = accounts.read(tree.reader())
+    assert result.homes == ["/root", "/home/ada", "/"]
     monkeypatch.setattr(accounts, "MOST_HOMES", 1)
     assert accounts.read(tree.reader()).seen.blind == [
         "There are more than 1 home directories; the rest was not scanned."
@@ -199,9 +199,9 @@ def test_home_of_a_user_may_be_any_path(tree: Tree) -> None:
     tree.link("/home/ada/.config", "loop")
     tree.link("/home/ada/loop", ".config")
     tree.folder("/home/ada/.zshrc")
-    seen = tree.everything()
-    assert seen.blind == []
-    assert {path: item.kind for path, item in seen.items.items() if path.startswith("/home/ada/")} == {
+    inventory = tree.everything()
+    assert inventory.blind == []
+    assert {path: item.kind for path, item in inventory.items.items() if path.startswith("/home/ada/")} == {
         "/home/ada/.bashrc": "link",
         "/home/ada/.profile": "fifo",
         "/home/ada/.zshrc": "folder",
@@ -211,13 +211,13 @@ def test_home_of_a_user_may_be_any_path(tree: Tree) -> None:
 def test_invalid_options_are_rejected() -> None:
     assert Options.from_config(None) == Options()
     assert Options.from_config({"setuid_folders": ["/opt"], "skip_folders": ["/nfs"]}) == Options(("/opt",), ("/nfs",))
-    wrongs: list[Any] = [
+    invalid_configs: list[Any] = [
         {"other": []},
         {"setuid_folders": "/opt"},
         {"skip_folders": ["opt"]},
         {"skip_folders": [1]},
         [],
     ]
-    for wrong in wrongs:
+    for config in invalid_configs:
         with pytest.raises(ConfigError, match="persistence"):
-            Options.from_config(wrong)
+            Options.from_config(config)

@@ -37,7 +37,7 @@ def scan(tree: Tree, **config: Any) -> Scan:
     return processes.scan(tree.proc(), Options.from_config(config))
 
 
-def only(tree: Tree, **config: Any) -> Finding:
+def scan_single_finding(tree: Tree, **config: Any) -> Finding:
     result = scan(tree, **config)
     assert result.blind == []
     assert len(result.findings) == 1, result.findings
@@ -75,7 +75,7 @@ def test_clean_host_has_no_findings(tree: Tree) -> None:
 )
 def test_miner_by_name(tree: Tree, comm: str, exe: str, command: list[str]) -> None:
     tree.process(60, comm, exe, command, uid=33)
-    finding = only(tree)
+    finding = scan_single_finding(tree)
     assert (finding.rule, finding.severity, finding.subject) == ("process.miner_name", "critical", exe)
     assert finding.key == ("", exe, "33")
     assert finding.evidence["pids"] == [60]
@@ -84,7 +84,7 @@ def test_miner_by_name(tree: Tree, comm: str, exe: str, command: list[str]) -> N
 
 def test_miner_by_its_arguments(tree: Tree) -> None:
     tree.process(60, "nginx", "/usr/sbin/nginx", ["nginx", "-o", "stratum+tcp://h:443", "-p", "sesame"])
-    finding = only(tree)
+    finding = scan_single_finding(tree)
     assert finding.rule == "process.miner_arguments"
     assert finding.evidence["matched"] == "-o stratum+tcp://h:443"
     assert finding.evidence["command"] == "nginx -o stratum+tcp://h:443 -p ***"
@@ -97,14 +97,14 @@ def test_arguments_of_scanner_ancestors_are_ignored(tree: Tree) -> None:
     tree.mounts()
     assert scan(tree).findings == []
     tree.process(51, "sh", "/bin/dash", ["pssh", "stratum+tcp://h:443"], ppid=49)
-    assert only(tree).evidence["pids"] == [51]
+    assert scan_single_finding(tree).evidence["pids"] == [51]
 
 
 def test_search_tools_are_trusted_by_their_path_on_the_host(tree: Tree) -> None:
     tree.process(60, "grep", "/usr/bin/grep", ["grep", "stratum+tcp://h:443"])
     assert scan(tree).findings == []
     tree.process(61, "grep", "/usr/bin/grep", ["grep", "stratum+tcp://h:443"], user=2)
-    assert only(tree).subject == "user namespace: /usr/bin/grep"
+    assert scan_single_finding(tree).subject == "user namespace: /usr/bin/grep"
 
 
 def test_identical_processes_are_one_finding_regardless_of_their_ids(tree: Tree) -> None:
@@ -117,12 +117,12 @@ def test_identical_processes_are_one_finding_regardless_of_their_ids(tree: Tree)
     for pid in (60, 61, 62, 63):
         shutil.rmtree(tree.root / str(pid))
     tree.process(99, "xmrig", "/opt/xmrig", ["xmrig"])
-    assert only(tree).fingerprint == first.fingerprint
+    assert scan_single_finding(tree).fingerprint == first.fingerprint
 
 
 def test_deleted_program(tree: Tree, tmp_path: Path) -> None:
     tree.process(60, "nginx", "/usr/sbin/nginx (deleted)", ["nginx"])
-    finding = only(tree)
+    finding = scan_single_finding(tree)
     assert (finding.rule, finding.severity) == ("process.deleted_executable", "medium")
     assert finding.subject == "/usr/sbin/nginx (deleted)"
 
@@ -132,30 +132,36 @@ def test_program_whose_file_name_ends_in_deleted(tree: Tree, tmp_path: Path) -> 
     program.write_text("")
     folder = tree.process(60, "x", str(program), ["x"])
     (folder / "root").symlink_to("/")
-    found = {one.rule for one in scan(tree, defaults=False).findings}
+    rules = {finding.rule for finding in scan(tree, defaults=False).findings}
     program.unlink()
-    assert found == set()
+    assert rules == set()
 
 
 def test_program_in_memory(tree: Tree) -> None:
     tree.process(60, "a", "/memfd:a (deleted)", ["a"])
-    assert (only(tree).rule, only(tree).severity) == ("process.memfd_executable", "critical")
+    assert (scan_single_finding(tree).rule, scan_single_finding(tree).severity) == (
+        "process.memfd_executable",
+        "critical",
+    )
 
 
 def test_container_runtime_copies_itself_to_memory(tree: Tree) -> None:
     tree.process(60, "runc:[2:INIT]", "/memfd:runc_cloned:/proc/self/exe (deleted)", ["runc", "init"])
-    assert (only(tree).rule, only(tree).severity) == ("process.memfd_executable", "low")
+    assert (scan_single_finding(tree).rule, scan_single_finding(tree).severity) == ("process.memfd_executable", "low")
 
 
 @pytest.mark.parametrize("folder", ["/tmp", "/var/tmp", "/dev/shm", "/run/user/1000", "/dev/shm/.x"])
 def test_program_in_a_temporary_folder(tree: Tree, folder: str) -> None:
     tree.process(60, "a", f"{folder}/a", ["a"])
-    assert (only(tree).rule, only(tree).severity) == ("process.temporary_executable", "high")
+    assert (scan_single_finding(tree).rule, scan_single_finding(tree).severity) == (
+        "process.temporary_executable",
+        "high",
+    )
 
 
 def test_program_in_a_temporary_folder_started_by_the_loader(tree: Tree) -> None:
     tree.process(60, "ld-musl", "/lib/ld-musl-x86_64.so.1", ["ld", "--library-path", "/lib", "/tmp/a"])
-    finding = only(tree)
+    finding = scan_single_finding(tree)
     assert finding.rule == "process.temporary_executable"
     assert finding.evidence["matched"] == "/tmp/a"
 
@@ -172,7 +178,7 @@ def test_path_in_a_container_is_less_severe(tree: Tree, rule: str, exe: str, sev
     for pid, first in ((60, "a"), (61, "b")):
         cgroup = f"/kubepods/burstable/pod1/{first}{ID[1:]}"
         tree.process(pid, "a", exe, ["a"], uid=33, cgroup=cgroup, inside=7)
-    finding = only(tree)
+    finding = scan_single_finding(tree)
     assert (finding.rule, finding.severity) == (rule, severity)
     assert finding.subject == f"container: {exe}"
     assert finding.key == ("container", exe, "33")
@@ -190,14 +196,14 @@ def test_path_in_a_container_is_less_severe(tree: Tree, rule: str, exe: str, sev
 @pytest.mark.parametrize("as_title", [False, True])
 def test_imitation_of_a_kernel_thread(tree: Tree, name: str, as_title: bool) -> None:
     tree.process(60, "a" if as_title else name[:15], "/usr/bin/perl", [name if as_title else "a"])
-    finding = only(tree)
+    finding = scan_single_finding(tree)
     assert (finding.rule, finding.subject) == ("process.kernel_thread_imitation", "/usr/bin/perl")
 
 
 def test_starting_program_is_not_mistaken_for_a_fake_kernel_thread(tree: Tree) -> None:
     """The scan reads the name a second time."""
 
-    class Later(Proc):
+    class RenamingProc(Proc):
         asked = 0
 
         def read(self, name: str, size: int = 4096) -> bytes:
@@ -207,14 +213,14 @@ def test_starting_program_is_not_mistaken_for_a_fake_kernel_thread(tree: Tree) -
             return super().read(name, size)
 
     tree.process(60, "kworker/u8:1", "/usr/bin/kmod", ["modprobe"])
-    assert processes.scan(Later(str(tree.root)), Options.from_config({})).findings == []
+    assert processes.scan(RenamingProc(str(tree.root)), Options.from_config({})).findings == []
 
 
 def test_process_is_scanned_through_another_thread_after_its_main_thread_exits(tree: Tree) -> None:
     tree.process(60, "a", None)
     tree.process("60/task/60", "a", None)
     tree.process("60/task/61", "a", "/opt/xmrig", ["a"])
-    finding = only(tree)
+    finding = scan_single_finding(tree)
     assert (finding.rule, finding.evidence["pids"]) == ("process.miner_name", [60])
 
 
@@ -225,7 +231,7 @@ def test_mount_that_hides_a_process(tree: Tree) -> None:
         "90 22 8:1 /home/x/empty /proc/4711 rw - ext4 /dev/sda1 rw",
         "91 22 8:1 /home/x/empty /proc/4712 rw - ext4 /dev/sda1 rw",
     )
-    finding = only(tree)
+    finding = scan_single_finding(tree)
     assert (finding.rule, finding.key) == ("process.hidden", ("/home/x/empty",))
     assert finding.evidence["mount_points"] == ["/proc/4711", "/proc/4712"]
 
@@ -234,7 +240,7 @@ def test_connection_to_a_pool(tree: Tree) -> None:
     tree.process(60, "a", "/opt/a", ["a"], sockets=[500, 501], uid=33)
     tree.socket("tcp", ("10.0.0.1", 41000), 500, peer=PEER)
     tree.socket("tcp6", ("2001:db8::5", 41001), 501, peer=("2001:db8::1", 14444), state="02")
-    finding = only(tree)
+    finding = scan_single_finding(tree)
     assert (finding.rule, finding.severity, finding.subject) == ("process.pool_connection", "high", "/opt/a")
     assert finding.key == ("", "/opt/a", "33")
     assert finding.evidence["peers"] == ["203.0.113.9:3333", "[2001:db8::1]:14444"]
@@ -243,21 +249,21 @@ def test_connection_to_a_pool(tree: Tree) -> None:
 def test_connection_to_a_private_address_is_less_severe(tree: Tree) -> None:
     tree.process(60, "a", "/opt/a", ["a"], sockets=[500, 501])
     tree.socket("tcp", ("10.0.0.1", 41000), 500, peer=("10.1.2.3", 4444))
-    assert only(tree).severity == "medium"
+    assert scan_single_finding(tree).severity == "medium"
     tree.socket("tcp", ("10.0.0.1", 41001), 501, peer=PEER)
-    assert only(tree).severity == "high"
+    assert scan_single_finding(tree).severity == "high"
 
 
 def test_connection_without_a_process(tree: Tree) -> None:
     tree.socket("tcp", ("10.0.0.1", 41000), 500, peer=PEER, uid=33)
-    finding = only(tree)
+    finding = scan_single_finding(tree)
     assert (finding.subject, finding.evidence["user"]) == ("203.0.113.9:3333", "www")
 
 
 def test_additional_ports(tree: Tree) -> None:
     tree.socket("tcp", ("10.0.0.1", 41000), 500, peer=("203.0.113.9", 8444))
     assert scan(tree).findings == []
-    assert only(tree, pool_ports=[8444]).rule == "process.pool_connection"
+    assert scan_single_finding(tree, pool_ports=[8444]).rule == "process.pool_connection"
     assert scan(tree, defaults=False).findings == []
 
 
@@ -266,12 +272,15 @@ def test_connection_from_a_container(tree: Tree) -> None:
     tree.process(60, "a", "/a", ["a"], sockets=[500], net=2, cgroup=cgroup)
     tree.process(61, "a", "/b", ["a"], net=2, cgroup=cgroup)
     tree.socket("tcp", ("172.17.0.2", 41000), 500, peer=PEER, net="60/net")
-    assert (only(tree).subject, only(tree).evidence["container"]) == ("container: /a", "docker 0123456789ab")
+    assert (scan_single_finding(tree).subject, scan_single_finding(tree).evidence["container"]) == (
+        "container: /a",
+        "docker 0123456789ab",
+    )
     counter = "Tcp: RtoAlgorithm RtoMin\nTcp: 1 200 120000 -1 5 0 0 0 {} 9\n"
     (tree.root / "60" / "net" / "snmp").write_text(counter.format(1))
-    assert only(tree).subject == "container: /a"
+    assert scan_single_finding(tree).subject == "container: /a"
     (tree.root / "60" / "net" / "snmp").write_text(counter.format(0))
-    assert scan(tree).findings == [], "a network without connections is not walked through"
+    assert scan(tree).findings == [], "a network namespace without connections is skipped"
 
 
 def test_limit_of_network_namespaces_is_reported(tree: Tree) -> None:
@@ -288,9 +297,9 @@ def test_hostile_names_stay_on_one_line_and_hide_nothing(tree: Tree) -> None:
     )
     tree.process(61, ") R 2 (", "/opt/" + os.fsdecode(hostile), [b"y" * 100_000, b"--donate-level"])
     findings = scan(tree).findings
-    assert [one.rule for one in findings] == ["process.miner_name", "process.miner_arguments"]
-    for one in findings:
-        text = json.dumps(one._asdict(), ensure_ascii=False)
+    assert [finding.rule for finding in findings] == ["process.miner_name", "process.miner_arguments"]
+    for finding in findings:
+        text = json.dumps(finding._asdict(), ensure_ascii=False)
         assert text.isprintable()
         assert len(text) < 4000
         text.encode()
@@ -301,7 +310,7 @@ def test_oversized_command_line_is_reported(tree: Tree, command: list[str | byte
     tree.process(60, "a", "/opt/a", command)
     assert scan(tree) == Scan([], ["A command line is too long to be scanned completely: /opt/a"])
     tree.process(61, "a", "/opt/a", [*["y"] * 9_000, "--donate-level=1"])
-    assert [one.rule for one in scan(tree).findings] == ["process.miner_arguments"]
+    assert [finding.rule for finding in scan(tree).findings] == ["process.miner_arguments"]
 
 
 def test_blind_spots_are_reported(tree: Tree, tmp_path: Path) -> None:
@@ -314,22 +323,22 @@ def test_blind_spots_are_reported(tree: Tree, tmp_path: Path) -> None:
 
 
 def test_other_checks_run_if_the_program_path_is_too_long_to_read(tree: Tree) -> None:
-    class Deep(Proc):
+    class LongPathProc(Proc):
         def link(self, name: str) -> str:
             if name == "60/exe":
                 raise OSError(errno.ENAMETOOLONG, "File name too long")
             return super().link(name)
 
     tree.process(60, "app", "/opt/x", ["app", "--donate-level", "1"])
-    result = processes.scan(Deep(str(tree.root)), Options.from_config({}))
-    assert [(one.rule, one.subject) for one in result.findings] == [
+    result = processes.scan(LongPathProc(str(tree.root)), Options.from_config({}))
+    assert [(finding.rule, finding.subject) for finding in result.findings] == [
         ("process.miner_arguments", "process named app"),
     ]
     assert result.blind == ["The path of a program is too long to be read: process named app"]
 
 
 def test_missing_permission_is_reported_once(tree: Tree) -> None:
-    class Denied(Proc):
+    class DeniedProc(Proc):
         def link(self, name: str) -> str:
             if name.endswith("/exe"):
                 raise PermissionError(13, "Permission denied")
@@ -338,8 +347,8 @@ def test_missing_permission_is_reported_once(tree: Tree) -> None:
     tree.process(60, "xmrig", "/opt/x", ["x"])
     tree.process(61, "kworker/0:1", None, flags=KERNEL_THREAD)
     tree.process(62, "kworker/0:1", "/opt/x", ["x"])
-    result = processes.scan(Denied(str(tree.root)), Options.from_config({}))
-    assert [(one.rule, one.subject, one.evidence["pids"]) for one in result.findings] == [
+    result = processes.scan(DeniedProc(str(tree.root)), Options.from_config({}))
+    assert [(finding.rule, finding.subject, finding.evidence["pids"]) for finding in result.findings] == [
         ("process.miner_name", "process named xmrig", [60]),
         ("process.kernel_thread_imitation", "process named kworker/0:1", [62]),
     ]
@@ -370,28 +379,28 @@ def test_error_identifies_the_invalid_option(config: dict[str, Any], message: st
 
 @pytest.fixture
 def start(tmp_path: Path) -> Iterator[Callable[..., int]]:
-    started = []
+    children = []
 
-    def starter(arguments: Sequence[str | bytes], **options: Any) -> int:
+    def start_process(arguments: Sequence[str | bytes], **options: Any) -> int:
         """Start a program and wait until it prints a line (Python programs) or has replaced Python (all others)."""
         process = subprocess.Popen(arguments, stdin=subprocess.PIPE, stdout=subprocess.PIPE, **options)
-        started.append(process)
+        children.append(process)
         assert process.stdout
         if "-c" in arguments:
-            assert select.select([process.stdout], [], [], 20)[0], "it did not start"
+            assert select.select([process.stdout], [], [], 20)[0], "the process did not start"
             assert os.read(process.stdout.fileno(), 1)
         else:
             # The kernel closes the pipe on which Popen waits slightly before the new program has its arguments.
             wait_for("it has its arguments", lambda: bool(Path(f"/proc/{process.pid}/cmdline").read_bytes()), 20)
         return process.pid
 
-    yield starter
-    for process in started:
+    yield start_process
+    for process in children:
         process.kill()
         process.communicate()
 
 
-class Alone(Proc):
+class SingleProcessProc(Proc):
     """The real /proc limited to one process, because a machine may run hundreds of others."""
 
     def __init__(self, pid: int) -> None:
@@ -402,12 +411,12 @@ class Alone(Proc):
         return [str(self._pid)]
 
 
-def found(pid: int) -> dict[str, Finding]:
-    result = processes.scan(Alone(pid), Options.from_config({}))
-    return {one.rule: one for one in result.findings if pid in one.evidence.get("pids", ())}
+def scan_process(pid: int) -> dict[str, Finding]:
+    result = processes.scan(SingleProcessProc(pid), Options.from_config({}))
+    return {finding.rule: finding for finding in result.findings if pid in finding.evidence.get("pids", ())}
 
 
-def sleeper(path: Path) -> Path:
+def copy_sleep_binary(path: Path) -> Path:
     shutil.copy(shutil.which("sleep") or "/bin/sleep", path)
     return path
 
@@ -423,42 +432,42 @@ os.execve(fd, ["innocent", "-c", {WAIT!r}], dict(os.environ, PYTHONHOME={sys.bas
 
 
 def test_real_miner_by_its_file_name(start: Callable[..., int], tmp_path: Path) -> None:
-    pid = start([sleeper(tmp_path / "xmrig"), "60"])
-    rules = found(pid)
+    pid = start([copy_sleep_binary(tmp_path / "xmrig"), "60"])
+    rules = scan_process(pid)
     assert rules["process.miner_name"].subject == str(tmp_path / "xmrig")
     assert ("process.temporary_executable" in rules) == str(tmp_path).startswith("/tmp/")
 
 
 def test_real_miner_by_its_first_argument(start: Callable[..., int]) -> None:
     pid = start([b"xmrig\xff\n\x1b[2J", "60"], executable=shutil.which("sleep"))
-    assert set(found(pid)) == {"process.miner_name"}
+    assert set(scan_process(pid)) == {"process.miner_name"}
 
 
 def test_real_miner_by_its_arguments(start: Callable[..., int]) -> None:
     pid = start([sys.executable, "-c", WAIT, "x" * 100_000, "-o", "stratum+tcp://h:443"])
-    assert set(found(pid)) == {"process.miner_arguments"}
+    assert set(scan_process(pid)) == {"process.miner_arguments"}
 
 
 def test_real_deleted_program(start: Callable[..., int], tmp_path: Path) -> None:
-    program = sleeper(tmp_path / "x (deleted)")
+    program = copy_sleep_binary(tmp_path / "x (deleted)")
     pid = start([program, "60"])
-    assert "process.deleted_executable" not in found(pid)
+    assert "process.deleted_executable" not in scan_process(pid)
     program.unlink()
-    assert "process.deleted_executable" in found(pid)
+    assert "process.deleted_executable" in scan_process(pid)
 
 
 def test_real_program_in_memory(start: Callable[..., int]) -> None:
     pid = start([sys.executable, "-c", IN_MEMORY])
-    rules = found(pid)
+    rules = scan_process(pid)
     assert set(rules) == {"process.memfd_executable"}
     assert rules["process.memfd_executable"].subject == "/memfd:evil\\x0a\\x1b[2J (deleted)"
 
 
 def test_real_program_with_the_name_of_a_kernel_thread(start: Callable[..., int]) -> None:
     pid = start([sys.executable, "-c", RENAMED])
-    assert set(found(pid)) == {"process.kernel_thread_imitation"}
+    assert set(scan_process(pid)) == {"process.kernel_thread_imitation"}
     pid = start(["[kworker/u8:3]", "60"], executable=shutil.which("sleep"))
-    assert set(found(pid)) == {"process.kernel_thread_imitation"}
+    assert set(scan_process(pid)) == {"process.kernel_thread_imitation"}
 
 
 def test_real_process_after_its_main_thread_exits(start: Callable[..., int]) -> None:
@@ -469,11 +478,13 @@ def test_real_process_after_its_main_thread_exits(start: Callable[..., int]) -> 
     )
     pid = start([sys.executable, "-c", code, "--donate-level=1"])
     assert Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] == "Z"
-    assert set(found(pid)) == {"process.miner_arguments"}
+    assert set(scan_process(pid)) == {"process.miner_arguments"}
 
 
 def test_real_test_processes_have_no_findings(start: Callable[..., int]) -> None:
     pid = start([sys.executable, "-c", WAIT])
-    assert found(pid) == {}
-    everything = processes.scan(Proc(), Options.from_config({}))
-    assert [one for one in everything.findings if {pid, os.getpid()} & set(one.evidence.get("pids", ()))] == []
+    assert scan_process(pid) == {}
+    full_scan = processes.scan(Proc(), Options.from_config({}))
+    assert [
+        finding for finding in full_scan.findings if {pid, os.getpid()} & set(finding.evidence.get("pids", ()))
+    ] == []

@@ -26,7 +26,7 @@ def tree(tmp_path: Path) -> Tree:
     return Tree(tmp_path)
 
 
-CRON = [
+CRON_PATHS = [
     "/etc/crontab",
     "/etc/anacrontab",
     "/etc/cron.allow",
@@ -42,7 +42,7 @@ CRON = [
 ]
 
 
-@pytest.mark.parametrize("path", CRON)
+@pytest.mark.parametrize("path", CRON_PATHS)
 def test_cron_jobs_are_found_in_the_folders_of_every_distribution(tree: Tree, path: str) -> None:
     tree.file(path)
     assert tree.paths("schedule.cron") == {path}
@@ -66,12 +66,12 @@ def test_folders_in_the_cron_spool_are_not_cron_jobs(tree: Tree) -> None:
     assert tree.paths("schedule.cron") == set()
 
 
-def timer(tree: Tree, folder: str, name: str, text: str = "[Timer]\nOnCalendar=daily\n") -> None:
+def write_timer(tree: Tree, folder: str, name: str, text: str = "[Timer]\nOnCalendar=daily\n") -> None:
     tree.file(f"{folder}/{name}.timer", text)
     tree.file(f"{folder}/{name}.service", "[Service]\nExecStart=/bin/true\n")
 
 
-TIMERS = [
+TIMER_FOLDERS = [
     *(folder for folder in units.SYSTEM if folder != "/lib/systemd/system"),
     *units.USER,
     "/root/.config/systemd/user",
@@ -84,14 +84,14 @@ TIMERS = [
 ]
 
 
-@pytest.mark.parametrize("folder", TIMERS)
+@pytest.mark.parametrize("folder", TIMER_FOLDERS)
 def test_timer_and_service_with_the_same_name_are_found(tree: Tree, folder: str) -> None:
-    timer(tree, folder, "backup")
+    write_timer(tree, folder, "backup")
     assert tree.paths(TIMER) == {f"{folder}/backup.timer", f"{folder}/backup.service"}
 
 
 def test_home_without_an_account_is_scanned(tree: Tree) -> None:
-    timer(tree, "/home/ldap-user/.config/systemd/user", "x")
+    write_timer(tree, "/home/ldap-user/.config/systemd/user", "x")
     assert len(tree.paths(TIMER)) == 2
 
 
@@ -114,7 +114,7 @@ def test_unit_that_a_timer_activates_belongs_to_the_timer(tree: Tree, text: str,
 
 
 def test_drop_ins_and_enabling_links_belong_to_their_unit(tree: Tree) -> None:
-    timer(tree, "/usr/lib/systemd/system", "a@")
+    write_timer(tree, "/usr/lib/systemd/system", "a@")
     tree.file("/etc/systemd/system/a@.timer.d/more.conf", "[Timer]\nUnit=b.service\n")
     tree.file("/etc/systemd/system/a@one.service.d/more.conf")
     tree.file("/etc/systemd/system/a@two.service.d/more.conf")
@@ -139,7 +139,7 @@ def test_drop_ins_and_enabling_links_belong_to_their_unit(tree: Tree) -> None:
 
 
 def test_folder_with_two_names_is_scanned_once(tree: Tree) -> None:
-    timer(tree, "/usr/lib/systemd/system", "a")
+    write_timer(tree, "/usr/lib/systemd/system", "a")
     tree.link("/lib", "usr/lib")
     assert tree.paths(TIMER) == {"/usr/lib/systemd/system/a.timer", "/usr/lib/systemd/system/a.service"}
 
@@ -159,7 +159,7 @@ def test_link_content_is_hashed_unless_the_target_is_a_scanned_unit(tree: Tree) 
 
 
 def test_only_timers_and_their_services_count_among_transient_units(tree: Tree) -> None:
-    timer(tree, "/run/systemd/transient", "run-r1")
+    write_timer(tree, "/run/systemd/transient", "run-r1")
     tree.file("/run/systemd/transient/session-1.scope")
     tree.file("/run/systemd/transient/run-r2.service")
     assert tree.paths(TIMER) == {"/run/systemd/transient/run-r1.timer", "/run/systemd/transient/run-r1.service"}
@@ -187,13 +187,13 @@ def test_hostile_files_in_place_of_units_cause_no_error(tree: Tree) -> None:
 
 def test_unreadable_location_is_reported_by_the_scanner(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     refuse(monkeypatch, "scandir", tree.folder("/var/spool/cron/crontabs"), errno.EACCES)
-    seen = tree.scheduled()
-    assert seen.blind == ["/var/spool/cron/crontabs cannot be read: Permission denied."]
-    assert seen.is_unseen("/var/spool/cron/crontabs/ada")
+    inventory = tree.scheduled()
+    assert inventory.blind == ["/var/spool/cron/crontabs cannot be read: Permission denied."]
+    assert inventory.is_unseen("/var/spool/cron/crontabs/ada")
 
 
 def test_no_file_counts_as_deleted_if_accounts_are_unavailable(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     refuse(monkeypatch, "open", tree.at("/etc/passwd"), errno.EACCES)
-    seen = tree.scheduled()
-    assert seen.blind == ["/etc/passwd cannot be read: Permission denied."]
-    assert seen.is_unseen("/home/ada/.config/systemd/user/x.timer")
+    inventory = tree.scheduled()
+    assert inventory.blind == ["/etc/passwd cannot be read: Permission denied."]
+    assert inventory.is_unseen("/home/ada/.config/systemd/user/x.timer")

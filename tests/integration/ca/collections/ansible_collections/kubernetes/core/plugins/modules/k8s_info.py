@@ -26,9 +26,9 @@ def main() -> None:
                 secret["gone"] = False
                 row["status"]["revision"] += 1
     file.write_text(json.dumps(rows))
-    asked = [module.params[name] for name in names]
-    found = [row for row in rows if [row[name] for name in names] == asked]
-    module.exit_json(changed=False, resources=found)
+    query = [module.params[name] for name in names]
+    resources = [row for row in rows if [row[name] for name in names] == query]
+    module.exit_json(changed=False, resources=resources)
 
 
 if __name__ == "__main__":
