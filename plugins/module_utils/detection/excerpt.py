@@ -12,7 +12,7 @@ import re
 
 from . import commands
 
-MOST_LINES = 10
+MAX_LINES = 10
 
 _UNIT_LINE = re.compile(r"(?:Exec\w+|On\w+|Listen\w+|Path\w+|Unit|User|Group|WantedBy|EnvironmentFile)\s*=")
 _ASSIGNMENT = re.compile(r"((?:export\s+)?[A-Za-z_]\w*\s*=).*", re.DOTALL)
@@ -21,14 +21,12 @@ _KEY_TYPE = re.compile(r"(?:ssh|ecdsa|sk-ssh|sk-ecdsa)-[\w@.-]+\Z")
 
 
 def lines(rule: str, text: str) -> list[str]:
-    """Return at most MOST_LINES lines that show the purpose of the content, or [] if it may contain secrets."""
+    """Return at most MAX_LINES lines that show the purpose of the content, or [] if it may contain secrets."""
     excerpt = _EXTRACTORS.get(rule, _extract_nothing)(text)
     if rule in _COMMAND_RULES:
-        masked = [line if line.endswith("=…") else commands.masked(line) for line in excerpt[:MOST_LINES]]
-        excerpt = masked + excerpt[MOST_LINES:]
-    return (
-        excerpt if len(excerpt) <= MOST_LINES else [*excerpt[:MOST_LINES], f"… {len(excerpt) - MOST_LINES} more lines"]
-    )
+        masked = [line if line.endswith("=…") else commands.masked(line) for line in excerpt[:MAX_LINES]]
+        excerpt = masked + excerpt[MAX_LINES:]
+    return excerpt if len(excerpt) <= MAX_LINES else [*excerpt[:MAX_LINES], f"… {len(excerpt) - MAX_LINES} more lines"]
 
 
 def _extract_plain(text: str) -> list[str]:

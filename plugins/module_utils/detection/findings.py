@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, Optional
 
 from .rules import RULES
 
-LONGEST = 400
+MAX_LENGTH = 400
 """Maximum length of a value in characters; longer values are shortened in the middle."""
 MAX_ITEMS = 20
 """Maximum number of items in a list or keys in a mapping."""
@@ -88,7 +88,7 @@ def found(
     )
 
 
-def one_line(text: str, longest: int = LONGEST) -> str:
+def one_line(text: str, longest: int = MAX_LENGTH) -> str:
     """Escape every non-printable character, and truncate long text in the middle.
 
     Newlines, ANSI sequences, bidirectional overrides, and the surrogates that represent bytes outside UTF-8 become

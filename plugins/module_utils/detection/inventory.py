@@ -23,11 +23,11 @@ from .findings import one_line
 
 HASHED = 4 * 2**20
 """Maximum bytes of a file to hash. For a longer file the size is recorded as well."""
-MOST_HASHED = 256 * 2**20
+MAX_HASHED = 256 * 2**20
 """Maximum bytes to hash in one run: a user can create thousands of links to a big file. Root has its own limit."""
-MOST_ENTRIES = 20_000
+MAX_ENTRIES = 20_000
 """Maximum number of entries to read from one folder."""
-MOST_LISTED = 100_000
+MAX_LISTED = 100_000
 """Maximum number of entries to read in one run. The limit is ten times higher for root-owned folders."""
 ROOT = 0
 MAX_SYMLINKS = 40
@@ -149,7 +149,7 @@ class Reader:
         self._targets: dict[str, str] = {}
         self._real: dict[str, str] = {}
         # Separate budgets, so that users cannot prevent the scan of root's files.
-        self._budgets = {True: MOST_HASHED, False: MOST_HASHED}
+        self._budgets = {True: MAX_HASHED, False: MAX_HASHED}
         self._listed = 0
         self._results: dict[Callable[[Reader], Any], Any] = {}
 
@@ -248,7 +248,7 @@ class Reader:
     def entries(
         self, inventory: Inventory, path: str, visited: Optional[set[str]] = None
     ) -> tuple[str, list[os.DirEntry[str]]]:
-        """Return the resolved path of a folder, "" if it does not exist, and at most MOST_ENTRIES entries, unsorted.
+        """Return the resolved path of a folder, "" if it does not exist, and at most MAX_ENTRIES entries, unsorted.
 
         Args:
             visited: resolved paths of folders to skip; this folder is added.
@@ -260,20 +260,20 @@ class Reader:
                     return "", []
                 visited.add(real_path)
             with os.scandir(self.root + real_path) as listing:
-                if self._listed > MOST_LISTED and (
-                    os.stat(self.root + real_path).st_uid != ROOT or self._listed > 10 * MOST_LISTED
+                if self._listed > MAX_LISTED and (
+                    os.stat(self.root + real_path).st_uid != ROOT or self._listed > 10 * MAX_LISTED
                 ):
-                    raise _LimitExceededError(f"There are more than {MOST_LISTED} entries; the rest was not scanned.")
-                entries = list(islice(listing, MOST_ENTRIES + 1))
+                    raise _LimitExceededError(f"There are more than {MAX_LISTED} entries; the rest was not scanned.")
+                entries = list(islice(listing, MAX_ENTRIES + 1))
                 self._listed += len(entries)
         except OSError as error:
             self.failed(inventory, path, error)
             return "", []
-        if len(entries) > MOST_ENTRIES:
+        if len(entries) > MAX_ENTRIES:
             inventory.add_blind(
-                real_path, f"{real_path} contains more than {MOST_ENTRIES} entries; the rest was not scanned."
+                real_path, f"{real_path} contains more than {MAX_ENTRIES} entries; the rest was not scanned."
             )
-        return real_path, entries[:MOST_ENTRIES]
+        return real_path, entries[:MAX_ENTRIES]
 
     def content(self, path: str, limit: int = HASHED) -> bytes:
         """Return at most `limit` bytes from the start of a regular file. Follow links. Raises OSError."""
@@ -351,7 +351,7 @@ class Reader:
             os.close(handle)
         self._budgets[owned_by_root] -= length
         if self._budgets[owned_by_root] <= 0:
-            raise _LimitExceededError(f"There are more than {MOST_HASHED} bytes to hash; the rest was not scanned.")
+            raise _LimitExceededError(f"There are more than {MAX_HASHED} bytes to hash; the rest was not scanned.")
         note = f"{status.st_size} bytes, the first {HASHED} hashed" if length == HASHED < status.st_size else ""
         return Item(rule, "file", digest, status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode), note)
 

@@ -32,9 +32,9 @@ from .findings import Finding, Scan, found
 from .rules import RULES, SEVERITIES
 
 FORMAT = 1
-MOST_KNOWN = 500
+MAX_KNOWN = 500
 """Maximum recorded findings per severity, so that many minor findings cannot displace a critical one."""
-MOST_PENDING = 10_000
+MAX_PENDING = 10_000
 """Maximum number of events queued while the log is unwritable. At this limit, new findings are deferred."""
 MAX_DAMAGED_COPIES = 5
 """Maximum number of damaged files to keep."""
@@ -150,9 +150,9 @@ class Memory:
             host: this host's name, for the receivers of the events.
             reminder: seconds after which an open finding is reported again. A higher severity is reported immediately.
 
-        While MOST_PENDING events are queued for the log, nothing is recorded or returned. A later run catches up.
+        While MAX_PENDING events are queued for the log, nothing is recorded or returned. A later run catches up.
         """
-        if len(self.pending) >= MOST_PENDING:
+        if len(self.pending) >= MAX_PENDING:
             return []
         timestamp = int(now)
         self.scans += 1
@@ -266,7 +266,7 @@ def _enforce_limits(
     findings: dict[str, tuple[str, Finding]], known: Mapping[str, Known], ended_fingerprints: set[str]
 ) -> None:
     """Remove new findings above the limits from `findings`, and add one finding that counts them."""
-    capacity = dict.fromkeys(SEVERITIES, MOST_KNOWN)
+    capacity = dict.fromkeys(SEVERITIES, MAX_KNOWN)
     for name, episode in known.items():
         capacity[episode.finding.severity] -= 0 if name in ended_fingerprints else 1
     overflow: dict[str, int] = {}
@@ -280,7 +280,7 @@ def _enforce_limits(
     if overflow:
         counts = ", ".join(f"{count} {severity}" for severity, count in overflow.items())
         summary = (
-            f"There are more findings than the limit of {MOST_KNOWN} per severity. Not listed individually: {counts}."
+            f"There are more findings than the limit of {MAX_KNOWN} per severity. Not listed individually: {counts}."
         )
         worst = max(overflow, key=SEVERITIES.index)
         overflow_finding = found("state.full", "findings", summary, overflow, [], severity=worst)

@@ -19,7 +19,7 @@ from .scanners import listeners, processes
 if TYPE_CHECKING:
     from .settings import Settings
 
-LONGEST = 60.0
+MAX_SECONDS = 60.0
 """Maximum duration of the child process in seconds."""
 
 
@@ -28,10 +28,10 @@ class Running:
 
     def __init__(self, work: Callable[[], dict[str, Scan]]) -> None:
         self._work = work
-        self._late = time.monotonic() + LONGEST
+        self._late = time.monotonic() + MAX_SECONDS
         self._child: Optional[Child] = None
         with suppress(OSError):
-            self._child = Child(work, LONGEST)
+            self._child = Child(work, MAX_SECONDS)
 
     def __enter__(self) -> Running:
         return self
@@ -50,7 +50,7 @@ class Running:
         if result is not None:
             return {name: Scan.from_json(scan) for name, scan in result.items()}
         if self._child is not None and time.monotonic() >= self._late:
-            message = f"The scan of {{}} did not finish within {LONGEST:.0f} seconds: reading a process may block."
+            message = f"The scan of {{}} did not finish within {MAX_SECONDS:.0f} seconds: reading a process may block."
             return {name: Scan([], [message.format(name)]) for name in ("processes", "listeners")}
         return self._work()
 

@@ -30,7 +30,7 @@ from .errors import LogsError
 
 MARKER = re.compile(r"[A-Za-z0-9_.-]{8,128}")
 """Valid markers. None of these characters is special in a query language."""
-LONGEST_ANSWER = 16 * 1024 * 1024
+MAX_RESPONSE = 16 * 1024 * 1024
 """Maximum number of bytes to search, in a response or at the end of a file."""
 MIN_POLL_SECONDS, MAX_POLL_SECONDS = 0.25, 2.0
 """Seconds between requests to one backend. The pause grows over time, so that many hosts do not overload it."""
@@ -244,8 +244,8 @@ def _search_file(backend: Backend, marker: str, _since: float) -> bool:
     path = backend.url
     try:
         with open(path, "rb") as file:
-            file.seek(max(0, os.fstat(file.fileno()).st_size - LONGEST_ANSWER))
-            return marker.encode() in file.read(LONGEST_ANSWER)
+            file.seek(max(0, os.fstat(file.fileno()).st_size - MAX_RESPONSE))
+            return marker.encode() in file.read(MAX_RESPONSE)
     except FileNotFoundError:
         return False
     except OSError as error:
@@ -291,7 +291,7 @@ def _answer(backend: Backend, address: str, body: Any = None) -> bytes:
     opener = urllib.request.build_opener(_NoRedirect, urllib.request.HTTPSHandler(context=_create_tls_context(backend)))
     try:
         with opener.open(request, timeout=backend.timeout) as response:
-            content: bytes = response.read(LONGEST_ANSWER)
+            content: bytes = response.read(MAX_RESPONSE)
             return content
     except urllib.error.HTTPError as error:
         hint = "Check its credentials." if error.code in (401, 403) else "Check url."

@@ -25,7 +25,7 @@ BACKOFF, MAX_BACKOFF, MAX_RETRY_AFTER = 60.0, 1800.0, 3600.0
 """Initial backoff ceiling, maximum backoff ceiling, and the longest Retry-After to honor, all in seconds."""
 MAX_PAUSE_SECONDS, MAX_PAUSES = 5.0, 3
 """Maximum Retry-After in seconds to wait for within a delivery, and maximum number of such pauses per request."""
-MOST_REFUSALS = 60
+MAX_REFUSALS = 60
 """Maximum refused requests per destination and delivery. This is sufficient to send a refused batch one by one."""
 
 _SPLIT_BATCH_STATUSES = (400, 413, 422)
@@ -198,7 +198,7 @@ class _Sender:
                 else:
                     self._spool.refuse(destination.name, sent_entries, status)
             self.save()
-            if refusals >= MOST_REFUSALS:
+            if refusals >= MAX_REFUSALS:
                 return False
         return True
 

@@ -21,9 +21,9 @@ from .events import Event
 from .transport import parse_url
 
 MAX_BATCH_EVENTS = 50
-LONGEST_BODY = 256 * 1024
+MAX_BODY = 256 * 1024
 """Maximum request size in bytes."""
-LONGEST_TEXT = 4000
+MAX_TEXT = 4000
 """Maximum Slack message length in characters. Slack splits or truncates longer messages."""
 _MAX_LINE_LENGTH = 700
 
@@ -114,7 +114,7 @@ def batches(kind: str, events: Sequence[Event]) -> list[list[Event]]:
     """Split the events into batches, one per request, preserving their order."""
     if kind not in ("webhook", "slack"):
         return [[event] for event in events]
-    limit = LONGEST_TEXT - 300 if kind == "slack" else LONGEST_BODY - 1024
+    limit = MAX_TEXT - 300 if kind == "slack" else MAX_BODY - 1024
     result: list[list[Event]] = []
     capacity = 0
     for event in events:

@@ -13,7 +13,7 @@ from .events import SEVERITIES, Event
 
 MAX_EVENT_BYTES = 16 * 1024
 """Maximum bytes of an event as JSON. The evidence of a longer event is only in alerts.log."""
-MOST_OPEN = 5000
+MAX_OPEN = 5000
 """Maximum number of findings for which a destination can still get a "resolved" event."""
 
 Entry = dict[str, Any]
@@ -171,7 +171,7 @@ class Spool:
                 state["open"].pop(event["fingerprint"], None)
             else:
                 state["open"][event["fingerprint"]] = max(entry["seq"], state["open"].get(event["fingerprint"], 0))
-        while len(state["open"]) > MOST_OPEN:
+        while len(state["open"]) > MAX_OPEN:
             del state["open"][min(state["open"], key=state["open"].__getitem__)]
         self._tried[name].add(True)
 

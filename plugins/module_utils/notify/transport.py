@@ -24,11 +24,11 @@ if TYPE_CHECKING:
     import socket
     import ssl
 
-LONGEST_BODY = 4096
+MAX_BODY = 4096
 """Maximum bytes to read from a POST response. Callers need only its beginning."""
 MAX_FETCH_BYTES = 1024 * 1024
 """Maximum bytes to read from a fetch() response."""
-LONGEST_PEM = 4 * 1024 * 1024
+MAX_PEM = 4 * 1024 * 1024
 """Maximum PEM file size in bytes. A system CA bundle is about a tenth of this size."""
 MAX_LINE_BYTES = 65536
 """Maximum length of a response's status line in bytes."""
@@ -74,7 +74,7 @@ class Url(NamedTuple):
 
 
 class Answer(NamedTuple):
-    """Attributes: status; body, its first LONGEST_BODY bytes or less; retry_after, in seconds, or None."""
+    """Attributes: status; body, its first MAX_BODY bytes or less; retry_after, in seconds, or None."""
 
     status: int
     body: bytes = b""
@@ -200,7 +200,7 @@ def _request(sock: _TimedSocket, peer: Url, method: str, body: Optional[bytes], 
         raise OSError(errno.EPROTO, type(error).__name__) from None
     try:
         # The status is valid even if the body cannot be read.
-        content = response.read(LONGEST_BODY if method == "POST" else MAX_FETCH_BYTES)
+        content = response.read(MAX_BODY if method == "POST" else MAX_FETCH_BYTES)
     except (OSError, http.client.HTTPException, ValueError):
         content = b""
     return Answer(response.status, content, _seconds(response.getheader("Retry-After")))
@@ -361,7 +361,7 @@ def _context(ca_cert: Optional[str]) -> ssl.SSLContext:
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     try:
         if ca_cert is not None:
-            context.load_verify_locations(cadata=read_regular(ca_cert, LONGEST_PEM).decode("ascii", "ignore"))
+            context.load_verify_locations(cadata=read_regular(ca_cert, MAX_PEM).decode("ascii", "ignore"))
             return context
     except (OSError, ValueError) as error:
         reason = getattr(error, "reason", None) or getattr(error, "strerror", None) or str(error)

@@ -15,7 +15,7 @@ SHARED_TEMPLATES = [Path(__file__).with_name(name) for name in ("page.html.j2", 
 VERDICT_SYMBOLS = {"passed": "\N{CHECK MARK}", "failed": "\N{BALLOT X}", "skipped": "-", "aborted": "!"}
 """Symbols shown before the verdicts, for readers who cannot distinguish the colors."""
 
-LONGEST = 4000
+MAX_LENGTH = 4000
 """Maximum length of a value on a page, in characters. The record has the full value."""
 
 _UNPRINTABLE = re.compile(
@@ -27,7 +27,7 @@ _UNPRINTABLE = re.compile(
 def printable(value: object) -> str:
     """Return a value as length-limited text that has no control characters and can be encoded as UTF-8."""
     text = _UNPRINTABLE.sub("\N{REPLACEMENT CHARACTER}", str(value).replace("\r\n", "\n"))
-    return text if len(text) <= LONGEST else f"{text[:LONGEST]} \N{HORIZONTAL ELLIPSIS}"
+    return text if len(text) <= MAX_LENGTH else f"{text[:MAX_LENGTH]} \N{HORIZONTAL ELLIPSIS}"
 
 
 class Page:

@@ -22,7 +22,7 @@ from .archive import SnapshotInfo, verify_file
 from .errors import SnapshotMismatchError
 
 FORMAT = 1
-LONGEST = 1024 * 1024
+MAX_LENGTH = 1024 * 1024
 """Maximum size of a manifest in bytes. With 256 key counts and the longest names, a manifest is 50,000 bytes."""
 _MAX_TEXT_LENGTH = 4096
 """Maximum length of a string. Python does not convert numbers with more than 4300 digits."""
@@ -123,15 +123,15 @@ def read_manifest(snapshot: Path) -> dict[str, Any] | None:
     """Return the manifest of a snapshot, or None if there is none. Raises FileError if it is damaged."""
     path = manifest_path(snapshot)
     try:
-        return check_fields(read_json(path, LONGEST), path)
+        return check_fields(read_json(path, MAX_LENGTH), path)
     except FileNotFoundError:
         return None
 
 
 def parse_manifest(data: bytes, source: str) -> dict[str, Any]:
     """Parse a manifest from a store. Raises FileError if it is damaged."""
-    if len(data) > LONGEST:
-        raise damaged(source, f"it is larger than {LONGEST} bytes")
+    if len(data) > MAX_LENGTH:
+        raise damaged(source, f"it is larger than {MAX_LENGTH} bytes")
     return check_fields(parse_json(data, source), source)
 
 

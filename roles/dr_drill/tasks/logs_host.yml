@@ -27,5 +27,6 @@
 
 - name: Save the line and its search result
   ansible.builtin.set_fact:
-    __dr_drill_markers: "{{ __dr_drill_markers | default([]) + [{'item': __dr_drill_host, 'marker': __dr_drill_logged.marker, 'since': __dr_drill_since | float}] }}"
+    __dr_drill_markers: >-
+      {{ __dr_drill_markers | default([]) + [{'item': __dr_drill_host, 'marker': __dr_drill_logged.marker, 'since': __dr_drill_since | float}] }}
     __dr_drill_found: "{{ __dr_drill_found | default([]) + [__dr_drill_search_result] }}"

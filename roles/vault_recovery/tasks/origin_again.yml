@@ -7,7 +7,7 @@
   ansible.builtin.fail:
     msg: >-
       Cannot restore: the origin cluster, which the snapshot was taken from, answers again at
-      {{ __vault_recovery_returned | map(attribute='url') | unique | join(', ') }}. Nothing was restored. If that cluster works, it needs no
+      {{ __vault_recovery_returned | map(attribute='url') | list | unique | join(', ') }}. Nothing was restored. If that cluster works, it needs no
       recovery. To restore a copy, isolate the new nodes from it and set vault_recovery_origin_isolated to true.
   vars:
     __vault_recovery_returned: "{{ __vault_recovery_origin_answers | selectattr('cluster_id', 'eq', __vault_recovery_origin_id) }}"

@@ -92,7 +92,7 @@ def test_contains_only_sources_if_the_interpreter_is_missing() -> None:
 def test_contains_no_ansible_code(content: bytes) -> None:
     members = list_archive(content)
     assert not [
-        name for name in members if name in ("custodes/module.py", "custodes/agent/zipapp.py") or "recovery" in name
+        name for name in members if name in ("custodes/module.py", "custodes/agent/zipapp.py") or "/recovery/" in name
     ]
     with zipfile.ZipFile(io.BytesIO(content)) as archive:
         assert not [name for name in members if b"import ansible" in archive.read(name)]

@@ -48,7 +48,7 @@ def test_active_alerts_are_listed() -> None:
 
 @pytest.mark.parametrize("body", ["<html>", "{}", "null"])
 def test_a_response_that_is_not_from_alertmanager(body: str) -> None:
-    with pytest.raises(AlertingError, match="did not return a list of alerts"):
+    with pytest.raises(AlertingError, match="without a list of alerts"):
         Alertmanager(Server(body), URL).active()
 
 

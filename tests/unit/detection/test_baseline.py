@@ -446,7 +446,7 @@ def test_excerpt_of_a_file(rule: str, text: str, shown: list[str]) -> None:
 
 @given(st.sampled_from(sorted(RULES)), st.text(alphabet=st.characters(exclude_categories=[])))
 def test_excerpt_of_any_text(rule: str, text: str) -> None:
-    assert len(excerpt.lines(rule, text)) <= excerpt.MOST_LINES + 1
+    assert len(excerpt.lines(rule, text)) <= excerpt.MAX_LINES + 1
 
 
 def test_no_changes_are_reported_without_a_baseline(tree: Tree) -> None:

@@ -98,7 +98,7 @@ def test_huge_file_is_recorded_with_a_prefix_hash_and_its_size(tree: Tree) -> No
 
 
 def test_hashed_bytes_per_run_are_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(inventory, "MOST_HASHED", 1000)
+    monkeypatch.setattr(inventory, "MAX_HASHED", 1000)
     for name in "abcd":
         tree.file(f"/etc/cron.d/{name}", b"x" * 400)
     result = scan_folder(tree, "/etc/cron.d")
@@ -220,12 +220,12 @@ def test_unreadable_folder_and_its_content_are_marked_unseen(tree: Tree, monkeyp
 def test_entries_are_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     for number in range(5):
         tree.file(f"/etc/cron.d/{number}")
-    monkeypatch.setattr(inventory, "MOST_ENTRIES", 3)
+    monkeypatch.setattr(inventory, "MAX_ENTRIES", 3)
     result = scan_folder(tree, "/etc/cron.d")
     assert len(result.items) == 1 + 3
     assert result.blind == ["/etc/cron.d contains more than 3 entries; the rest was not scanned."]
     assert result.is_unseen("/etc/cron.d/4")
-    monkeypatch.setattr(inventory, "MOST_LISTED", 3)
+    monkeypatch.setattr(inventory, "MAX_LISTED", 3)
     monkeypatch.setattr(inventory, "ROOT", -1)
     reader, combined = tree.reader(), empty()
     reader.folder(combined, "/etc/cron.d", RULE)
@@ -235,7 +235,7 @@ def test_entries_are_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root gives files away")
-@pytest.mark.parametrize("bound", ["MOST_HASHED", "MOST_LISTED"])
+@pytest.mark.parametrize("bound", ["MAX_HASHED", "MAX_LISTED"])
 def test_user_cannot_prevent_the_scan_of_root_owned_files(
     tree: Tree, monkeypatch: pytest.MonkeyPatch, bound: str
 ) -> None:

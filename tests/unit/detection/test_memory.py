@@ -218,7 +218,7 @@ class TestClock:
 class TestFlood:
     @pytest.fixture(autouse=True)
     def small(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(module, "MOST_KNOWN", 3)
+        monkeypatch.setattr(module, "MAX_KNOWN", 3)
 
     def test_findings_above_the_limit_are_counted(self) -> None:
         host = Host()
@@ -241,7 +241,7 @@ class TestFlood:
         assert sorted(summarize(events)) == [("new", "p3"), ("resolved", "findings"), ("resolved", "p0")]
 
     def test_findings_wait_while_the_log_cannot_be_written(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(module, "MOST_PENDING", 1)
+        monkeypatch.setattr(module, "MAX_PENDING", 1)
         host = Host()
         host.scan(make_finding("a"))
         assert host.scan(make_finding("b")) == []

@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.fin
 
 
 def test_blocked_child_does_not_block_this_process(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(programs, "LONGEST", 0.2)
+    monkeypatch.setattr(programs, "MAX_SECONDS", 0.2)
     parent_pid = os.getpid()
 
     def work() -> dict[str, Scan]:

@@ -172,7 +172,7 @@ def test_duplicate_names_missing_backends_and_invalid_markers() -> None:
 
 
 def test_only_the_end_of_a_file_is_searched(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(backends, "LONGEST_ANSWER", 1000)
+    monkeypatch.setattr(backends, "MAX_RESPONSE", 1000)
     file = tmp_path / "all.log"
     backend = Backend("file", "file", str(file))
     assert not backends.holds(backend, MARKER, 0.0)

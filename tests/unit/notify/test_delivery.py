@@ -271,7 +271,7 @@ def test_wrong_token_costs_one_request_per_batch(world: World) -> None:
 def test_destination_is_skipped_after_the_maximum_number_of_refusals(world: World) -> None:
     world.replies["a"] = 400
     assert get_counts(world.run(*[world.event() for _number in range(200)]))[:2] == (200, 0)
-    assert sum(name == "a" for name, _ids in world.calls) == delivery.MOST_REFUSALS
+    assert sum(name == "a" for name, _ids in world.calls) == delivery.MAX_REFUSALS
 
 
 def test_refusal_is_reported_until_the_destination_accepts_all_events(world: World) -> None:
@@ -503,7 +503,7 @@ def test_state_of_a_removed_destination_is_deleted(world: World) -> None:
 
 
 def test_number_of_expected_resolved_events_is_limited(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(spool, "MOST_OPEN", 10)
+    monkeypatch.setattr(spool, "MAX_OPEN", 10)
     world.run(*[world.event() for _number in range(15)])
     assert list(world.disk["destinations"]["a"]["open"]) == [f"f{number}" for number in range(6, 16)]
 

@@ -167,7 +167,7 @@ LONG_FIELDS = {"summary": "é" * 50_000, "subject": "<&>" * 50_000, "host": "h" 
 def test_long_names_stay_within_every_limit(kind: str, state: str) -> None:
     _request, body = build_request(kind, make_event(**LONG_FIELDS, state=state))
     if kind == "slack":
-        assert len(body["text"]) <= receivers.LONGEST_TEXT
+        assert len(body["text"]) <= receivers.MAX_TEXT
     if kind == "pagerduty":
         assert len(body["dedup_key"]) <= 255
         assert body["dedup_key"].endswith(":0000000000000001")
@@ -189,8 +189,8 @@ def test_batches_respect_order_number_and_size(kind: str) -> None:
     for part in parts:
         assert len(part) <= (50 if kind in ("webhook", "slack") else 1)
         request, body = build_request(kind, *part)
-        assert len(request.body) <= receivers.LONGEST_BODY
-        assert kind != "slack" or len(body["text"]) <= receivers.LONGEST_TEXT
+        assert len(request.body) <= receivers.MAX_BODY
+        assert kind != "slack" or len(body["text"]) <= receivers.MAX_TEXT
 
 
 names = st.text(st.characters(), max_size=300)

@@ -243,7 +243,7 @@ def test_body_is_read_up_to_a_limit() -> None:
             sent_sizes.append(sock.send(b"x" * 65536))
 
     with serving(handle) as server:
-        assert post(make_url(server), None, 5).body == b"x" * transport.LONGEST_BODY
+        assert post(make_url(server), None, 5).body == b"x" * transport.MAX_BODY
     assert sum(sent_sizes) < 16 << 20
 
 

@@ -28,7 +28,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.repo
     summary_lines,
     verdict,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import LONGEST, printable
+from ansible_collections.custodes.security_dr.plugins.module_utils.report.page import MAX_LENGTH, printable
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -352,8 +352,8 @@ def test_replaces_unprintable_characters(value: str) -> None:
 
 
 def test_truncates_long_values() -> None:
-    assert printable("x" * LONGEST) == "x" * LONGEST
-    assert printable("x" * (LONGEST + 1)) == "x" * LONGEST + " …"
+    assert printable("x" * MAX_LENGTH) == "x" * MAX_LENGTH
+    assert printable("x" * (MAX_LENGTH + 1)) == "x" * MAX_LENGTH + " …"
 
 
 class TestUnwritablePage:

@@ -34,7 +34,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.erro
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import (
-    LONGEST,
+    MAX_LENGTH,
     Origin,
     build_manifest,
     check_manifest,
@@ -169,7 +169,7 @@ DEEPLY_NESTED_JSON = b'{"index": 1, "x": ' + b"[" * 10**5 + b"]" * 10**5 + b"}"
         (b'{"later": "\\ud800"}', "a value that cannot be encoded as JSON or UTF-8"),
         (b'{"later": ' + b"[" * 9 + b"]" * 9 + b"}", "it is nested too deeply"),
         (DEEPLY_NESTED_JSON, "it is nested too deeply"),
-        (b"{" + b" " * LONGEST + b"}", f"larger than {LONGEST} bytes"),
+        (b"{" + b" " * MAX_LENGTH + b"}", f"larger than {MAX_LENGTH} bytes"),
     ],
 )
 def test_refuses_manifests_with_invalid_fields(snapshot: Path, data: bytes, why: str) -> None:

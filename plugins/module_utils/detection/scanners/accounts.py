@@ -15,7 +15,7 @@ from typing import NamedTuple
 from ..inventory import HASHED, Inventory, Reader, empty
 
 PASSWD = "/etc/passwd"  # noqa: S105 - holds no password
-MOST_HOMES = 5_000
+MAX_HOMES = 5_000
 """Maximum number of scanned homes; each takes about 30 µs."""
 
 
@@ -50,10 +50,8 @@ def read(reader: Reader) -> Accounts:
         inventory.unseen.add("/")
     homes: dict[str, None] = {}
     for path in dict.fromkeys(["/root", *(account.home for account in accounts), *_list_homes(reader, inventory)]):
-        if len(homes) >= MOST_HOMES:
-            inventory.add_blind(
-                "/home", f"There are more than {MOST_HOMES} home directories; the rest was not scanned."
-            )
+        if len(homes) >= MAX_HOMES:
+            inventory.add_blind("/home", f"There are more than {MAX_HOMES} home directories; the rest was not scanned.")
             break
         try:
             homes[reader.real(path)] = None

@@ -289,7 +289,7 @@ def _check_expiry(target: Certificate, timeout: float, now: float, peer: Callabl
 
     try:
         if target.path is not None:
-            times = certificates.expiries(read_regular(target.path, transport.LONGEST_PEM))
+            times = certificates.expiries(read_regular(target.path, transport.MAX_PEM))
         else:
             times = [
                 certificates.not_after(peer(target.host, target.port, target.ca_cert, timeout, target.server_name))

@@ -94,7 +94,7 @@ SETUID_FOLDERS = (
     "/dev/shm",  # noqa: S108
 )
 """Scanned together with their direct subfolders. /usr/lib is not included as a whole: it can have 10,000 folders."""
-MOST_FOLDERS = 1_000
+MAX_FOLDERS = 1_000
 """Maximum number of subfolders to scan in each setuid folder."""
 
 
@@ -194,12 +194,12 @@ def _scan_setuid(reader: Reader, inventory: Inventory, path: str, visited: set[s
                     reader.entry(inventory, f"{folder}/{entry.name}", entry, SETUID)
             elif below and entry.is_dir(follow_symlinks=False):
                 subfolder_count += 1
-                if subfolder_count <= MOST_FOLDERS:
+                if subfolder_count <= MAX_FOLDERS:
                     _scan_setuid(reader, inventory, f"{folder}/{entry.name}", visited, below=False)
         except OSError as error:
             reader.failed(inventory, f"{folder}/{entry.name}", error)
-    if subfolder_count > MOST_FOLDERS:
-        inventory.add_blind(folder, f"{folder} contains more than {MOST_FOLDERS} folders; the rest was not scanned.")
+    if subfolder_count > MAX_FOLDERS:
+        inventory.add_blind(folder, f"{folder} contains more than {MAX_FOLDERS} folders; the rest was not scanned.")
 
 
 def _add_uid0_accounts(inventory: Inventory, host_accounts: list[accounts.Account]) -> None:

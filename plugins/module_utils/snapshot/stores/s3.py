@@ -15,7 +15,7 @@ from typing import Any
 from urllib.parse import quote, urlencode
 
 from ..errors import StoreError
-from ..manifest import LONGEST, parse_manifest
+from ..manifest import MAX_LENGTH, parse_manifest
 from ..names import taken_at
 from .base import LOCK, MANIFEST_SUFFIX, Stored, check_name, is_name, newest_first
 from .s3_client import Bucket, S3Error
@@ -131,7 +131,7 @@ class S3Store:
         try:
             for chunk in self._bucket.chunks(body, action, _CHUNK):
                 data += chunk
-                if len(data) > LONGEST:
+                if len(data) > MAX_LENGTH:
                     break
         finally:
             body.close()

@@ -126,7 +126,7 @@ def test_subfolders_of_a_nested_folder_are_scanned(tree: Tree, folders: tuple[st
 
 
 def test_too_many_subfolders_are_a_blind_spot(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(persistence, "MOST_FOLDERS", 2)
+    monkeypatch.setattr(persistence, "MAX_FOLDERS", 2)
     for number in range(3):
         tree.file(f"/tmp/{number}/x", "s", 0o4755)
     inventory = tree.everything()
@@ -185,7 +185,7 @@ def test_homes_are_scanned_once_and_limited(tree: Tree, monkeypatch: pytest.Monk
     tree.file("/etc/passwd", f"{PASSWD}daemon:x:1:1::/:/x\nbin:x:2:2::/nonexistent:/x\neve:x:3:3::/home/ada:/x\n")
     result = accounts.read(tree.reader())
     assert result.homes == ["/root", "/home/ada", "/"]
-    monkeypatch.setattr(accounts, "MOST_HOMES", 1)
+    monkeypatch.setattr(accounts, "MAX_HOMES", 1)
     assert accounts.read(tree.reader()).seen.blind == [
         "There are more than 1 home directories; the rest was not scanned."
     ]
