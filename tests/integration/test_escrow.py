@@ -204,7 +204,7 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
     )
     refused = recovery.run(vault_recovery_seal="")
     assert refused.rc != 0
-    assert "restore an escrow snapshot instead (vault_recovery_seal=shamir)" in refused.words
+    assert "you need an escrow snapshot, and this is not one" in refused.words
     result = recovery.run()
     assert result.rc == 0, result.output
     assert result.record["snapshot"]["path"] == str(snapshot)

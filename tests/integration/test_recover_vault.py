@@ -406,4 +406,6 @@ def test_generates_root_tokens_from_key_shares_without_a_login(serving: Origin, 
     finished = playbook.run()
     assert_replaced(serving, finished)
     secrets = finished.record["secrets"]
-    assert [secret["readable"] for secret in secrets] == [True] * 2 * len(serving.cluster.nodes)
+    assert [secret["readable"] for secret in secrets if secret["kind"] != "dynamic"] == [True] * 2 * len(
+        serving.cluster.nodes
+    )

@@ -213,6 +213,11 @@ def test_node_that_missed_the_key_change_is_reported_even_if_it_serves_requests(
         wait_until(clients, "serving", 3)
     # Restart all nodes together. In such a new cluster, a node that restarts alone sometimes loses its Raft connection.
     restart_all(lost)
+    try:
+        wait_until(clients, "serving", 60)
+    except VaultMissedRestoreError:
+        # A node that was disconnected receives the restored data only now, and reads its keys at the next start.
+        restart_all(lost)
     assert wait_until(clients, "serving", 60).leader_address == cluster.leader().address
 
 

@@ -101,6 +101,7 @@ class DrillLab:
 
     def __init__(self, lab: Lab) -> None:
         self.lab = lab
+        self.env: dict[str, str] = {}
         self.folder = lab.folder / "drill"
         self.folder.mkdir(mode=0o700)
         self.records = self.folder / "records"
@@ -134,7 +135,7 @@ class DrillLab:
         }
         inventory = self.folder / "inventory.json"
         inventory.write_text(json.dumps(groups, indent=2))
-        return Playbook({**self.variables, **overrides}, self.folder / "work", inventory, DR_DRILL)
+        return Playbook({**self.variables, **overrides}, self.folder / "work", inventory, DR_DRILL, self.env)
 
     def drill_playbook(self, **overrides: Any) -> Playbook:
         """Return the playbook of a real drill, confirmed and in its maintenance window."""

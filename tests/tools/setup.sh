@@ -43,7 +43,8 @@ fi
 find_python() {
     local candidate candidates=(python3.13 python3.12 python3.11 python3)
     [[ ":$PATH:" != *:/usr/bin:* ]] || candidates=(/usr/bin/python3 "${candidates[@]}")
-    for candidate in "${PYTHON_BIN:-${candidates[@]}}"; do
+    [ -z "${PYTHON_BIN:-}" ] || candidates=("$PYTHON_BIN")
+    for candidate in "${candidates[@]}"; do
         "$candidate" -c '
 import sys, ensurepip, venv
 if not (3, 11) <= sys.version_info[:2] <= (3, 13):

@@ -22,7 +22,8 @@
 - name: Verify the checksum of the release, if it exists
   ansible.builtin.command:
     argv: [sha256sum, -c, "{{ __vault_server_release_record }}"]
-    stdin: "{{ __vault_server_sum }}  {{ __vault_server_release_file }}"
+    # If sha256sum reads a file, it may exit before Ansible writes the input, and the task would fail with a broken pipe.
+    stdin: "{{ __vault_server_sum ~ '  ' ~ __vault_server_release_file if __vault_server_release_record == '-' else omit }}"
   register: __vault_server_release
   changed_when: false
   failed_when: false

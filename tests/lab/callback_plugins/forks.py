@@ -14,7 +14,6 @@ import importlib
 import os
 from typing import Any
 
-from ansible import constants
 from ansible.executor import module_common
 from ansible.plugins.callback import CallbackBase
 from ansible.plugins.loader import filter_loader, test_loader
@@ -46,8 +45,6 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
     def v2_playbook_on_start(self, playbook: Any) -> None:
         """Prepare this process for its forks."""
         module_common.recursive_finder = _only_module
-        # By default, Ansible polls for results a thousand times per second.
-        constants.DEFAULT_INTERNAL_POLL_INTERVAL = 0.01
         for package in os.environ.get("LAB_IMPORTS", "").split():
             importlib.import_module(package)
         for loader in (filter_loader, test_loader):
