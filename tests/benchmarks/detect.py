@@ -59,7 +59,8 @@ runpy.run_path(sys.argv[0], run_name="__main__")
 _LARGE_SCAN_SCRIPT = """
 import datetime, resource, sys
 sys.path.insert(0, sys.argv[1])
-from custodes.detection import listeners, processes, procfs
+from custodes.detection import procfs
+from custodes.detection.scanners import listeners, processes
 today = datetime.date.today().isoformat()
 proc = procfs.Proc(sys.argv[2])
 found = [

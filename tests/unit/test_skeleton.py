@@ -10,6 +10,7 @@ import graphlib
 import re
 import sys
 from collections.abc import Iterator
+from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -45,11 +46,13 @@ each_plugin = pytest.mark.parametrize(
 )
 
 
+@cache
 def parse(path: Path) -> ast.Module:
     """Parse a file with the grammar of the oldest supported Python version."""
     return ast.parse(path.read_text(encoding="utf-8"), str(path), feature_version=(3, 9))
 
 
+@cache
 def load_yaml_constant(path: Path, name: str) -> Any:
     """Return the parsed YAML that a file assigns to `name` at module or class level."""
     for node in ast.walk(parse(path)):

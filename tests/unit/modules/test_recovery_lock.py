@@ -8,6 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import node_lock
 from unit.modules.runner import Runner
 
 ALICE = {"id": "1", "user": "alice"}
@@ -20,7 +21,8 @@ def run(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> Runner:
     return Runner(capsys, "vault_recovery_lock", path=path, holder=ALICE, data_path=data)
 
 
-def test_locks_a_node_for_one_holder(run: Runner, tmp_path: Path) -> None:
+def test_locks_a_node_for_one_holder(run: Runner, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(node_lock, "YIELD", 0)
     assert run(check=True)["locked"] is True
     assert not list(tmp_path.iterdir())
     results = run.four_runs()
