@@ -27,7 +27,7 @@ def refusals(
         playbook: the variables, inventory and environment. Its variables become play variables, because extra variables
             would override those of a case.
         role: name of the role without the collection.
-        cases: the changed variables by name of the case.
+        cases: maps each case name to its variable overrides.
         arguments: arguments of ansible-playbook.
         hosts: hosts of the play.
 
