@@ -107,7 +107,7 @@
               - "{{ __vault_escrow_made.name | default('would be created') }} in {{ __vault_escrow_made.stores | join(', ') }}"
               - "{{ 'new' if __vault_escrow_made is changed else 'already in every store' }}, {{ __vault_escrow_proof }}"
               - "readable canaries: {{ __vault_escrow_read or 'none' }}"
-              - "{{ __vault_escrow_made.not_checked }}"
+              - "{{ __vault_escrow_made.isolation_warning }}"
       always:
         - name: Remove the temporary folder with the snapshot
           ansible.builtin.file:

@@ -46,7 +46,7 @@
         name: custodes.security_dr.ca_rotation
         tasks_from: trust
       vars:
-        __ca_rotation_wanted:
+        __ca_rotation_desired_roots:
           - {name: "{{ ca_rotation_new }}", content: "{{ hostvars['localhost'].__ca_rotation_pem.new }}", state: present}
 
 - name: Step 3 - Verify on every host that it trusts the new root
@@ -61,7 +61,7 @@
         name: custodes.security_dr.ca_rotation
         tasks_from: verify_trust
       vars:
-        __ca_rotation_required: [new.pem]
+        __ca_rotation_required_files: [new.pem]
       when: not ansible_check_mode
 
 - name: Step 4 - Fail unless every host trusts the new root
@@ -117,5 +117,5 @@
     - name: Check the certificates of all servers
       ansible.builtin.import_role:
         name: custodes.security_dr.ca_rotation
-        tasks_from: census
+        tasks_from: scan_endpoints
       when: not ansible_check_mode

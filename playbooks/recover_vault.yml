@@ -66,7 +66,7 @@
     - name: Fail if another controller is recovering this cluster
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_recovery
-        tasks_from: locked
+        tasks_from: check_locks
         rolespec_validate: false
 
     - name: Recover
@@ -74,7 +74,7 @@
         - name: Step 1 - Choose the snapshot
           ansible.builtin.import_role:
             name: custodes.security_dr.vault_recovery
-            tasks_from: choose
+            tasks_from: choose_snapshot
             rolespec_validate: false
 
         - name: Step 2 - Check the cluster and plan the recovery
@@ -96,7 +96,7 @@
             - name: Step 3 - Take a safety snapshot of a cluster that holds data
               ansible.builtin.include_role:
                 name: custodes.security_dr.vault_recovery
-                tasks_from: safety
+                tasks_from: safety_snapshot
                 rolespec_validate: false
               when: __vault_recovery_plan.action == 'replace'
 
@@ -112,7 +112,7 @@
                 name: custodes.security_dr.vault_recovery
                 tasks_from: restart
                 rolespec_validate: false
-              when: __vault_recovery_plan.action == 'verify' or __vault_recovery_why | length > 0
+              when: __vault_recovery_plan.action == 'verify' or __vault_recovery_restart_reason | length > 0
 
             # With auto-unseal and canaries, step 6 covers this check: it reads the canaries on every node.
             - name: Step 5 - Unseal every node and wait until it serves requests
@@ -137,7 +137,7 @@
         - name: Discard the journal if the cluster is already recovered
           custodes.security_dr.vault_recovery_record:
             state: discarded
-            directory: "{{ __vault_recovery_begun.holder.directory }}"
+            directory: "{{ __vault_recovery_run.holder.directory }}"
           when: __vault_recovery_plan.action == 'nothing'
 
       rescue:

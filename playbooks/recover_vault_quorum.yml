@@ -31,7 +31,7 @@
     - name: Read the Raft peers
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_quorum
-        tasks_from: survey
+        tasks_from: read_raft_data
 
 - name: Step 2 - Check that the quorum is lost and plan the recovery
   hosts: localhost
@@ -54,7 +54,7 @@
 
 - name: Lock the nodes
   # A missing group would cause a warning. The pattern '!all' matches no host.
-  hosts: "{{ ['vault_quorum_survivors', 'vault_quorum_aside', 'vault_quorum_rejoin'] | select('in', groups | default([])) | default('!all', true) }}"
+  hosts: "{{ ['vault_quorum_survivors', 'vault_quorum_to_reset', 'vault_quorum_to_rejoin'] | select('in', groups | default([])) | default('!all', true) }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   ignore_unreachable: true
@@ -66,7 +66,7 @@
         rolespec_validate: false
       vars: &lock
         __vault_recovery_directory: "{{ __vault_recovery_holder.directory }}"
-        __vault_recovery_holder: "{{ hostvars['localhost'].__vault_quorum_begun.holder }}"
+        __vault_recovery_holder: "{{ hostvars['localhost'].__vault_quorum_run.holder }}"
         __vault_recovery_lock_hosts: ["{{ inventory_hostname }}"]
 
 - name: Fail if another controller recovers this cluster
@@ -80,7 +80,7 @@
     - name: Check the locks of the nodes
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery
-        tasks_from: locked
+        tasks_from: check_locks
         rolespec_validate: false
       vars: *lock
       when: __vault_quorum_plan.action != 'nothing'
@@ -94,7 +94,7 @@
       when: __vault_quorum_plan.action == 'recover'
 
 - name: Step 3 - Move the data of the lost nodes aside
-  hosts: "{{ groups['vault_quorum_aside'] | default('!all', true) }}"
+  hosts: "{{ groups['vault_quorum_to_reset'] | default('!all', true) }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   any_errors_fatal: true
@@ -102,7 +102,7 @@
     - name: Stop Vault on the lost node and move its data aside
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_quorum
-        tasks_from: aside
+        tasks_from: move_data
 
 - name: Step 4 - Create a cluster of the survivors
   hosts: "{{ groups['vault_quorum_survivors'] | default('!all', true) }}"
@@ -113,7 +113,7 @@
     - name: Stop Vault on the survivors, copy their data aside, write peers.json, and start Vault
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_quorum
-        tasks_from: peers
+        tasks_from: write_peers
 
 - name: Step 5 - Wait until the survivors serve
   hosts: localhost
@@ -126,11 +126,11 @@
     - name: Unseal the survivors if the seal is Shamir, and wait for a leader
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_quorum
-        tasks_from: serve
+        tasks_from: wait_for_leader
       when: not ansible_check_mode and __vault_quorum_plan.action != 'nothing'
 
 - name: Step 6 - Let the lost nodes join with empty data folders
-  hosts: "{{ groups['vault_quorum_rejoin'] | default('!all', true) }}"
+  hosts: "{{ groups['vault_quorum_to_rejoin'] | default('!all', true) }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   any_errors_fatal: true

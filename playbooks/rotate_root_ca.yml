@@ -62,7 +62,7 @@
         name: custodes.security_dr.ca_rotation
         tasks_from: trust
       vars:
-        __ca_rotation_wanted:
+        __ca_rotation_desired_roots:
           - {name: "{{ ca_rotation_old }}", content: "{{ hostvars['localhost'].__ca_rotation_pem.old }}", state: present}
           - {name: "{{ ca_rotation_new }}", content: "{{ hostvars['localhost'].__ca_rotation_pem.new }}", state: present}
 
@@ -78,7 +78,7 @@
         name: custodes.security_dr.ca_rotation
         tasks_from: verify_trust
       vars:
-        __ca_rotation_required: [old.pem, new.pem]
+        __ca_rotation_required_files: [old.pem, new.pem]
       when: not ansible_check_mode
 
 - name: Step 5 - Sign with the new root
@@ -135,7 +135,7 @@
     - name: Check the certificates of all servers
       ansible.builtin.import_role:
         name: custodes.security_dr.ca_rotation
-        tasks_from: census
+        tasks_from: scan_endpoints
       when: not ansible_check_mode
 
 - name: Step 9 - Retire the old root if its name is in ca_rotation_retire
@@ -169,7 +169,7 @@
         name: custodes.security_dr.ca_rotation
         tasks_from: verify_trust
       vars:
-        __ca_rotation_required: [new.pem]
+        __ca_rotation_required_files: [new.pem]
 
 - name: Step 11 - Verify again that no client rejects a server
   hosts: localhost
@@ -182,5 +182,5 @@
     - name: Check the certificates of all servers once more
       ansible.builtin.import_role:
         name: custodes.security_dr.ca_rotation
-        tasks_from: census
+        tasks_from: scan_endpoints
       when: not ansible_check_mode and groups['ca_rotation_removal'] | default([]) | length > 0

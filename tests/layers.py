@@ -90,7 +90,7 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "step-ca": lambda: _program("step-ca"),
     "vault": lambda: _program("vault"),
     "integration": lambda: _integration("not vault"),
-    "integration-vault": lambda: _integration("vault or both"),
+    "integration-vault": lambda: _integration("vault or both_products"),
     "drills": lambda: [[PYTHON, "-m", "pytest", "--verbose", DRILLS]],
     "molecule": lambda: _molecule(vault=False),
     "molecule-vault": lambda: _molecule(vault=True),

@@ -29,6 +29,6 @@ minor_changes:
     custodes snapshot - ``--recovery-kit`` writes ``recovery.yml`` and the CA certificates from the configuration of the backup.
   - >-
     vault_recovery - shows the snapshot, its age, the nodes and the login before the first change. A repeated command reports that there is
-    nothing to do. A snapshot of Vault is refused on OpenBao, and the reverse, unless ``vault_recovery_other_product`` is set.
+    nothing to do. A snapshot of Vault is refused on OpenBao, and the reverse, unless ``vault_recovery_allow_other_product`` is set.
   - >-
     vault_recovery - reads from the snapshot how many key shares it needs, and refuses fewer before it initializes a node.

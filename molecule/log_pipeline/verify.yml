@@ -1,13 +1,13 @@
 ---
 # Tests from the operator's point of view. Each file is one test, and depends on the previous ones.
 - name: Test an outage of one backend
-  ansible.builtin.import_playbook: verify/primary.yml
+  ansible.builtin.import_playbook: verify/primary_outage.yml
 
 - name: Test an outage of both backends, and a killed Fluent Bit
   ansible.builtin.import_playbook: verify/killed.yml
 
 - name: Test the rotation of tokens, one of them after it was revoked
-  ansible.builtin.import_playbook: verify/token.yml
+  ansible.builtin.import_playbook: verify/token_rotation.yml
 
 - name: Test that invalid options are refused and change nothing
   ansible.builtin.import_playbook: verify/refused.yml

@@ -1,10 +1,10 @@
 ---
 # Tests from the operator's point of view. Each file is one test, and depends on the previous ones.
 - name: Test that a healthy system sends only the heartbeat
-  ansible.builtin.import_playbook: verify/well.yml
+  ansible.builtin.import_playbook: verify/healthy.yml
 
 - name: Test the outage of a monitoring host and of one path to on-call
-  ansible.builtin.import_playbook: verify/one_dies.yml
+  ansible.builtin.import_playbook: verify/one_host_down.yml
 
 # Runs while the alerts on that host are pending, which takes a minute and a half.
 - name: Test the automatic rollback of a drill's fault
@@ -14,7 +14,7 @@
   ansible.builtin.import_playbook: verify/alerts.yml
 
 - name: Test that the watchdog alerts when the other host fails as well
-  ansible.builtin.import_playbook: verify/both_die.yml
+  ansible.builtin.import_playbook: verify/both_hosts_down.yml
 
 - name: Test that invalid configurations are refused
   ansible.builtin.import_playbook: verify/refused.yml

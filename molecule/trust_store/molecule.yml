@@ -18,7 +18,7 @@ ansible:
       internal_poll_interval: 0.01
     ssh_connection:
       pipelining: true
-      # No compression, because the hosts are on this machine. With a terminal, the module raw would return lines with
+      # No compression, because the hosts are on this machine. With a terminal, the raw module would return lines with
       # CR LF.
       ssh_args: -o ControlMaster=auto -o ControlPersist=60s
       usetty: false

@@ -1,16 +1,16 @@
 ---
 # Each file is one scenario. The order matters.
-- name: Check that clients on every host accept only certificates of the old root
-  ansible.builtin.import_playbook: verify/trusted.yml
+- name: Check that clients on every host accept only certificates issued by the old root
+  ansible.builtin.import_playbook: verify/old_root_only.yml
 
 - name: Check that hosts can trust both roots
-  ansible.builtin.import_playbook: verify/side_by_side.yml
+  ansible.builtin.import_playbook: verify/both_roots.yml
 
 - name: Check that a failed update is rolled back
-  ansible.builtin.import_playbook: verify/broken.yml
+  ansible.builtin.import_playbook: verify/failed_update.yml
 
 - name: Check that the old root stays while a server may need it
-  ansible.builtin.import_playbook: verify/refused.yml
+  ansible.builtin.import_playbook: verify/invalid_changes.yml
 
 - name: Check that the old root is removed when no server needs it
-  ansible.builtin.import_playbook: verify/removed.yml
+  ansible.builtin.import_playbook: verify/root_removal.yml

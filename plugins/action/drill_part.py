@@ -58,9 +58,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         """Run the task."""
         super().run(tmp, task_vars)
         options = self.validate_argument_spec(SPEC, required_if=[("state", "started", ["title", "objective"])])[1]
-        drill = Drill(Path(options["folder"]).absolute(), writes=not self._task.check_mode)
+        drill = Drill(Path(options["folder"]).absolute(), check_mode=self._task.check_mode)
         try:
-            return {"changed": drill.writes, **_record(drill, options, datetime.now(timezone.utc))}
+            return {"changed": not drill.check_mode, **_record(drill, options, datetime.now(timezone.utc))}
         except CustodesError as error:
             return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
 
@@ -70,13 +70,13 @@ def _record(drill: Drill, options: dict[str, Any], now: datetime) -> dict[str, A
         drill.start_part(options["name"], options["title"], options["objective"], now)
         reason = part.skip_reason(options["window_end"], options["firing"], now)
         drill.update_part(lambda _previous: {"skip_reason": reason})
-        return {"runs": not reason}
+        return {"should_run": not reason}
 
     def update(result: part.Result) -> part.Result:
         if options["failed_task"] is not None:
-            result = part.merge(result, part.of_failure(options["failed_task"]))
+            result = part.merge(result, part.result_from_failure(options["failed_task"]))
         if options["fault_task"] is not None:
-            result = part.merge(result, part.of_fault(options["fault_task"], result.get("fault")))
+            result = part.merge(result, part.result_from_fault(options["fault_task"], result.get("fault")))
         return part.merge(result, options["result"] or {})
 
     result = drill.update_part(update)

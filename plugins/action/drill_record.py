@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Keep drill records. The plugin runs on the controller, in the ansible-playbook process that holds the lock."""
+"""Write drill records. The plugin runs on the controller, in the ansible-playbook process that holds the lock."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from ansible.plugins.action import ActionBase
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.version import VERSION
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill, metrics
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import Drill, render_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import textfile
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 
@@ -66,7 +66,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
     def _run(self, options: dict[str, Any], now: datetime) -> dict[str, Any]:
         folder, state = Path(options["folder"]).absolute(), options["state"]
-        drill = Drill(folder, writes=not self._task.check_mode)
+        drill = Drill(folder, check_mode=self._task.check_mode)
         if state == "verified":
             return _verify(folder, options["known_sha256"])
         if state == "started":
@@ -75,7 +75,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         result = drill.finish(options["abort_reason"] if state == "aborted" else None, now)
         if options["metrics_file"] and not self._task.check_mode:
             try:
-                textfile.write(options["metrics_file"], metrics(chain.read(folder)))
+                textfile.write(options["metrics_file"], render_metrics(chain.read_records(folder)))
             except FileError as error:
                 # The record exists, and the next tasks must still run.
                 result["metrics_problem"] = str(error)
@@ -83,8 +83,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
 
 
 def _verify(folder: Path, known_sha256: str | None) -> dict[str, Any]:
-    records = chain.read(folder)
-    problems = chain.problems(records, known_sha256)
+    records = chain.read_records(folder)
+    problems = chain.find_problems(records, known_sha256)
     newest = records[-1][1].get("sha256") if records else None
     if problems:
         return {"failed": True, "msg": f"The records in {folder} were tampered with: {' '.join(problems)}"}

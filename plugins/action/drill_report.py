@@ -12,7 +12,7 @@ from typing import Any
 from ansible.plugins.action import ActionBase
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import html, markdown
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import render_html, render_markdown
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError, explain, new_file
 
 
@@ -36,11 +36,11 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         )[1]
         today = options["today"] or f"{datetime.now(timezone.utc):%Y-%m-%d}"
         try:
-            records = chain.read(Path(options["folder"]).absolute())
-            problems = chain.problems(records)
+            records = chain.read_records(Path(options["folder"]).absolute())
+            problems = chain.find_problems(records)
             written = []
-            for name, make in (("html", html), ("markdown", markdown)):
-                if options[name] and self._write(Path(options[name]).absolute(), make(records, problems, today)):
+            for name, render in (("html", render_html), ("markdown", render_markdown)):
+                if options[name] and self._write(Path(options[name]).absolute(), render(records, problems, today)):
                     written.append(options[name])
         except (DrillError, FileError) as error:
             return {"failed": True, "msg": str(error), "error_type": type(error).__name__}

@@ -33,5 +33,5 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         results = {host: variables["hostvars"][host].get(options["register"]) for host in hosts}
         batch = summary.Batch(hosts, [str(host) for host in variables["ansible_play_hosts_all"]], results)
         folder = Path(options["directory"]).absolute()
-        table = summary.add(folder, batch, datetime.now(timezone.utc), write=not self._task.check_mode)
+        table = summary.add_batch(folder, batch, datetime.now(timezone.utc), write=not self._task.check_mode)
         return {"changed": False, **table}

@@ -24,8 +24,8 @@ options:
   token:
     description:
       - Vault token for O(auth_method=token).
-      - If not set, the file specified by O(token_path) and O(token_file), the environment variable E(VAULT_TOKEN) and
-        C(~/.vault-token) are tried in this order.
+      - If not set, the module tries the file specified by O(token_path) and O(token_file), then the environment
+        variable E(VAULT_TOKEN), then C(~/.vault-token).
     type: str
   token_path:
     description:

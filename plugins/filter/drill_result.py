@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.results import PARTS
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.results import RESULT_BUILDERS
 
 DOCUMENTATION = r"""
 name: drill_result
@@ -29,7 +29,7 @@ EXAMPLES = r"""
   ansible.builtin.debug:
     msg: "{{ ('alert' | custodes.security_dr.drill_result(**results)).measured }}"
   vars:
-    results: {since: "{{ sent.sent }}", arrived: "{{ found }}", description: PagerDuty}
+    results: {since: "{{ sent.sent }}", delivery: "{{ receiver_info }}", description: PagerDuty}
 """
 
 RETURN = r"""
@@ -41,7 +41,7 @@ _value:
 
 def drill_result(kind: str, **results: Any) -> dict[str, Any]:
     """Return the result of a drill part."""
-    return PARTS[kind](**results)
+    return RESULT_BUILDERS[kind](**results)
 
 
 class FilterModule:

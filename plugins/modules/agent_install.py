@@ -86,21 +86,21 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         path = Path(module.params["path"])
-        content, mode = zipapp.installed(path)
-        interpreter = module.params["interpreter"] or zipapp.interpreter_of(content) or "/usr/bin/python3"
-        wanted = zipapp.build(interpreter, compiled=module.params["compiled"])
-        changed = content != wanted or mode != zipapp.MODE
+        content, mode = zipapp.read_installed(path)
+        interpreter = module.params["interpreter"] or zipapp.parse_interpreter(content) or "/usr/bin/python3"
+        new_content = zipapp.build(interpreter, compiled=module.params["compiled"])
+        changed = content != new_content or mode != zipapp.MODE
         if changed and not module.check_mode:
-            zipapp.write(path, wanted)
+            zipapp.write(path, new_content)
         return {
             "changed": changed,
             "path": str(path),
-            "sha256": hashlib.sha256(wanted).hexdigest(),
+            "sha256": hashlib.sha256(new_content).hexdigest(),
             "diff": {
                 "before_header": str(path),
                 "after_header": str(path),
                 "before": zipapp.describe(content),
-                "after": zipapp.describe(wanted),
+                "after": zipapp.describe(new_content),
             },
         }
 

@@ -153,7 +153,7 @@ findings:
       summary: A scheduled task was added.
       state: new
       first_seen: "2026-03-01T10:05:00Z"
-blind:
+blind_spots:
   description: Up to ten locations that the last run could not scan, each described in one sentence.
   returned: success
   type: list
@@ -169,7 +169,10 @@ log_store:
 from collections.abc import Mapping, Sequence
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import service
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.wanted import Wanted, inline_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import (
+    DesiredState,
+    inline_secrets,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 # Tests replace the root folder.
@@ -206,9 +209,11 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         names = ("command", "path", "interpreter", "config", "credentials", "units")
-        installer = service.Service(Wanted(*(options[name] for name in names)), run, ROOT, check=module.check_mode)
+        installer = service.Service(
+            DesiredState(*(options[name] for name in names)), run, ROOT, check_mode=module.check_mode
+        )
         absent = options["state"] == "absent"
-        result = installer.absent(purge=options["purge"]) if absent else installer.present(verify=options["verify"])
+        result = installer.uninstall(purge=options["purge"]) if absent else installer.install(verify=options["verify"])
         for warning in result.warnings:
             module.warn(warning)
         changed = {"changed": bool(result.changes), "changes": result.changes, "diff": result.diff, "ran": result.ran}

@@ -106,7 +106,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import (
     API,
     Receiver,
-    headers,
+    build_auth_headers,
     wait_for,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
@@ -138,16 +138,16 @@ def _wait_for_alert(module: SecurityDrModule) -> dict[str, Any]:
     if not url:
         raise AlertingError(f"url is not set, and the type {kind} has no default. Give the address of its API.")
     if kind == "webhook" and options["acknowledged"]:
-        raise AlertingError("The type webhook does not report acknowledgements. Remove the option acknowledged.")
+        raise AlertingError("The webhook type does not report acknowledgements. Remove the acknowledged option.")
     login = (options["url_username"] or "", options["url_password"] or "")
-    auth_headers = headers(kind, options["token"] or "")
+    auth_headers = build_auth_headers(kind, options["token"] or "")
     http = Http(url, options["ca_cert"] or "", *login, options["timeout"], f"The {kind}", auth_headers)
     receiver = Receiver(kind, http, url.partition("?")[0])
     since = time.time() - 600 if options["since"] is None else options["since"]
     arrived: dict[str, Any] = {}
 
     def poll() -> bool:
-        found = receiver.arrived(options["marker"], since)
+        found = receiver.find_alert(options["marker"], since)
         if found and not arrived:
             arrived.update(found, at=time.time())
         return bool(found and (found["acknowledged"] or not options["acknowledged"]))

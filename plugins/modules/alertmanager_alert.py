@@ -100,7 +100,7 @@ def _send(module: SecurityDrModule) -> dict[str, Any]:
     alertmanager, now = Alertmanager(http, options["url"]), time.time()
     if module.check_mode:
         # Check that Alertmanager responds and accepts the credentials.
-        alertmanager.active()
+        alertmanager.list_active_alerts()
         return {"changed": True, "sent": now}
     end = now + options["duration"] if options["state"] == "firing" else now
     labels, annotations = (

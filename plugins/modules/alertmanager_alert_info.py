@@ -80,7 +80,7 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import (
     Alertmanager,
-    matching,
+    filter_by_labels,
     wait_for,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
@@ -119,7 +119,7 @@ def _list_alerts(module: SecurityDrModule) -> dict[str, Any]:
         alerts, problems = {}, []
         for alertmanager in alertmanagers:
             try:
-                for alert in matching(alertmanager.active(), labels):
+                for alert in filter_by_labels(alertmanager.list_active_alerts(), labels):
                     alerts[tuple(sorted(alert["labels"].items()))] = alert
             except AlertingError as error:
                 problems.append(str(error))

@@ -147,12 +147,15 @@ reloaded:
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager import Secrets, configuration
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager import (
+    Secrets,
+    build_alertmanager_config,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_files import (
+    AlertmanagerServer,
     ConfigFiles,
-    Running,
-    shown,
-    text_of,
+    format_for_diff,
+    serialize_config,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.owned_files import Change
@@ -196,32 +199,32 @@ def _configure(module: SecurityDrModule) -> dict[str, Any]:
     options = module.params
     if options["state"] == "absent" and not Path(options["dest"]).parent.is_dir():
         return {"changed": False, "changed_files": [], "reloaded": False, "diff": []}
-    running = Running(options["url"], options["ca_cert"]) if options["reload"] else None
-    files = ConfigFiles(options["dest"], options["group"], lambda path: _check_config(module, path), running)
+    server = AlertmanagerServer(options["url"], options["ca_cert"]) if options["reload"] else None
+    files = ConfigFiles(options["dest"], options["group"], lambda path: _check_config(module, path), server)
     if options["state"] == "present":
         secrets = Secrets(options["secrets"], files.secrets_folder)
-        config = text_of(configuration(options, secrets))
-        differences = files.wanted(config, {name: secrets.value(name, "This") for name in sorted(secrets.used)})
+        config = serialize_config(build_alertmanager_config(options, secrets))
+        changes = files.plan_install(config, {name: secrets.value(name, "This") for name in sorted(secrets.used)})
     else:
-        differences = files.unwanted()
-    files.check(differences)
+        changes = files.plan_removal()
+    files.check(changes)
     # An interrupted run may have written the files without reloading Alertmanager.
-    stale = (bool(differences) or options["state"] == "present") and files.stale(differences)
-    changed = bool(differences) or stale
+    stale = (bool(changes) or options["state"] == "present") and files.needs_reload(changes)
+    changed = bool(changes) or stale
     if changed and not module.check_mode:
-        files.apply(differences)
-    diff = [_diff(change, change.path == options["dest"]) for change in differences]
+        files.apply(changes)
+    diff = [_diff(change, change.path == options["dest"]) for change in changes]
     return {
         "changed": changed,
-        "changed_files": [change.path for change in differences],
-        "reloaded": changed and running is not None,
+        "changed_files": [change.path for change in changes],
+        "reloaded": changed and server is not None,
         "diff": diff,
     }
 
 
 def _diff(change: Change, config: bool) -> dict[str, str]:
     before, after = (
-        (shown(change.before), shown(change.after))
+        (format_for_diff(change.before), format_for_diff(change.after))
         if config
         else tuple("" if content is None else "(not shown)\n" for content in (change.before, change.after))
     )

@@ -126,7 +126,7 @@ from typing import Any
 from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificates import (
     CRYPTOGRAPHY_IMPORT_ERROR,
-    create_request,
+    create_csr,
     describe_certificate,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.providers import open_authority
@@ -166,19 +166,19 @@ def main() -> None:
 
 
 def _probe(module: SecurityDrModule) -> dict[str, Any]:
-    chain = _chain(module)
+    chain = _request_chain(module)
     issuers = [describe_certificate(pem, "the authority")["fingerprint_sha256"] for pem in chain[1:]]
     return {"changed": True, **describe_certificate(chain[0], "the authority"), "issuer_fingerprints": issuers}
 
 
-def _chain(module: SecurityDrModule) -> list[str]:
+def _request_chain(module: SecurityDrModule) -> list[str]:
     options = module.params
     name, ttl = options["name"], options["ttl"]
     with open_authority(module) as ca:
         if options["provider"] == "vault_pki":
             return list(ca.issue(name, options["role"], ttl))
         password = options["provisioner_password"]
-        return list(ca.sign(name, create_request(name), options["provisioner"], password, ttl))
+        return list(ca.sign(name, create_csr(name), options["provisioner"], password, ttl))
 
 
 if __name__ == "__main__":

@@ -147,7 +147,7 @@ def main() -> None:
 
 
 def _apply_state(module: SecurityDrModule) -> dict[str, Any]:
-    options, dry = module.params, module.check_mode
+    options, dry_run = module.params, module.check_mode
     name, state = options["name"], options["state"]
     if not name and (options["provider"] == "vault_pki" or state != "prepared"):
         raise CaError("The option name is missing. Set it to the name of the issuer (SPIRE: the ID of the authority).")
@@ -157,9 +157,9 @@ def _apply_state(module: SecurityDrModule) -> dict[str, Any]:
         key = name
         if state == "prepared":
             root = NewRoot(name, options["common_name"] or name, options["ttl"], options["key_type"])
-            key, changed = ca.prepare(root, dry)
+            key, changed = ca.prepare(root, dry_run)
         else:
-            changed = ca.activate(name, dry) if state == "active" else ca.retire(name, dry)
+            changed = ca.activate(name, dry_run) if state == "active" else ca.retire(name, dry_run)
         found = [issuer for issuer in ca.describe_issuers() if key and key in (issuer["id"], issuer["name"])]
     return {"changed": changed, "issuer": found[0] if found else None}
 

@@ -170,19 +170,19 @@ def main() -> None:
         mutually_exclusive=[("systemd_unit", "kubernetes", "commands")],
         required_one_of=[("systemd_unit", "kubernetes", "commands")],
     )
-    module.run(lambda: _fault(module))
+    module.run(lambda: _apply_state(module))
 
 
-def _fault(module: SecurityDrModule) -> dict[str, Any]:
+def _apply_state(module: SecurityDrModule) -> dict[str, Any]:
     options = module.params
-    injector = faults.Injector(Path(options["folder"]))
+    injector = faults.FaultInjector(Path(options["folder"]))
     state = injector.state(options["name"])
     fault = _from_options(options, state)
     if module.check_mode:
-        in_force = state is not None and injector.in_force(fault)
-        if options["state"] == "injected" and not in_force:
+        is_active = state is not None and injector.is_active(fault)
+        if options["state"] == "injected" and not is_active:
             injector.check(fault)
-        return {"changed": not in_force if options["state"] == "injected" else state is not None, "fault": None}
+        return {"changed": not is_active if options["state"] == "injected" else state is not None, "fault": None}
     if options["state"] == "injected":
         return injector.inject(fault, options["rollback_after"], options["wait"])
     return injector.roll_back(fault, options["wait"])

@@ -145,7 +145,7 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-runs:
+should_run:
   description: Whether the part may run.
   returned: when O(state=started)
   type: bool

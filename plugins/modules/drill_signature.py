@@ -124,9 +124,11 @@ def main() -> None:
 def _run(module: SecurityDrModule) -> dict[str, Any]:
     options = module.params
     if options["method"] == "ssh":
-        return _sign_or_verify(module, signature.Ssh(options["key"], options["allowed_signers"] or ""))
+        return _sign_or_verify(module, signature.SshSigner(options["key"], options["allowed_signers"] or ""))
     with module.session() as client:
-        return _sign_or_verify(module, signature.Transit(client.request, options["key"], options["transit_mount"]))
+        return _sign_or_verify(
+            module, signature.TransitSigner(client.request, options["key"], options["transit_mount"])
+        )
 
 
 def _sign_or_verify(module: SecurityDrModule, signer: Any) -> dict[str, Any]:
@@ -136,15 +138,15 @@ def _sign_or_verify(module: SecurityDrModule, signer: Any) -> dict[str, Any]:
             raise DrillError(
                 f"Cannot sign {path}: it is a folder. Set path to one record, after you have checked that record."
             )
-        return {"changed": signature.sign(path, signer, writes=not module.check_mode)}
-    records = chain.read(path)
-    invalid, unsigned = signature.check(records, signer)
+        return {"changed": signature.sign(path, signer, check_mode=module.check_mode)}
+    records = chain.read_records(path)
+    invalid, unsigned = signature.verify_records(records, signer)
     if invalid or (unsigned and options["required"]):
         problems = [f"{name} has an invalid signature." for name in invalid]
         problems += [f"{name} is not signed." for name in unsigned]
         raise DrillError(
             f"{' '.join(problems)} Either the records were modified by a person without the key, or they were signed "
-            f"with another key than {options['key']}."
+            f"with a key other than {options['key']}."
         )
     return {"changed": False, "unsigned": unsigned}
 

@@ -211,11 +211,11 @@ def main() -> None:
         return code, out + err
 
     def action() -> dict[str, Any]:
-        result = pipeline.configure(module.params, run, check=module.check_mode, root=ROOT)
+        result = pipeline.configure(module.params, run, check_mode=module.check_mode, root=ROOT)
         if not result["validated"] and module.params["state"] == "present":
             module.warn(
                 f"{module.params['binary']} does not exist, so the configuration was not validated. To install the "
-                "package with the role fluent_bit, set fluent_bit_install."
+                "package with the fluent_bit role, set fluent_bit_install."
             )
         for warning in result.pop("warnings"):
             module.warn(warning)

@@ -82,7 +82,7 @@ counts:
   returned: success
   type: dict
   sample: {critical: 1, high: 0, medium: 0, low: 0, info: 0}
-blind:
+blind_spots:
   description: >-
     Locations that the scan could not read, one sentence each. They may be compromised even if there are no findings.
   returned: success
@@ -95,7 +95,7 @@ baseline:
   type: dict
   sample: {state: compared, written: "2026-11-01T00:00:00Z", items: 384}
 log_store:
-  description: State of the log store as seen from this host. One of ready, unready, unreachable, unconfigured, blind.
+  description: State of the log store as seen from this host. One of ready, unready, unreachable, unconfigured, unknown.
   returned: success
   type: str
   sample: ready
@@ -126,8 +126,8 @@ import time
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import inline_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.version import VERSION
-from ansible_collections.custodes.security_dr.plugins.module_utils.agent.wanted import inline_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.errors import DetectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings

@@ -58,7 +58,7 @@ table:
   returned: always
   type: list
   elements: str
-  sample: ["HOST   STATE    VERSION  BASELINE  CRITICAL  HIGH  MEDIUM  LOW  INFO  BLIND"]
+  sample: ["HOST   STATE    VERSION  BASELINE  CRITICAL  HIGH  MEDIUM  LOW  INFO  BLIND SPOTS"]
 reasons:
   description: First line of the error message for each failed or unreachable host in the batch.
   returned: always

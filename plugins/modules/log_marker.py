@@ -87,7 +87,9 @@ def main() -> None:
         if module.check_mode:
             return {"changed": True}
         marker, file = markers.new_marker(), module.params["file"]
-        sent = markers.into_file(marker, file, module.params["format"]) if file else markers.into_journal(marker)
+        sent = (
+            markers.append_to_file(marker, file, module.params["format"]) if file else markers.write_to_journal(marker)
+        )
         return {"changed": True, "marker": marker, "time": sent}
 
     module.run(action)

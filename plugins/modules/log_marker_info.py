@@ -127,7 +127,7 @@ summary:
   description: The result in one line.
   returned: always
   type: str
-  sample: primary after 0.8 s, secondary not after 30.1 s
+  sample: primary after 0.8 s, secondary not found after 30.1 s
 """
 
 import time
@@ -174,18 +174,20 @@ def _search(module: SecurityDrModule) -> dict[str, Any]:
     targets = [backends.Backend(**entry) for entry in options["backends"]]
     backends.check(targets, marker)
     since = time.time() - 600 if options["since"] is None else options["since"]
-    began = time.time()
+    started_at = time.time()
     responses = backends.wait(targets, marker, since, options["wait"])
     results = {
-        name: {**entry._asdict(), "age": round(began + entry.seconds - since, 3)} for name, entry in responses.items()
+        name: {**entry._asdict(), "age": round(started_at + entry.seconds - since, 3)}
+        for name, entry in responses.items()
     }
     summary = ", ".join(
-        f"{name} {'' if entry['found'] else 'not '}after {entry['seconds']:g} s" for name, entry in results.items()
+        f"{name} {'' if entry['found'] else 'not found '}after {entry['seconds']:g} s"
+        for name, entry in results.items()
     )
     missing = [name for name, entry in results.items() if not entry["found"]]
     if missing and options["required"]:
         reasons = " ".join(
-            results[name]["problem"] or f"{name} answers, but does not have the line." for name in missing
+            results[name]["problem"] or f"{name} responds but does not have the line." for name in missing
         )
         module.fail_json(
             msg=f"{', '.join(missing)} did not return the line {marker} within {options['wait']:g} seconds. {reasons}",

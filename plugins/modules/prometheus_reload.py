@@ -103,9 +103,13 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.erro
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import (
     Http,
     Prometheus,
-    no_lifecycle,
+    format_lifecycle_error,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.reload import Reload, alerts_in, newest
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.reload import (
+    Reload,
+    get_latest_mtime,
+    read_alert_names,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
 
 SPEC = {
@@ -122,7 +126,7 @@ SPEC = {
 SLOW_SECONDS = 10.0
 
 
-def by_service(module: SecurityDrModule) -> None:
+def reload_with_systemd(module: SecurityDrModule) -> None:
     """Reload the service with systemd. Raises AlertingError."""
     service = module.params["service"]
     status, out, err = module.run_command(["systemctl", "reload", service], handle_exceptions=False)
@@ -144,19 +148,21 @@ def main() -> None:
             options["timeout"],
         )
         server = Prometheus(http, http.url)
-        expected = {path: alerts_in(path) for path in options["rules"]}
-        attempt = Reload(server, expected, newest([*options["rules"], *options["files"]]))
-        if options["method"] == "http" and not server.lifecycle():
-            raise AlertingError(no_lifecycle(http.url))
+        expected = {path: read_alert_names(path) for path in options["rules"]}
+        attempt = Reload(server, expected, get_latest_mtime([*options["rules"], *options["files"]]))
+        if options["method"] == "http" and not server.is_lifecycle_enabled():
+            raise AlertingError(format_lifecycle_error(http.url))
         needed = options["force"] or attempt.is_needed()
         if needed and not module.check_mode:
-            trigger = server.reload if options["method"] == "http" else lambda: by_service(module)
-            attempt.settle(trigger, time.time, time.sleep, options["timeout"])
-        slow = {job: interval for job, interval in server.slow_scrapes(SLOW_SECONDS).items() if job in options["jobs"]}
+            trigger = server.reload if options["method"] == "http" else lambda: reload_with_systemd(module)
+            attempt.trigger_and_wait(trigger, time.time, time.sleep, options["timeout"])
+        slow = {
+            job: interval for job, interval in server.find_slow_scrapes(SLOW_SECONDS).items() if job in options["jobs"]
+        }
         for job, interval in slow.items():
             module.warn(
                 f"Targets of the job {job} are scraped every {interval:g} s: "
-                "alerts on them may take more than 2 minutes."
+                "their alerts may take more than 2 minutes to fire."
             )
         return {"changed": needed, "alerts": expected, "slow_scrapes": slow}
 

@@ -102,9 +102,9 @@ certificates:
   elements: dict
   sample:
     - name: vault.example.com:8200
-      good: false
+      valid: false
       reason: The certificate expired on 2026-11-26 04:00 UTC. Renew it.
-      verifies: false
+      chain_valid: false
       host_matches: true
       days_left: -1.2
       not_after: "2026-11-26T04:00:00+00:00"
@@ -170,7 +170,7 @@ def _verify(module: SecurityDrModule) -> dict[str, Any]:
     endpoints = [tls.Endpoint(**entry) for entry in options["endpoints"]]
     results = tls.verify_endpoints(endpoints, options["files"], bundle, options["timeout"], options["parallel"])
     certificates = [entry.to_dict(options["min_days"]) for entry in results]
-    problems = [f"{entry['name']}: {entry['reason']}" for entry in certificates if not entry["good"]]
+    problems = [f"{entry['name']}: {entry['reason']}" for entry in certificates if not entry["valid"]]
     for entry in certificates:
         entry["checked_at"] = checked_at
     if problems and options["required"]:

@@ -13,7 +13,7 @@ version_added: 1.0.0
 description:
   - Manages root certificates in the system trust store (Debian, Ubuntu, RHEL, Fedora, SUSE), in Java keystores and in
     application CA bundles. Verifies each change, and rolls back all changes if one fails.
-  - Removes a trusted root only if an endpoint scan (O(census)) proves that no server needs it.
+  - Removes a trusted root only if O(endpoint_scan) proves that no server needs it.
   - Fails if a certificate is not a root, if a new root has expired, or if an unlisted certificate would be removed.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -111,14 +111,14 @@ options:
       - Current content of a bundle outside of this host, such as a ConfigMap, that RV(bundle) will replace.
     type: str
     default: ""
-  census:
+  endpoint_scan:
     description:
       - C(certificates) from a M(custodes.security_dr.tls_endpoint_info) scan of all endpoints against all roots.
       - Required to remove a trusted root. The module fails if a certificate chains to that root or to an unknown one.
     type: list
     elements: dict
     default: []
-  census_max_age:
+  endpoint_scan_max_age:
     description:
       - Maximum age of the endpoint scan in seconds.
     type: float
@@ -145,7 +145,7 @@ EXAMPLES = r"""
     roots:
       - {name: example-2021, content: "{{ lookup('ansible.builtin.file', 'example-2021.pem') }}", state: absent}
       - {name: example-2026, content: "{{ lookup('ansible.builtin.file', 'example-2026.pem') }}"}
-    census: "{{ census.certificates }}"
+    endpoint_scan: "{{ endpoint_scan.certificates }}"
 """
 
 RETURN = r"""
@@ -185,7 +185,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import trust_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore import Keystore
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import check_census, read_roots
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import check_endpoint_scan, parse_roots
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.store_files import BundleFile
 
 # File system root. Tests override this value.
@@ -216,24 +216,24 @@ def main() -> None:
             "keytool": {"type": "str", "default": "keytool", "no_log": False},
             "bundles": {**_LIST, "options": _FILE},
             "external_bundle": {"type": "str", "default": ""},
-            "census": _LIST,
-            "census_max_age": {"type": "float", "default": 3600.0},
+            "endpoint_scan": _LIST,
+            "endpoint_scan_max_age": {"type": "float", "default": 3600.0},
             "reload_marker": {"type": "path"},
         },
         vault=False,
     )
-    module.run(lambda: _trust(module))
+    module.run(lambda: _update_trust_stores(module))
 
 
-def _trust(module: SecurityDrModule) -> dict[str, Any]:
+def _update_trust_stores(module: SecurityDrModule) -> dict[str, Any]:
     options, now = module.params, datetime.now(timezone.utc)
     run, marker = module.run_program, options["reload_marker"]
-    roots = read_roots(options["roots"], now)
-    system = trust_store.find_system(ROOT)
+    roots = parse_roots(options["roots"], now)
+    system = trust_store.find_system_store(ROOT)
     store = trust_store.TrustStore(roots, system, run, options["system"], options["external_bundle"])
     keystores = [Keystore(run=run, keytool=options["keytool"], **entry) for entry in options["java_keystores"]]
     plan = store.plan([BundleFile.from_options(entry) for entry in options["bundles"]], keystores)
-    check_census(plan.leaving, options["census"], options["census_max_age"], now)
+    check_endpoint_scan(plan.roots_to_remove, options["endpoint_scan"], options["endpoint_scan_max_age"], now)
     if plan.changed and not module.check_mode:
         store.apply(plan, marker or "")
     return {

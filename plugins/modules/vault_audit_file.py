@@ -70,17 +70,18 @@ def main() -> None:
     )
 
     def action() -> dict[str, object]:
-        device, wanted = module.params["device"], module.params["file_path"]
+        device, desired_path = module.params["device"], module.params["file_path"]
         with module.session() as client:
-            found = file_device(client, device)
-            if found not in (None, wanted):
+            current_path = file_device(client, device)
+            if current_path not in (None, desired_path):
                 raise VaultConfigError(
-                    f"The audit device {device} writes to {found}, not to {wanted}. Enable one at another path "
-                    f"(device), then disable the old one with 'vault audit disable {device}'. Nothing was changed."
+                    f"The audit device {device} writes to {current_path}, not to {desired_path}. Enable one at "
+                    f"another path (device), then disable the old one with 'vault audit disable {device}'. "
+                    "Nothing was changed."
                 )
-            if found is None and not module.check_mode:
-                enable_file(client, device, wanted)
-        return {"changed": found is None, "file_path": wanted}
+            if current_path is None and not module.check_mode:
+                enable_file(client, device, desired_path)
+        return {"changed": current_path is None, "file_path": desired_path}
 
     module.run(action)
 

@@ -17,14 +17,14 @@ description:
   - The module verifies the escrow snapshot before storing it. It restores the escrow snapshot on a second ephemeral
     node that has neither a seal stanza nor the KMS credentials, unseals that node with O(key_shares), and reads
     O(canaries).
-  - O(stores) must have a prefix or folder without other snapshots. The name of the escrow snapshot contains the name of
-    the cluster and the time of O(snapshot).
+  - Each store in O(stores) needs a dedicated prefix or folder for escrow snapshots. The snapshot name contains the
+    cluster name and the time of O(snapshot).
   - Both nodes are child processes of this module and listen on 127.0.0.1. The module removes them and their data, even
     on failure.
   - B(Run this module on an isolated host.) A restored copy of Vault revokes expired leases, such as database users. The
     host may reach the KMS and O(stores), but no system that Vault manages. See O(must_not_reach).
-  - The copy starts the audit devices of the origin cluster. A file device writes on this host. If no audit device can
-    be opened, the module fails.
+  - The restored copy enables the origin cluster's audit devices. A file audit device writes to this host. If no audit
+    device can be opened, the module fails.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.store
@@ -149,7 +149,7 @@ steps:
   type: list
   elements: dict
   sample: [{name: "Migrate the seal to Shamir", seconds: 3.1}]
-not_checked:
+isolation_warning:
   description: Warning about systems whose isolation from this host was not checked.
   returned: success
   type: str

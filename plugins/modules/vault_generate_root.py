@@ -80,7 +80,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.generate_root import (
     generate_root,
     is_allowed,
-    problem,
+    refusal_reason,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_health
 
@@ -107,12 +107,12 @@ def main() -> None:
         wait_for([client], "unsealed" if module.check_mode else "serving", options["wait_timeout"])
         if module.check_mode:
             node = read_health(client).to_dict()
-            if refused := problem([node], is_allowed(client), enabled=True):
+            if refused := refusal_reason([node], is_allowed(client), enabled=True):
                 raise VaultConfigError(f"Cannot generate a root token: {refused}")
             return {"changed": True}
         return {
             "changed": True,
-            "token": generate_root(client.at_leader(), options["key_shares"], options["cancel_existing"]),
+            "token": generate_root(client.for_leader(), options["key_shares"], options["cancel_existing"]),
         }
 
     module.run(action)

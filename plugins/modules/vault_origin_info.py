@@ -44,7 +44,7 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
-answers:
+responses:
   description:
     - Result for each address, with C(url), C(reachable), C(cluster_id), C(cluster_name), C(sealed) and C(problem).
     - Values that a node does not report are V(null). A sealed node reports no cluster ID.
@@ -61,7 +61,7 @@ answers:
 """
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import ask_all
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import query_nodes
 
 
 def main() -> None:
@@ -77,8 +77,8 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         options = module.params
-        answers = ask_all(options["urls"], options["ca_certificates"], options["timeout"])
-        return {"changed": False, "answers": answers}
+        responses = query_nodes(options["urls"], options["ca_certificates"], options["timeout"])
+        return {"changed": False, "responses": responses}
 
     module.run(action)
 

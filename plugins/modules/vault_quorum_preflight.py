@@ -64,7 +64,7 @@ options:
       - Whether the survivors served requests during the interrupted run.
     type: bool
     default: false
-  proof_by_shares:
+  verify_with_key_shares:
     description:
       - Whether post-recovery verification needs a root token that is generated from key shares. If the server version
         disables root token generation by default, the module refuses the recovery.
@@ -113,13 +113,13 @@ lost:
   type: list
   elements: str
   sample: [vault-2, vault-3]
-aside:
-  description: Names of the lost nodes whose data must be moved aside. Their hosts are reachable.
+to_reset:
+  description: Names of the lost nodes whose data must be moved to a backup folder. Their hosts are reachable.
   returned: success
   type: list
   elements: str
   sample: [vault-2]
-rejoin:
+to_rejoin:
   description: Names of the lost nodes whose hosts are reachable, so that they can rejoin.
   returned: success
   type: list
@@ -131,7 +131,7 @@ peers:
   type: list
   elements: dict
   sample: [{id: vault-1, address: "10.0.0.1:8201", non_voter: false}]
-remarks:
+follow_ups:
   description: Follow-up tasks for the operator.
   returned: success
   type: list
@@ -158,7 +158,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.nodes 
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.preflight import NOTHING, plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import read_cluster
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.generate_root import problem
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.generate_root import refusal_reason
 
 
 def _node(spec: dict[str, Any], health: dict[str, Any]) -> Node:
@@ -183,7 +183,7 @@ def main() -> None:
             "lost": {"type": "list", "elements": "str", "default": []},
             "earlier_plan": {"type": "dict"},
             "survivors_served": {"type": "bool", "default": False},
-            "proof_by_shares": {"type": "bool", "default": False},
+            "verify_with_key_shares": {"type": "bool", "default": False},
             "generate_root_enabled": {"type": "bool", "default": False},
         },
         login=False,
@@ -194,8 +194,8 @@ def main() -> None:
         statuses = read_cluster([VaultClient(module.connection(spec["url"])) for spec in options["nodes"]]).nodes
         nodes = [_node(spec, health.to_dict()) for spec, health in zip(options["nodes"], statuses)]
         recovery = plan(nodes, options["lost"], options["earlier_plan"] or None, options["survivors_served"])
-        refused = problem([node.health for node in nodes], None, options["generate_root_enabled"])
-        if recovery.action not in (None, NOTHING) and options["proof_by_shares"] and refused:
+        refused = refusal_reason([node.health for node in nodes], None, options["generate_root_enabled"])
+        if recovery.action not in (None, NOTHING) and options["verify_with_key_shares"] and refused:
             recovery.problems.append(f"{refused} Nothing was changed.")
         if recovery.problems:
             raise QuorumError(" ".join(recovery.problems))

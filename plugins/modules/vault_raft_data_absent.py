@@ -15,7 +15,7 @@ description:
     else.
   - Fails and deletes nothing while a process has the database open.
   - Does not follow symbolic links that the Vault user controls.
-  - The data is permanently lost. To keep it, use M(custodes.security_dr.vault_raft_data_aside).
+  - The data is permanently lost. To keep it, use M(custodes.security_dr.vault_raft_data_backup).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -58,7 +58,7 @@ deleted:
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.folder import delete, wait_released
+from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.folder import delete, wait_until_closed
 
 
 def main() -> None:
@@ -70,7 +70,7 @@ def main() -> None:
     def action() -> dict[str, object]:
         path = Path(module.params["path"])
         if not module.check_mode:
-            wait_released(path, module.params["wait_timeout"])
+            wait_until_closed(path, module.params["wait_timeout"])
         deleted = delete(path, writes=not module.check_mode)
         return {"changed": bool(deleted), "deleted": deleted}
 

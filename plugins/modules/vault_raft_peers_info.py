@@ -73,13 +73,13 @@ free_bytes:
   returned: success
   type: int
   sample: 52428800000
-aside:
-  description: Folders in O(path) that M(custodes.security_dr.vault_raft_data_aside) has created.
+backups:
+  description: Folders in O(path) that M(custodes.security_dr.vault_raft_data_backup) has created.
   returned: success
   type: list
   elements: str
-  sample: [aside-20261124T053000Z]
-answering:
+  sample: [custodes-backup-20261124T053000Z]
+reachable_addresses:
   description: Addresses from O(urls) and RV(peers) that accept a connection from this host. Empty without O(urls).
   returned: success
   type: list
@@ -90,7 +90,10 @@ answering:
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.folder import answering, survey
+from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.folder import (
+    inspect_data,
+    reachable_addresses,
+)
 
 
 def main() -> None:
@@ -104,8 +107,12 @@ def main() -> None:
     )
 
     def action() -> dict[str, object]:
-        found, urls = survey(Path(module.params["path"])), module.params["urls"]
-        return {"changed": False, **found, "answering": answering(found["peers"], urls) if urls else []}
+        raft_data, urls = inspect_data(Path(module.params["path"])), module.params["urls"]
+        return {
+            "changed": False,
+            **raft_data,
+            "reachable_addresses": reachable_addresses(raft_data["peers"], urls) if urls else [],
+        }
 
     module.run(action)
 

@@ -126,20 +126,24 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import Taken, find_young, take
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import (
+    SnapshotFile,
+    find_recent,
+    take_snapshot,
+)
 
 
-def describe(taken: Taken) -> dict[str, object]:
+def describe(snapshot: SnapshotFile) -> dict[str, object]:
     """Return the result of the module for a snapshot."""
     return {
-        "changed": not taken.kept,
-        "path": str(taken.path),
-        "taken_at": taken.taken_at.isoformat(timespec="seconds"),
+        "changed": not snapshot.reused,
+        "path": str(snapshot.path),
+        "taken_at": snapshot.taken_at.isoformat(timespec="seconds"),
         "verified": True,
-        **{name: taken.info.to_dict()[name] for name in ("index", "term", "size", "sha256", "key_counts")},
-        "vault_version": taken.manifest.get("vault_version"),
-        "cluster_id": taken.manifest.get("cluster_id"),
-        "duration": round(taken.duration, 3),
+        **{name: snapshot.info.to_dict()[name] for name in ("index", "term", "size", "sha256", "key_counts")},
+        "vault_version": snapshot.manifest.get("vault_version"),
+        "cluster_id": snapshot.manifest.get("cluster_id"),
+        "duration": round(snapshot.duration, 3),
     }
 
 
@@ -155,14 +159,14 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         dest, max_age = Path(module.params["dest"]), timedelta(seconds=module.params["max_age"])
-        recent = find_young(dest, max_age, datetime.now(timezone.utc)) if max_age else None
+        recent = find_recent(dest, max_age, datetime.now(timezone.utc)) if max_age else None
         if recent is not None:
             return describe(recent)
         with module.session() as client:
             if module.check_mode:
-                client.at_leader()
+                client.for_leader()
                 return {"changed": True, "path": str(dest)}
-            return describe(take(client, dest, module.params["first_byte_timeout"]))
+            return describe(take_snapshot(client, dest, module.params["first_byte_timeout"]))
 
     module.run(action)
 

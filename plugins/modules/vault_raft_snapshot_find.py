@@ -84,7 +84,7 @@ rejected:
   returned: success
   type: list
   elements: dict
-  sample: [{name: prod-20261124T020000Z.snap, store: /var/backups/vault, problem: it was cut short}]
+  sample: [{name: prod-20261124T020000Z.snap, store: /var/backups/vault, problem: it was truncated}]
 index:
   description: Raft index of the snapshot.
   returned: success

@@ -70,7 +70,7 @@ locked:
   returned: success
   type: bool
   sample: true
-other:
+other_holder:
   description: The other recovery that holds the lock. V(null) if there is none.
   returned: success
   type: dict
@@ -115,21 +115,21 @@ def main() -> None:
         vault=False,
     )
     path, holder, force_unlock = (module.params[name] for name in ("path", "holder", "force_unlock"))
-    other, problem, changed = None, "", False
+    other_holder, problem, changed = None, "", False
     try:
-        found = node_lock.find(path)
-        if found is None or found["id"] != holder["id"]:
-            other = found if module.check_mode else node_lock.acquire(path, holder, force_unlock)
-            if other is not None and other["id"] == force_unlock:
-                other = None
-            changed = other is None
+        current_holder = node_lock.find(path)
+        if current_holder is None or current_holder["id"] != holder["id"]:
+            other_holder = current_holder if module.check_mode else node_lock.acquire(path, holder, force_unlock)
+            if other_holder is not None and other_holder["id"] == force_unlock:
+                other_holder = None
+            changed = other_holder is None
     except FileError as error:
         problem = str(error)
     module.exit_json(
         changed=changed,
         path=path,
-        locked=other is None and not problem,
-        other=other,
+        locked=other_holder is None and not problem,
+        other_holder=other_holder,
         problem=problem,
         free_bytes=_free_bytes(Path(module.params["data_path"])),
     )

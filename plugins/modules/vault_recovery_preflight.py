@@ -48,7 +48,7 @@ options:
     type: list
     elements: str
     default: []
-  origin_answers:
+  origin_responses:
     description:
       - Results of M(custodes.security_dr.vault_origin_info) for O(origin_urls). Each result includes C(from), the host
         that sent the query.
@@ -60,16 +60,16 @@ options:
       - Whether the origin cluster may keep running, because the nodes to recover cannot reach it.
     type: bool
     default: false
-  proof_by_shares:
+  verify_with_key_shares:
     description:
       - Whether the canaries are read with a root token that is generated from key shares. The module then fails if the
         servers refuse to generate one.
     type: bool
     default: false
-  replace_by_shares:
+  replace_with_key_shares:
     description:
-      - Whether the safety snapshot and the restore on a cluster that holds data also need a root token generated from
-        key shares.
+      - Whether replacing a cluster that holds data needs a root token generated from key shares. The safety snapshot
+        and the restore use this token.
     type: bool
     default: false
   generate_root_enabled:
@@ -83,10 +83,10 @@ options:
     type: str
     default: token
   login_options:
-    description: Dictionary that indicates, for each O(login_method) option, whether the option is set.
+    description: Maps each option of O(login_method) to whether it has a value.
     type: dict
     default: {}
-  other_product:
+  allow_other_product:
     description: Whether to accept a Vault snapshot on OpenBao, or vice versa.
     type: bool
     default: false
@@ -187,16 +187,16 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import judge
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.survey import survey
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import check_origin
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.planner import plan_recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 
-FLAGS = ("proof_by_shares", "replace_by_shares", "generate_root_enabled", "other_product")
+FLAGS = ("verify_with_key_shares", "replace_with_key_shares", "generate_root_enabled", "allow_other_product")
 
 
 def _origin(options: dict[str, Any]) -> tuple[str, str]:
     cluster_id = (options["snapshot"].get("manifest") or {}).get("cluster_id")
-    return judge(options["origin_answers"], options["origin_urls"], cluster_id, options["origin_isolated"])
+    return check_origin(options["origin_responses"], options["origin_urls"], cluster_id, options["origin_isolated"])
 
 
 def main() -> None:
@@ -208,7 +208,7 @@ def main() -> None:
             "directory": {"type": "path", "required": True},
             "confirm": {"type": "str", "default": ""},
             "origin_urls": {"type": "list", "elements": "str", "default": []},
-            "origin_answers": {"type": "list", "elements": "dict", "default": []},
+            "origin_responses": {"type": "list", "elements": "dict", "default": []},
             "origin_isolated": {"type": "bool", "default": False},
             **{name: {"type": "bool", "default": False} for name in FLAGS},
             "login_method": {"type": "str", "default": "token"},
@@ -223,7 +223,7 @@ def main() -> None:
     def action() -> dict[str, object]:
         options = module.params
         clients = [VaultClient(module.connection(url)) for url in options["nodes"]]
-        return survey(
+        return plan_recovery(
             clients,
             Path(options["directory"]),
             options["snapshot"],

@@ -94,11 +94,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors 
     VaultConfigError,
     VaultError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import prove
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
 
-SETTLES = 10.0
+UNREADABLE_RETRY_SECONDS = 10.0
 """Seconds to retry an unreadable secret. A node that is still loading a snapshot may not have the secret yet."""
-REFUSALS = 1
+LOGIN_RETRIES = 1
 """Number of retries after a refused login. After five refused logins, Vault locks the user for 15 minutes."""
 
 
@@ -120,22 +120,22 @@ def main() -> None:
             )
         if not module.params["path"]:
             raise VaultConfigError("Cannot read secrets: path is empty. Set it to at least one secret.")
-        began, refused = time.monotonic(), 0
+        start_time, failed_logins = time.monotonic(), 0
         while True:
-            timed_out = time.monotonic() >= began + module.params["wait_timeout"]
+            timed_out = time.monotonic() >= start_time + module.params["wait_timeout"]
             try:
-                proofs = _read_secrets(module)
+                secret_checks = _read_secrets(module)
             except VaultConfigError:
                 raise
             except VaultError as error:
-                refused += isinstance(error, VaultAuthError)
-                if timed_out or refused > REFUSALS:
+                failed_logins += isinstance(error, VaultAuthError)
+                if timed_out or failed_logins > LOGIN_RETRIES:
                     raise
             else:
-                readable = all(proof["readable"] for proof in proofs)
-                if readable or timed_out or time.monotonic() >= began + SETTLES:
-                    return {"changed": False, "readable": readable, "secrets": proofs}
-            time.sleep(3 if refused else 0.25)
+                readable = all(secret_check["readable"] for secret_check in secret_checks)
+                if readable or timed_out or time.monotonic() >= start_time + UNREADABLE_RETRY_SECONDS:
+                    return {"changed": False, "readable": readable, "secrets": secret_checks}
+            time.sleep(3 if failed_logins else 0.25)
 
     module.run(action)
 
@@ -143,10 +143,14 @@ def main() -> None:
 def _read_secrets(module: SecurityDrModule) -> list[dict[str, object]]:
     paths, values = module.params["path"], module.params["values"]
     with module.session(next(iter(module.params["nodes"]), None)) as client:
-        nodes = [client.at(url) for url in module.params["nodes"]] or [client]
+        nodes = [client.for_node(url) for url in module.params["nodes"]] or [client]
         with ThreadPoolExecutor(max_workers=min(16, len(nodes))) as pool:
-            found = list(pool.map(lambda node: [prove(node, path, values) for path in paths], nodes))
-    return [{"node": node.connection.url, **asdict(proof)} for node, proofs in zip(nodes, found) for proof in proofs]
+            results = list(pool.map(lambda node: [check_secret(node, path, values) for path in paths], nodes))
+    return [
+        {"node": node.connection.url, **asdict(secret_check)}
+        for node, secret_checks in zip(nodes, results)
+        for secret_check in secret_checks
+    ]
 
 
 if __name__ == "__main__":

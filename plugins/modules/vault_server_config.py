@@ -51,7 +51,7 @@ options:
     description: Content of O(config_file). Do not put secrets in this file.
     type: str
     required: true
-  trial_config:
+  validation_config:
     description:
       - Configuration for the validation, which differs from O(config) in its paths and ports. The module replaces
         C(@STAGE@) with the path of a temporary folder, which contains the O(certificates) files and an empty C(data)
@@ -110,7 +110,7 @@ options:
         description: Permissions in octal notation.
         type: str
         default: "0750"
-      own:
+      user_owned:
         description: Whether O(user) owns the folder. Otherwise root does.
         type: bool
         default: false
@@ -128,7 +128,7 @@ EXAMPLES = r"""
     program: /usr/local/bin/vault
     user: vault
     config: "{{ lookup('ansible.builtin.template', 'vault.hcl.j2') }}"
-    trial_config: "{{ lookup('ansible.builtin.template', 'vault.hcl.j2', template_vars={'stage': '@STAGE@'}) }}"
+    validation_config: "{{ lookup('ansible.builtin.template', 'vault.hcl.j2', template_vars={'stage': '@STAGE@'}) }}"
     environment_content: |
       AWS_SECRET_ACCESS_KEY="{{ vaulted_secret_key }}"
     unit: "{{ lookup('ansible.builtin.template', 'vault.service.j2') }}"
@@ -142,7 +142,7 @@ EXAMPLES = r"""
     folders:
       - {path: /etc/vault.d, mode: "0755"}
       - {path: /etc/vault.d/tls, mode: "0750"}
-      - {path: /opt/vault/data, mode: "0700", own: true}
+      - {path: /opt/vault/data, mode: "0700", user_owned: true}
 """
 
 RETURN = r"""
@@ -167,12 +167,12 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_files import (
     Certificate,
+    DesiredState,
     Folder,
     ServerFiles,
-    Text,
-    Wanted,
+    TextFile,
     account,
-    octal,
+    parse_mode,
 )
 
 CERTIFICATE: dict[str, dict[str, Any]] = {
@@ -184,7 +184,7 @@ CERTIFICATE: dict[str, dict[str, Any]] = {
 FOLDER: dict[str, dict[str, Any]] = {
     "path": {"type": "path", "required": True},
     "mode": {"type": "str", "default": "0750"},
-    "own": {"type": "bool", "default": False},
+    "user_owned": {"type": "bool", "default": False},
 }
 
 
@@ -193,7 +193,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "user": {"type": "str", "required": True},
     "config_file": {"type": "path", "default": "/etc/vault.d/vault.hcl"},
     "config": {"type": "str", "required": True},
-    "trial_config": {"type": "str", "required": True},
+    "validation_config": {"type": "str", "required": True},
     "environment_file": {"type": "path", "default": "/etc/vault.d/vault.env"},
     "environment_content": {"type": "str", "default": "", "no_log": True},
     "unit_file": {"type": "path", "default": "/etc/systemd/system/vault.service"},
@@ -214,21 +214,23 @@ def main() -> None:
         return code, out, err
 
     def action() -> dict[str, Any]:
-        wanted = Wanted(
+        desired = DesiredState(
             program=options["program"],
             user=account(options["user"], check=module.check_mode),
-            folders=[Folder(entry["path"], octal(entry["mode"]), entry["own"]) for entry in options["folders"]],
+            folders=[
+                Folder(entry["path"], parse_mode(entry["mode"]), entry["user_owned"]) for entry in options["folders"]
+            ],
             certificates=[
-                Certificate(entry["name"], entry["path"], entry["content"], octal(entry["mode"]))
+                Certificate(entry["name"], entry["path"], entry["content"], parse_mode(entry["mode"]))
                 for entry in options["certificates"]
                 if entry["content"]
             ],
-            environment=Text(options["environment_file"], options["environment_content"]),
-            config=Text(options["config_file"], options["config"]),
-            trial=options["trial_config"],
-            unit=Text(options["unit_file"], options["unit"]),
+            environment=TextFile(options["environment_file"], options["environment_content"]),
+            config=TextFile(options["config_file"], options["config"]),
+            validation_config=options["validation_config"],
+            unit=TextFile(options["unit_file"], options["unit"]),
         )
-        files = ServerFiles(wanted, run, check=module.check_mode)
+        files = ServerFiles(desired, run, check=module.check_mode)
         result = files.apply()
         return {
             "changed": bool(result.changed),

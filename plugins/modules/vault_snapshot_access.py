@@ -115,7 +115,7 @@ def main() -> None:
                 "true on the task."
             )
         with module.session() as client:
-            return _grant_access(module, client.at_leader())
+            return _grant_access(module, client.for_leader())
 
     module.run(action)
 
@@ -126,9 +126,9 @@ def _grant_access(module: SecurityDrModule, client: VaultClient) -> dict[str, ob
     role, mount = options["role"], options["approle_mount"]
     if not role:
         return {"changed": changed, "role_id": None, "secret_id": None}
-    wanted = approle.snapshot_role(options["policy"], options["bound_cidrs"], options["secret_id_ttl"])
+    desired_role = approle.snapshot_role(options["policy"], options["bound_cidrs"], options["secret_id_ttl"])
     changed |= approle.enable(client, mount, write)
-    changed |= approle.set_role(client, mount, role, wanted, write)
+    changed |= approle.set_role(client, mount, role, desired_role, write)
     secret_id = approle.new_secret_id(client, mount, role) if options["new_secret_id"] and write else None
     return {
         "changed": changed or options["new_secret_id"],

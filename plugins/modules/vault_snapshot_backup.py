@@ -17,7 +17,7 @@ description:
   - If the Raft index is lower than before, or too many keys are missing since the last valid snapshot, the module
     stores the snapshot, flags it, and fails. This happens if Vault was reinitialized. A flagged snapshot is never
     restored as the latest one.
-  - The nightly agent does the same. Only one backup runs at a time on a host.
+  - The snapshot agent runs the same backup every night. Only one backup runs at a time on a host.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -117,7 +117,7 @@ problem:
   returned: always
   type: str
   sample: null
-skipped_because:
+skip_reason:
   description: Reason why the backup was skipped, otherwise V(null).
   returned: always
   type: str
@@ -136,7 +136,7 @@ destinations:
     - label: s3://example-vault-snapshots/prod
       required: true
       verified: true
-      proof: checksum
+      verification_method: checksum
       problem: null
       kept: 31
       pruned: [prod-20261024T020000Z.snap]
@@ -182,7 +182,7 @@ def main() -> None:
         module.warn(warning)
     result = {
         "changed": report.result == "success" or any(store["verified"] for store in report.destinations),
-        "skipped_because": report.skipped,
+        "skip_reason": report.skipped,
         **{name: getattr(report, name) for name in ("result", "problem", "snapshot", "destinations", "duration")},
     }
     if not report.ok:

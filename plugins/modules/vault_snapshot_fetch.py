@@ -113,7 +113,7 @@ rejected:
   returned: success
   type: list
   elements: dict
-  sample: [{name: prod-20261124T020000Z.snap, store: "s3://example-vault-snapshots/prod", problem: it was cut short}]
+  sample: [{name: prod-20261124T020000Z.snap, store: "s3://example-vault-snapshots/prod", problem: it was truncated}]
 unreachable:
   description: Stores that could not be read, each with C(store) and C(problem).
   returned: success

@@ -85,7 +85,7 @@ stores:
 from datetime import datetime, timezone
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalogue import overview
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import STORES_SPEC
 
@@ -96,7 +96,7 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         stores = [open_store(options) for options in module.params["stores"]]
-        return {"changed": False, **overview(stores, module.params["limit"], datetime.now(timezone.utc))}
+        return {"changed": False, **summarize_stores(stores, module.params["limit"], datetime.now(timezone.utc))}
 
     module.run(action)
 

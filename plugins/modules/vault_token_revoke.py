@@ -49,7 +49,7 @@ revoked:
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import is_valid, revoke
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.operator import is_token_valid, revoke
 
 
 def main() -> None:
@@ -58,7 +58,7 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         client = VaultClient(module.connection(), module.params["token"])
-        valid = is_valid(client) if module.check_mode else revoke(client)
+        valid = is_token_valid(client) if module.check_mode else revoke(client)
         return {"changed": valid, "revoked": valid}
 
     module.run(action)

@@ -24,7 +24,10 @@ from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.retention import Retention, plan
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.retention import (
+    Retention,
+    select_for_deletion,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
 from benchmarks._measure import BenchmarkError, Cost, Row, Run, cpu_ratio, main, note, ratio, run, vault_version
 from lab import Lab
@@ -88,7 +91,7 @@ def run_backup(lab: Lab, cluster: VaultCluster) -> Run:
     write_private(file, json.dumps(config).encode())
     result = run([sys.executable, "-c", BACKUP_SCRIPT, str(file)])
     report = json.loads(result.output)
-    if report["result"] != "success" or report["destinations"][0]["proof"] != "checksum":
+    if report["result"] != "success" or report["destinations"][0]["verification_method"] != "checksum":
         raise BenchmarkError(f"the backup failed: {report}")
     return result
 
@@ -143,9 +146,11 @@ def time_retention(lab: Lab, now: datetime) -> Cost:
     """Return the cost of listing the objects of `put_many` and planning their retention."""
     start, cpu = time.perf_counter(), time.process_time()
     store = open_store(destination(lab, "many"))
-    entries = store.listing()
+    entries = store.list_snapshots()
     rule = Retention(max_age_days=30, min_count=7, daily=30, weekly=8, monthly=12)
-    expired = plan(entries, now, rule, lambda entry: not (store.read_manifest(entry.name) or {})["flagged"])
+    expired = select_for_deletion(
+        entries, now, rule, lambda entry: not (store.read_manifest(entry.name) or {})["flagged"]
+    )
     cost = Cost(time.perf_counter() - start, time.process_time() - cpu)
     if not len(entries) == OBJECTS // 2 > len(expired) > OBJECTS // 3:
         raise BenchmarkError(f"the plan is wrong: {len(expired)} of {len(entries)} snapshots would be deleted")

@@ -68,7 +68,8 @@ found = [
     listeners.scan(proc, listeners.Options.from_config({}, today)),
 ]
 used = resource.getrusage(resource.RUSAGE_SELF)
-print(used.ru_utime + used.ru_stime, *(len(scan.findings) for scan in found), *(len(scan.blind) for scan in found))
+cpu_seconds = used.ru_utime + used.ru_stime
+print(cpu_seconds, *(len(scan.findings) for scan in found), *(len(scan.blind_spots) for scan in found))
 """
 
 

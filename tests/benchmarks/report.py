@@ -27,9 +27,9 @@ import sys, time
 from pathlib import Path
 began = time.perf_counter()
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import html
-records = chain.read(Path(sys.argv[1]))
-Path(sys.argv[2]).write_text(html(records, chain.problems(records), "2026-12-01"))
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import render_html
+records = chain.read_records(Path(sys.argv[1]))
+Path(sys.argv[2]).write_text(render_html(records, chain.find_problems(records), "2026-12-01"))
 print(time.perf_counter() - began)
 """
 _BASELINE_SCRIPT = """

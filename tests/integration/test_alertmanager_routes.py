@@ -18,8 +18,14 @@ from typing import Any
 import certifi
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager import Secrets, configuration
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_files import hash_of, text_of
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager import (
+    Secrets,
+    build_alertmanager_config,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_files import (
+    compute_config_hash,
+    serialize_config,
+)
 from integration.run_ansible import Ansible, four_runs, task
 from lab.alertmanager import PACKAGE, Alertmanager
 from lab.cases import refusals
@@ -80,7 +86,7 @@ def amtool(*arguments: str) -> str:
 @pytest.fixture
 def file(tmp_path: Path) -> Path:
     path = tmp_path / "alertmanager.yml"
-    path.write_bytes(text_of(configuration(OPTIONS, Secrets(SECRETS, str(tmp_path)))))
+    path.write_bytes(serialize_config(build_alertmanager_config(OPTIONS, Secrets(SECRETS, str(tmp_path)))))
     return path
 
 
@@ -130,7 +136,7 @@ class Site:
         return float(re.search(rf"^{name} (\S+)$", text, re.MULTILINE)[1])  # type: ignore[index]
 
     def uses(self, data: bytes) -> bool:
-        return self.metric("alertmanager_config_hash") == hash_of(data)
+        return self.metric("alertmanager_config_hash") == compute_config_hash(data)
 
     def send(self, *alerts: Any) -> None:
         requests.post(f"{self.server.url}/api/v2/alerts", json=alerts, timeout=5).raise_for_status()
@@ -397,7 +403,7 @@ def test_a_stopped_prometheus_is_detected_while_the_other_one_runs(tmp_path: Pat
             "critical": ["page"],
             "watchdog": [*beats],
         }
-        config = configuration(options, Secrets({}, ""))
+        config = build_alertmanager_config(options, Secrets({}, ""))
         for route in config["route"]["routes"][:2]:
             route |= {"group_interval": "2s", "repeat_interval": "1s"}
         server = Alertmanager(tmp_path, "", config)
@@ -429,7 +435,7 @@ def test_the_heartbeat_is_sent_at_every_interval(tmp_path: Path) -> None:
             "critical": ["page"],
             "watchdog": ["beat"],
         }
-        config = configuration(options, Secrets({}, ""))
+        config = build_alertmanager_config(options, Secrets({}, ""))
         route = config["route"]["routes"][0]
         for name in ("group_interval", "repeat_interval"):
             number, unit = re.fullmatch(r"(\d+)([sm])", route[name]).groups()  # type: ignore[union-attr]

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the reissue of cert-manager's Certificates. Simulated modules store the state of Kubernetes in a file."""
+"""Test reissuing cert-manager Certificates. Simulated modules store the state of Kubernetes in a file."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ from lab.playbook import FORKED_MODULES, Finished, Playbook
 SIMULATED = Path(__file__).with_name("ca") / "collections"
 
 
-def certificate(name: str, *, never: bool = False) -> list[dict[str, Any]]:
-    """Return a Certificate and its Secret. The simulation reissues it when the Secret is deleted, unless `never`."""
+def certificate(name: str, *, stuck: bool = False) -> list[dict[str, Any]]:
+    """Return a Certificate and its Secret. The simulation reissues it when the Secret is deleted, unless `stuck`."""
     status = {"revision": 1, "conditions": [{"type": "Ready", "status": "True"}]}
     spec = {"secretName": f"{name}-tls"}
     key = {"api_version": "cert-manager.io/v1", "kind": "Certificate", "namespace": "web", "name": name}
     secret = {"api_version": "v1", "kind": "Secret", "namespace": "web", "name": f"{name}-tls"}
-    return [{**key, "spec": spec, "status": status}, {**secret, "gone": False, "never": never}]
+    return [{**key, "spec": spec, "status": status}, {**secret, "gone": False, "never": stuck}]
 
 
 def run(
@@ -47,8 +47,8 @@ def run(
         # A string, as with -e.
         "ca_rotation_wait": "4",
         "ca_rotation_directory": str(folder),
-        "__ca_rotation_roots": {"new": root},
-        "__ca_rotation_survey": {"problems": problems},
+        "__ca_rotation_fingerprints": {"new": root},
+        "__ca_rotation_initial_scan": {"problems": problems},
         "ansible_python_interpreter": "{{ ansible_playbook_python }}",
     }
     finished = Playbook(variables, folder / "run", None, str(play), env).run("-vvv")
@@ -70,7 +70,7 @@ def test_certificate_is_reissued_once_per_root_unless_a_server_uses_the_old_root
 
 
 def test_certificate_that_is_not_reissued_stops_the_run(tmp_path: Path) -> None:
-    finished, revisions = run(tmp_path, "a", "b", rows=[*certificate("a", never=True), *certificate("b")])
+    finished, revisions = run(tmp_path, "a", "b", rows=[*certificate("a", stuck=True), *certificate("b")])
     assert finished.rc != 0
     assert revisions == {"a": 1, "b": 1}
 

@@ -41,25 +41,25 @@ class Client(threading.Thread):
     def __init__(self, bundle: Path, port: int) -> None:
         super().__init__(daemon=True)
         self.bundle, self.port = bundle, port
-        self.taken = 0
-        self.refusals: list[str] = []
+        self.successful_connections = 0
+        self.tls_errors: list[str] = []
         self._stopped = threading.Event()
 
     def run(self) -> None:
         while not self._stopped.wait(0.2):
             try:
                 connect(self.bundle, self.port)
-                self.taken += 1
+                self.successful_connections += 1
             except ssl.SSLError as error:
-                self.refusals.append(str(error))
+                self.tls_errors.append(str(error))
 
     def stop(self) -> None:
         self._stopped.set()
         self.join()
 
 
-class World:
-    """A Vault with a root, hosts that trust it, and a server on each host with a certificate of it."""
+class VaultSite:
+    """A Vault root CA and hosts that trust it. Each host runs a server with a certificate from that CA."""
 
     def __init__(self, lab: Lab, folder: Path) -> None:
         self.folder = folder
@@ -69,7 +69,7 @@ class World:
         self.vault.token = self.cluster.root_token
         self.pki = VaultPki(self.vault.request)
         self.mount("root-1")
-        self.named: list[dict[str, str]] = []
+        self.inventory_roots: list[dict[str, str]] = []
         """The value of trust_store_roots in the inventory."""
         self.servers = {host: self._host(host) for host in HOSTS}
 
@@ -92,11 +92,11 @@ class World:
         """Return the issuer of the certificate of each server, as seen by a client on its host."""
         return [connect(self.bundle(host), server.port) for host, server in self.servers.items()]
 
-    def served(self) -> list[bytes]:
+    def server_pems(self) -> list[bytes]:
         """Return the certificate file of each server, with key and chain."""
         return [server.file.read_bytes() for server in self.servers.values()]
 
-    def signing(self) -> str:
+    def default_issuer_name(self) -> str:
         return self.pki.issuer("default").name
 
     def playbook(self, name: str, **variables: Any) -> Playbook:
@@ -129,11 +129,11 @@ class World:
         ]
         defaults = {"group/custodes.security_dr.vault": "{{ ca_rotation_vault }}"}
         play = {"hosts": "localhost", "gather_facts": False, "module_defaults": defaults, "tasks": tasks}
-        inventory = {"ca_rotation_clients": {"hosts": {"host-1": {"__ca_rotation_proof": {"problems": []}}}}}
+        inventory = {"ca_rotation_clients": {"hosts": {"host-1": {"__ca_rotation_trust_check": {"problems": []}}}}}
         (folder / "play.json").write_text(json.dumps([play]))
         (folder / "hosts.json").write_text(json.dumps(inventory))
         base_variables = {
-            "__ca_rotation_roots": {
+            "__ca_rotation_fingerprints": {
                 "new": describe_certificate(self.pki.issuer("root-2").certificate, "Vault")["fingerprint_sha256"]
             },
             "ansible_python_interpreter": "{{ ansible_playbook_python }}",
@@ -168,7 +168,7 @@ class World:
             for host in HOSTS
         }
         shared = {
-            "trust_store_roots": self.named,
+            "trust_store_roots": self.inventory_roots,
             "ansible_connection": "local",
             "ansible_python_interpreter": "{{ ansible_playbook_python }}",
             "ansible_become": False,
@@ -181,10 +181,10 @@ class World:
 
 
 @pytest.fixture(scope="module")
-def world(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[World]:
-    new_world = World(lab, tmp_path_factory.mktemp("rotation"))
-    yield new_world
-    for server in new_world.servers.values():
+def vault_site(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[VaultSite]:
+    new_site = VaultSite(lab, tmp_path_factory.mktemp("rotation"))
+    yield new_site
+    for server in new_site.servers.values():
         server.stop()
 
 
@@ -198,9 +198,9 @@ def environment(folder: Path) -> dict[str, str]:
     }
 
 
-def assert_succeeded(finished: Finished, world: World) -> Finished:
+def assert_succeeded(finished: Finished, vault_site: VaultSite) -> Finished:
     assert finished.rc == 0, finished.output
-    assert world.vault.token not in finished.output
+    assert vault_site.vault.token not in finished.output
     return finished
 
 
@@ -210,17 +210,17 @@ def assert_refused(finished: Finished, *words: str) -> None:
         assert phrase in finished.words, finished.output
 
 
-def test_a_root_is_rotated(world: World) -> None:
+def test_a_root_is_rotated(vault_site: VaultSite) -> None:
     """Rotate a root despite failed checks and an interruption, without affecting clients."""
-    rotate = world.playbook(ROTATE, ca_rotation_old="root-1", ca_rotation_new="root-2")
-    old_certificate = world.served()[0]
-    clients = [Client(world.bundle(host), server.port) for host, server in world.servers.items()]
+    rotate = vault_site.playbook(ROTATE, ca_rotation_old="root-1", ca_rotation_new="root-2")
+    old_certificate = vault_site.server_pems()[0]
+    clients = [Client(vault_site.bundle(host), server.port) for host, server in vault_site.servers.items()]
     for client in clients:
         client.start()
     try:
-        check_run = assert_succeeded(rotate.run("--check"), world)
+        check_run = assert_succeeded(rotate.run("--check"), vault_site)
         assert "root-2 would be created" in check_run.words
-        assert [issuer.name for issuer in world.pki.issuers()] == ["root-1"]
+        assert [issuer.name for issuer in vault_site.pki.issuers()] == ["root-1"]
 
         # The new root would expire first.
         assert_refused(
@@ -228,103 +228,109 @@ def test_a_root_is_rotated(world: World) -> None:
         )
 
         # The root is missing on one host, although its trust role succeeded.
-        other_bundle = [{"path": f"{world.folder}/{{{{ inventory_hostname }}}}/other.pem"}]
+        other_bundle = [{"path": f"{vault_site.folder}/{{{{ inventory_hostname }}}}/other.pem"}]
         broken = rotate.run("--limit", "localhost,host-1", trust_store_bundles=other_bundle)
         assert_refused(broken, "self-signed and not in")
-        assert world.signing() == "root-1"
+        assert vault_site.default_issuer_name() == "root-1"
 
         # One host is missing.
         assert_refused(rotate.run("--limit", "localhost,host-1"), "not verified to trust root-2: host-2")
-        assert world.signing() == "root-1"
-        assert world.issuers() == ["root-1", "root-1"]
+        assert vault_site.default_issuer_name() == "root-1"
+        assert vault_site.issuers() == ["root-1", "root-1"]
 
         killed = rotate.start()
         killed.wait_for_task("Write the certificate to the file of the server")
         killed.kill_all()
-        assert world.signing() == "root-2"
+        assert vault_site.default_issuer_name() == "root-2"
 
         assert_refused(rotate.run(ca_rotation_retire="root-2"), "but the old root is 'root-1'")
-        check_retirement_and_other_mounts(world)
+        check_retirement_and_other_mounts(vault_site)
 
         # The operator confirms the old root by name, but the operator's tasks do not renew the certificates.
-        idle = world.folder / "idle.yml"
+        idle = vault_site.folder / "idle.yml"
         idle.write_text(json.dumps([{"name": "Do nothing", "ansible.builtin.debug": {"msg": "idle"}}]))
         confirmation = {"ca_rotation_retire": "root-1"}
         unrenewed_run = rotate.run(**confirmation, ca_rotation_reissue_tasks=str(idle))
         assert_refused(unrenewed_run, "of 2 certificates have problems")
-        assert not world.pki.issuer("root-1").revoked
-        assert world.issuers()[1] == "root-1"
-        assert [world.roots(host) for host in HOSTS] == [["root-1", "root-2"]] * 2
+        assert not vault_site.pki.issuer("root-1").revoked
+        assert vault_site.issuers()[1] == "root-1"
+        assert [vault_site.roots(host) for host in HOSTS] == [["root-1", "root-2"]] * 2
 
-        retire_run = assert_succeeded(rotate.run("-vvv", **confirmation), world)
-        # A host gets only the fields of the census that its module reads, without the chains.
-        (census, *_others) = re.findall(r" census:\n(.+?) census_max_age:", retire_run.output, re.DOTALL)
-        assert census.count("anchor:") == len(HOSTS)
-        assert "chain:" not in census
-        assert world.pki.issuer("root-1").revoked
-        assert [world.roots(host) for host in HOSTS] == [["root-2"]] * 2
-        assert world.issuers() == ["root-2", "root-2"]
+        retire_run = assert_succeeded(rotate.run("-vvv", **confirmation), vault_site)
+        # A host gets only the fields of the scan that its module reads, without the chains.
+        (endpoint_scan, *_others) = re.findall(
+            r" endpoint_scan:\n(.+?) endpoint_scan_max_age:", retire_run.output, re.DOTALL
+        )
+        assert endpoint_scan.count("anchor:") == len(HOSTS)
+        assert "chain:" not in endpoint_scan
+        assert vault_site.pki.issuer("root-1").revoked
+        assert [vault_site.roots(host) for host in HOSTS] == [["root-2"]] * 2
+        assert vault_site.issuers() == ["root-2", "root-2"]
 
-        rerun = assert_succeeded(rotate.run(**confirmation), world)
+        rerun = assert_succeeded(rotate.run(**confirmation), vault_site)
         assert rerun.output.count("changed=0") == len(HOSTS) + 1
         assert_refused(rotate.run(), "is already retired")
     finally:
         for client in clients:
             client.stop()
-    assert [client.refusals for client in clients] == [[], []]
-    assert min(client.taken for client in clients) > 50
+    assert [client.tls_errors for client in clients] == [[], []]
+    assert min(client.successful_connections for client in clients) > 50
 
-    # The removed root is not trusted again if a server returns to it.
-    new_certificate = world.served()[0]
-    write_private(world.folder / "host-1/server.pem", old_certificate)
+    # The removed root is not trusted again if a server reverts to its old certificate.
+    new_certificate = vault_site.server_pems()[0]
+    write_private(vault_site.folder / "host-1/server.pem", old_certificate)
     assert_refused(rotate.run("--limit", "localhost,host-1", **confirmation), "not verified to trust root-2: host-2")
-    assert [world.roots(host) for host in HOSTS] == [["root-2"]] * 2
-    write_private(world.folder / "host-1/server.pem", new_certificate)
+    assert [vault_site.roots(host) for host in HOSTS] == [["root-2"]] * 2
+    write_private(vault_site.folder / "host-1/server.pem", new_certificate)
 
 
-def check_retirement_and_other_mounts(world: World) -> None:
+def check_retirement_and_other_mounts(vault_site: VaultSite) -> None:
     """Test the steps after verification: removing the old root needs confirmation, and roles may use other mounts."""
-    world.vault.request("POST", "sys/mounts/other", json={"type": "pki"})
-    VaultPki(world.vault.request, "other").prepare(NewRoot("other", "other", "1h"))
-    world.vault.request("POST", "other/roles/web", json={"allow_any_name": True})
-    activate = world.folder / "activate.yml"
-    copy_args = {"content": "{{ ca_rotation_new }}", "dest": f"{world.folder}/activated"}
+    vault_site.vault.request("POST", "sys/mounts/other", json={"type": "pki"})
+    VaultPki(vault_site.vault.request, "other").prepare(NewRoot("other", "other", "1h"))
+    vault_site.vault.request("POST", "other/roles/web", json={"allow_any_name": True})
+    activate = vault_site.folder / "activate.yml"
+    copy_args = {"content": "{{ ca_rotation_new }}", "dest": f"{vault_site.folder}/activated"}
     activate.write_text(json.dumps([{"name": "Sign the intermediate", "ansible.builtin.copy": copy_args}]))
     probes = [{"role": "web", "mount": "other", "name": "probe.example.com"}]
-    steps = world.steps("retire", "activate", ca_rotation_activate_tasks=str(activate), ca_rotation_probes=probes).run()
+    steps = vault_site.steps(
+        "retire", "activate", ca_rotation_activate_tasks=str(activate), ca_rotation_probes=probes
+    ).run()
     assert_refused(steps, "run the playbook again with its name in ca_rotation_retire")
-    assert not world.pki.issuer("root-1").revoked
+    assert not vault_site.pki.issuer("root-1").revoked
     # The check runs after the operator's tasks.
     assert "Vault's role other/web issues from CN=other, not from root-2" in steps.words
-    assert (world.folder / "activated").read_text() == "root-2"
+    assert (vault_site.folder / "activated").read_text() == "root-2"
 
 
-def test_recovery_of_a_rebuilt_authority(world: World) -> None:
+def test_recovery_of_a_rebuilt_authority(vault_site: VaultSite) -> None:
     """Recover from the loss of a mount and its key. The rebuilt mount has another root."""
-    lost_issuer = world.pki.issuer("default")
-    world.named = [{"name": lost_issuer.name, "content": lost_issuer.certificate, "state": "present"}]
-    world.vault.request("DELETE", "sys/mounts/pki")
-    world.mount("rebuilt")
-    before = world.issuers()
-    recover = world.playbook(RECOVER, ca_rotation_new="rebuilt")
-    assert_refused(recover.run(ca_rotation_new="other"), "other is not the default issuer of pki, which has: rebuilt.")
-    issuer_id = world.pki.issuer("rebuilt").id
+    lost_issuer = vault_site.pki.issuer("default")
+    vault_site.inventory_roots = [{"name": lost_issuer.name, "content": lost_issuer.certificate, "state": "present"}]
+    vault_site.vault.request("DELETE", "sys/mounts/pki")
+    vault_site.mount("rebuilt")
+    before = vault_site.issuers()
+    recover = vault_site.playbook(RECOVER, ca_rotation_new="rebuilt")
+    assert_refused(
+        recover.run(ca_rotation_new="other"), "other is not the default issuer of pki. Available issuers: rebuilt."
+    )
+    issuer_id = vault_site.pki.issuer("rebuilt").id
     assert (
         "is not the default issuer"
-        not in assert_succeeded(recover.run("--check", ca_rotation_new=issuer_id), world).words
+        not in assert_succeeded(recover.run("--check", ca_rotation_new=issuer_id), vault_site).words
     )
-    assert world.issuers() == before
+    assert vault_site.issuers() == before
     assert_refused(recover.run("--limit", "localhost,host-1"), "not verified to trust rebuilt: host-2")
-    assert world.issuers() == before
-    assert_succeeded(recover.run(), world)
-    assert world.issuers() == ["rebuilt", "rebuilt"]
-    assert [world.roots(host) for host in HOSTS] == [["rebuilt", lost_issuer.name]] * 2
-    rerun = assert_succeeded(recover.run(), world)
+    assert vault_site.issuers() == before
+    assert_succeeded(recover.run(), vault_site)
+    assert vault_site.issuers() == ["rebuilt", "rebuilt"]
+    assert [vault_site.roots(host) for host in HOSTS] == [["rebuilt", lost_issuer.name]] * 2
+    rerun = assert_succeeded(recover.run(), vault_site)
     assert rerun.output.count("changed=0") == len(HOSTS) + 1
 
 
-class Site:
-    """Two roots in files, one server, and task files of the operator that activate and renew."""
+class FileCaSite:
+    """Two file-based roots, one server, and the operator's activation and renewal task files."""
 
     def __init__(self, folder: Path, old: Authority, new: Authority, *hosts: str) -> None:
         self.folder, self.old, self.new = folder, old, new
@@ -385,7 +391,7 @@ class Site:
     def bundle(self, host: str) -> Path:
         return self.folder / f"{host}.pem"
 
-    def renewed(self) -> list[str]:
+    def renewed_hosts(self) -> list[str]:
         """Return the hosts whose certificates were reissued."""
         return sorted(file.name.removeprefix("renewed-") for file in self.folder.glob("renewed-*"))
 
@@ -394,15 +400,15 @@ class Site:
         bundle = x509.load_pem_x509_certificates(self.bundle(host).read_bytes())
         return [certificate.subject.rfc4514_string().removeprefix("CN=") for certificate in bundle]
 
-    def run(self, **changed: Any) -> Finished:
-        result = self.rotate.run(**changed)
+    def run(self, **overrides: Any) -> Finished:
+        result = self.rotate.run(**overrides)
         assert result.rc == 0, result.output
         return result
 
 
 def test_rotation_with_roots_in_files(tmp_path: Path) -> None:
     """An unreachable host stops the rotation. A host that was added later gets only the new root."""
-    site = Site(
+    site = FileCaSite(
         tmp_path, Authority(tmp_path / "old", "old root"), Authority(tmp_path / "new", "new root"), "here", "later"
     )
     unreachable_run = site.rotate.run(ca_rotation_hosts="here,away")
@@ -425,13 +431,13 @@ def test_rotation_with_roots_in_files(tmp_path: Path) -> None:
     )
     assert (site.roots("here"), site.roots("here-app")) == (["new root"], ["old root", "new root"])
     # Another host joins without trusted roots. Its certificates are not reissued yet, although all servers in the
-    # census have certificates of the new root.
+    # scan have certificates from the new root.
     for name in ("later", "later-app"):
         site.bundle(name).unlink()
-    assert site.renewed() == ["here"]
+    assert site.renewed_hosts() == ["here"]
     result = site.run(ca_rotation_retire="old")
     assert [site.roots(host) for host in ("here", "here-app", "later", "later-app")] == [["new root"]] * 4
-    assert site.renewed() == ["here", "later"]
+    assert site.renewed_hosts() == ["here", "later"]
     # Nothing changes on the controller.
     assert result.output.count("changed=0") == 1
     site.server.stop()
@@ -440,7 +446,7 @@ def test_rotation_with_roots_in_files(tmp_path: Path) -> None:
 def test_expired_old_root_is_replaced_and_removed(tmp_path: Path) -> None:
     """The trust store role would reject an expired root, so it is not added to more hosts, only removed."""
     old, new = Authority(tmp_path / "old", "old root", days=-1), Authority(tmp_path / "new", "new root")
-    site = Site(tmp_path, old, new, "here", "later")
+    site = FileCaSite(tmp_path, old, new, "here", "later")
     for name in ("later", "later-app"):
         site.bundle(name).unlink()
     site.run(ca_rotation_retire="old")
@@ -455,7 +461,7 @@ def test_expired_old_root_is_replaced_and_removed(tmp_path: Path) -> None:
 def test_new_root_that_expires_first_is_accepted_if_servers_use_it(tmp_path: Path) -> None:
     """The new root is the successor of a lost root, which recover_ca.yml has already distributed."""
     old, new = Authority(tmp_path / "old", "old root", days=90), Authority(tmp_path / "new", "new root")
-    site = Site(tmp_path, old, new, "here")
+    site = FileCaSite(tmp_path, old, new, "here")
     assert_refused(site.rotate.run("--check"), "before old. No host was changed.")
     (tmp_path / "server.pem").write_bytes((tmp_path / "renewed.pem").read_bytes())
     check_run = site.rotate.run("--check", ca_rotation_retire="old")
@@ -463,8 +469,8 @@ def test_new_root_that_expires_first_is_accepted_if_servers_use_it(tmp_path: Pat
     site.server.stop()
 
 
-def test_census_names_the_missing_hosts(tmp_path: Path) -> None:
-    role = {"name": ROLE, "tasks_from": "census"}
+def test_endpoint_scan_names_the_missing_hosts(tmp_path: Path) -> None:
+    role = {"name": ROLE, "tasks_from": "scan_endpoints"}
     tasks = [
         {"name": "A host", "ansible.builtin.add_host": {"name": "host-9", "groups": "ca_rotation_clients"}},
         {"name": "Count", "ansible.builtin.import_role": role},

@@ -30,11 +30,11 @@ def test_a_root_is_rotated(lab: Lab) -> None:
     new, created = pki.prepare(NewRoot("new", "Root 2", "1000h"))
     assert created
     assert pki.prepare(NewRoot("new", "Root 2", "1000h")) == (new, False)
-    assert pki.default() == old
+    assert pki.default_issuer_id() == old
     with pytest.raises(CaError, match="still the default"):
         pki.retire("old")
     assert [pki.activate("new"), pki.activate("new")] == [True, False]
-    assert pki.default() == new
+    assert pki.default_issuer_id() == new
     client.write_data("pki/roles/web", data={"allow_any_name": True, "issuer_ref": "old", "max_ttl": "48h"})
     client.write_data("pki/roles/mail", data={"allow_any_name": True})
     with pytest.raises(
@@ -50,7 +50,7 @@ def test_a_root_is_rotated(lab: Lab) -> None:
     assert not pki.issuer("new").revoked
 
 
-def test_the_modules(lab: Lab, ansible: Ansible) -> None:
+def test_ca_modules_end_to_end(lab: Lab, ansible: Ansible) -> None:
     cluster = lab.cluster("pki-modules", nodes=1)
     cluster.initialize()
     client = cluster.client()

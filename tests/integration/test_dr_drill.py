@@ -37,8 +37,8 @@ def site(lab: Lab) -> Iterator[DrillLab]:
 
 
 def read_newest_record(folder: Path) -> dict[str, Any]:
-    records = chain.read(folder)
-    assert chain.problems(records) == []
+    records = chain.read_records(folder)
+    assert chain.find_problems(records) == []
     record = records[-1][1]
     jsonschema.validate(record, SCHEMA, cls=jsonschema.Draft202012Validator)
     return record
@@ -76,7 +76,7 @@ def test_killed_drill_is_rolled_back_and_recorded(site: DrillLab, tmp_path: Path
     wait_for("the alert has resolved", lambda: not _fetch_alerts(site, "PrometheusDown"), 300)
     rerun = site.playbook(dr_drill_records=str(tmp_path)).run("--tags", "alerting")
     assert rerun.rc == 0, rerun.output
-    killed = chain.read(tmp_path)[0][1]
+    killed = chain.read_records(tmp_path)[0][1]
     assert (killed["outcome"], killed["verdict"]) == ("aborted", "failed")
     assert [(part_record["name"], part_record["verdict"]) for part_record in killed["parts"]] == [(part, "aborted")]
 
@@ -111,7 +111,9 @@ def test_killed_restore_is_cleaned_up_by_the_next_drill(site: DrillLab, tmp_path
     mark.write_text(content)
     rerun = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
     assert rerun.rc == 0, rerun.output
-    outcomes = [(record["mode"], record["outcome"], record["verdict"]) for _name, record in chain.read(tmp_path)]
+    outcomes = [
+        (record["mode"], record["outcome"], record["verdict"]) for _name, record in chain.read_records(tmp_path)
+    ]
     assert (outcomes[0], outcomes[-1]) == (("drill", "aborted", "failed"), ("drill", "completed", "passed"))
     assert not mark.exists()
     assert list(tmp_path.glob("recovery-*/*.snap")) == []
@@ -238,7 +240,7 @@ def test_no_restore_if_the_dr_cluster_is_not_empty(site: DrillLab, tmp_path: Pat
         run = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
         assert run.rc == 2
         assert "is initialized and holds the data of the cluster" in join_findings(read_newest_record(tmp_path))
-        # The next drill deletes nothing either, if the killed one restored another cluster.
+        # The data is also kept if a killed drill's state file names a different cluster ID.
         hosts = " ".join(f"vault-dr-{number}" for number in (1, 2, 3))
         mark = {"hosts": hosts, "cluster_id": "of production", "recovery": "recovery-killed"}
         (tmp_path / "dr-cluster.restored").write_text(json.dumps(mark))
@@ -337,7 +339,7 @@ def test_no_drill_starts_after_tampering(site: DrillLab, tmp_path: Path) -> None
 
 # This must be the last test. The alert about the primary Prometheus server keeps firing and would abort other drills.
 def test_all_parts(site: DrillLab, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    # This drill runs every module from its payload, as an operator's does.
+    # This drill runs every module from its AnsiballZ payload, as in production.
     site.env = {}
     metrics = tmp_path / "drill.prom"
     started = time.monotonic()

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import html
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import render_html
 from lab.browser import Browser
 from lab.drill_records import sample_records
 from lab.processes import LabError
@@ -31,7 +31,7 @@ def browser() -> Iterator[Browser]:
 @pytest.fixture(scope="module")
 def report(tmp_path_factory: pytest.TempPathFactory) -> Path:
     file = tmp_path_factory.mktemp("report") / "report.html"
-    file.write_text(html(sample_records(9), [], "2027-01-15"))
+    file.write_text(render_html(sample_records(9), [], "2027-01-15"))
     return file
 
 

@@ -22,7 +22,7 @@ from lab.binaries import vault_binary
 from lab.playbook import Origin, Playbook, make_origin, take_snapshot
 from lab.processes import free_port, wait_for
 
-# OpenBao enables no audit device by its API, and generates no root token from key shares.
+# OpenBao refuses to enable an audit device through its API, or to generate a root token from key shares.
 pytestmark = pytest.mark.vault
 
 SECRET_KEY = "lab-secret-key"
@@ -84,11 +84,11 @@ def _read(file: Path) -> bytes:
         return b""
 
 
-def assert_nothing_left(options: dict[str, Any], kept: int = 0) -> None:
-    """Check that the ephemeral nodes and their data are removed, and that the store has `kept` files."""
+def assert_nothing_left(options: dict[str, Any], file_count: int = 0) -> None:
+    """Check that the ephemeral nodes and their data are removed, and that the store has `file_count` files."""
     assert find_vault_pids(options["work_directory"]) == []
     assert list(Path(options["work_directory"]).iterdir()) == []
-    assert len(list(Path(options["stores"][0]["path"]).iterdir())) == kept
+    assert len(list(Path(options["stores"][0]["path"]).iterdir())) == file_count
 
 
 def test_a_host_that_reaches_a_database_is_refused(lab: Lab, options: dict[str, Any], ansible: Ansible) -> None:
@@ -166,7 +166,7 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
     escrow_run = playbook(lab, origin, options).run("-vvv")
     assert escrow_run.rc == 0, escrow_run.output
     assert [word for word in (*options["key_shares"], SECRET_KEY) if word in escrow_run.output] == []
-    assert_nothing_left(options, kept=2)
+    assert_nothing_left(options, file_count=2)
     assert "This host may reach other systems" in escrow_run.words
 
     # The time is that of the source, and the name contains "-escrow". A second run changes nothing.
@@ -197,7 +197,7 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
             "vault_recovery_directory": str(tmp_path / "recovery"),
             "vault_recovery_key_shares": options["key_shares"],
             "vault_recovery_canaries": options["canaries"],
-            "vault_recovery_redundant_timeout": 0,
+            "vault_recovery_redundancy_timeout": 0,
         },
         tmp_path / "recovery",
         lab.inventory(shamir),

@@ -35,7 +35,8 @@ class ActionModule(ActionBase):
         assert args["config"]["reminder_hours"] == 24 and args["config"]["accept_package_changes"] is True
         assert "interpreter" not in args
         return {
-            "changed": not self._task.check_mode, "version": "0.2.0", "baseline": {"state": "written"}, "blind": [],
+            "changed": not self._task.check_mode, "version": "0.2.0", "baseline": {"state": "written"},
+            "blind_spots": [],
             "counts": {"critical": 0, "high": 1, "medium": 0, "low": 0, "info": 1}, "findings": [],
         }
 """

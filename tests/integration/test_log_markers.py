@@ -121,11 +121,11 @@ def test_a_missing_line_and_an_unavailable_backend(loki_servers: tuple[Loki, Lok
         ]
     )
     assert (
-        f"one, down did not return the line {marker} within 0 seconds. one answers, but does not have the line. down "
+        f"one, down did not return the line {marker} within 0 seconds. one responds but does not have the line. down "
         in (failed["msg"])
     )
     assert "Connection refused" in optional["backends"]["down"]["problem"]
-    assert optional["summary"].startswith("down not after ")
+    assert optional["summary"].startswith("down not found after ")
 
 
 def test_a_slow_backend_does_not_delay_the_others(loki_servers: tuple[Loki, Loki, str], ansible: Ansible) -> None:

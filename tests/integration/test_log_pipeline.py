@@ -188,7 +188,7 @@ def test_fluent_bit_accepts_every_output_in_both_formats(tmp_path: Path, config_
     }
     file = tmp_path / ("fluent-bit.yaml" if config_format == "yaml" else "fluent-bit.conf")
     file.write_text(fluent_bit.render(options, config_format))
-    (tmp_path / fluent_bit.PARSERS_FILE).write_text(fluent_bit.parsers(options))
+    (tmp_path / fluent_bit.PARSERS_FILE).write_text(fluent_bit.render_parsers(options))
     result = subprocess.run(
         [str(fluent_bit_binary()), "--dry-run", "-c", str(file)],
         cwd=tmp_path,

@@ -17,7 +17,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager import Secrets, configuration
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager import (
+    Secrets,
+    build_alertmanager_config,
+)
 from lab.alertmanager import Alertmanager
 from lab.exporter import Exporter
 from lab.lab import Lab
@@ -50,7 +53,7 @@ class Site:
             "critical": ["webhook"],
             "watchdog": [],
         }
-        config = configuration(routes, Secrets({}, str(folder)))
+        config = build_alertmanager_config(routes, Secrets({}, str(folder)))
         self.alertmanagers = [Alertmanager(folder / f"alertmanager-{number}", url, config) for number in (1, 2)]
         self.primary, self.secondary = (Prometheus(folder / name, name) for name in ("primary", "secondary"))
         self.sealed = lab.cluster("monitored-sealed", nodes=1, awskms=False)

@@ -71,29 +71,29 @@ class Loss:
             env=env or {},
         )
 
-    def decision(
-        self, ansible: Ansible, *lost: VaultNode, data: str = "", unseen: Sequence[VaultNode] = (), **options: Any
+    def run_preflight(
+        self, ansible: Ansible, *lost: VaultNode, data: str = "", unreachable: Sequence[VaultNode] = (), **options: Any
     ) -> dict[str, Any]:
         """Run the modules of the preflight without the playbook, and return the result.
 
         Args:
             lost: Nodes in vault_quorum_lost.
             data: Wrong data folder for the lost nodes, if any.
-            unseen: Nodes whose API and host are unreachable from the controller.
+            unreachable: Nodes whose API and host are unreachable from the controller.
             options: Further options of the module.
         """
         cluster = self.origin.cluster
         folders = [data if data and node in lost else str(node.data) for node in cluster.nodes]
         urls = [node.address for node in cluster.nodes]
-        surveys = ansible.run([task("vault_raft_peers_info", path=folder, urls=urls) for folder in folders])
+        raft_results = ansible.run([task("vault_raft_peers_info", path=folder, urls=urls) for folder in folders])
         nodes = [
             {
                 "name": name,
-                "url": "https://127.0.0.1:1" if node in unseen else node.address,
+                "url": "https://127.0.0.1:1" if node in unreachable else node.address,
                 "node_id": node.name,
-                "data": {"unreachable": True} if node in unseen else survey,
+                "data": {"unreachable": True} if node in unreachable else raft_data,
             }
-            for name, node, survey in zip(self.names(*cluster.nodes), cluster.nodes, surveys, strict=True)
+            for name, node, raft_data in zip(self.names(*cluster.nodes), cluster.nodes, raft_results, strict=True)
         ]
         module_args = {"nodes": nodes, "lost": self.names(*lost), "timeout": 2, "retries": 0, **options}
         return ansible.one("vault_quorum_preflight", ca_cert=str(cluster.ca_file), **module_args)
@@ -102,9 +102,9 @@ class Loss:
         """Check that the survivor was not restarted and its data was not copied."""
         assert pid is not None
         assert self.survivor.pid == pid
-        assert list(self.survivor.data.glob("aside-*")) == []
+        assert list(self.survivor.data.glob("custodes-backup-*")) == []
 
-    def assert_whole(self) -> None:
+    def assert_recovered(self) -> None:
         """Check that every node has the latest write, and that the cluster is fault-tolerant again."""
         origin, cluster = self.origin, self.origin.cluster
         for node in cluster.nodes:
@@ -154,7 +154,7 @@ def test_nodes_that_return_after_the_preflight_are_not_stopped(unsealed_by_kms: 
     assert refused.rc == 2, refused.output
     assert "the state of the cluster has changed since the preflight" in refused.words
     loss.assert_untouched(pid)
-    assert list(cluster.folder.glob("*/data/aside-*")) == list(cluster.folder.glob("*/recovery.lock")) == []
+    assert list(cluster.folder.glob("*/data/custodes-backup-*")) == list(cluster.folder.glob("*/recovery.lock")) == []
 
 
 @pytest.mark.vault
@@ -165,25 +165,25 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
     pid = loss.survivor.pid
     first_lost.stop()
     loss.origin.cluster.wait_active()
-    assert "The quorum is not lost: " in loss.decision(ansible, first_lost)["msg"]
+    assert "The quorum is not lost: " in loss.run_preflight(ansible, first_lost)["msg"]
     # A node that hangs may be alive behind a broken network.
     second_lost.pause()
     wait_for("the survivor is not the leader", lambda: loss.survivor.health() != 200)
-    hang_message = loss.decision(ansible, first_lost, second_lost)["msg"]
+    hang_message = loss.run_preflight(ansible, first_lost, second_lost)["msg"]
     assert (
         f"{loss.names(second_lost)[0]} does not answer this controller, but may be alive: Vault runs there"
         in hang_message
     )
-    hang_message = loss.decision(ansible, first_lost, second_lost, unseen=[first_lost, second_lost])["msg"]
+    hang_message = loss.run_preflight(ansible, first_lost, second_lost, unreachable=[first_lost, second_lost])["msg"]
     assert f"may be alive: {loss.names(loss.survivor)[0]} reaches " in hang_message
     second_lost.kill()
-    no_data_message = loss.decision(ansible, first_lost, second_lost, data="/nowhere")["msg"]
+    no_data_message = loss.run_preflight(ansible, first_lost, second_lost, data="/nowhere")["msg"]
     assert (
         f"{loss.names(first_lost)[0]} is reachable, but its data was not found: Cannot read Vault's data folder"
         in no_data_message
     )
-    assert "In vault_quorum_lost: " + loss.names(first_lost)[0] in loss.decision(ansible, first_lost)["msg"]
-    assert loss.decision(ansible, first_lost, second_lost)["action"] == "recover"
+    assert "In vault_quorum_lost: " + loss.names(first_lost)[0] in loss.run_preflight(ansible, first_lost)["msg"]
+    assert loss.run_preflight(ansible, first_lost, second_lost)["action"] == "recover"
 
     refused = loss.playbook(tmp_path, env=FORKED_VAULT_MODULES).run("-v")
     assert refused.rc == 2, refused.output
@@ -204,10 +204,10 @@ def test_recover_after_the_loss_of_two_nodes_and_their_data(unsealed_by_kms: Los
     result = run.run()
     assert result.rc == 0, result.output
     assert [key for key in (*origin.keys, origin.root_token) if key in result.output] == []
-    loss.assert_whole()
+    loss.assert_recovered()
     assert accessors(origin.cluster, origin.root_token) == list(origin.accessors)
     assert result.record["redundant"] is True
-    [backup] = loss.survivor.data.glob("aside-*")
+    [backup] = loss.survivor.data.glob("custodes-backup-*")
     assert (backup / "vault.db").is_file()
     assert not (loss.survivor.data / "raft" / "peers.json").exists()
     rerun = run.run()
@@ -218,7 +218,7 @@ def test_recover_after_the_loss_of_two_nodes_and_their_data(unsealed_by_kms: Los
 def test_a_sealed_majority_has_not_lost_the_quorum(shamir: Loss, ansible: Ansible) -> None:
     cluster, lost = shamir.origin.cluster, shamir.lost[0]
     # Two nodes are alive, but the controller reaches neither their API nor their hosts.
-    message = shamir.decision(ansible, *shamir.lost, unseen=shamir.lost)["msg"]
+    message = shamir.run_preflight(ansible, *shamir.lost, unreachable=shamir.lost)["msg"]
     for name in shamir.names(*shamir.lost):
         assert (
             f"{name} does not answer this controller, but may be alive: {shamir.names(shamir.survivor)[0]} r" in message
@@ -229,10 +229,10 @@ def test_a_sealed_majority_has_not_lost_the_quorum(shamir: Loss, ansible: Ansibl
         node.stop()
         node.start()
     sealed_summary = ", ".join(f"{name} is sealed" for name in shamir.names(*sealed))
-    assert f"A majority of the 3 voters is alive ({sealed_summary})" in shamir.decision(ansible, lost)["msg"]
+    assert f"A majority of the 3 voters is alive ({sealed_summary})" in shamir.run_preflight(ansible, lost)["msg"]
 
 
-def test_a_recovery_that_is_killed_at_every_step_continues(shamir: Loss, ansible: Ansible, tmp_path: Path) -> None:
+def test_recovery_resumes_after_a_kill_at_every_step(shamir: Loss, ansible: Ansible, tmp_path: Path) -> None:
     cluster = shamir.origin.cluster
     cluster.start()
     cluster.unseal_all(shamir.origin.keys[: shamir.origin.threshold])
@@ -245,13 +245,13 @@ def test_a_recovery_that_is_killed_at_every_step_continues(shamir: Loss, ansible
         started.wait_for_task(step)
         started.kill_all()
     earlier_plan = json.loads((run.directory / "journal.json").read_text())["quorum"]
-    message = shamir.decision(ansible, shamir.lost[0], earlier_plan=earlier_plan)["msg"]
+    message = shamir.run_preflight(ansible, shamir.lost[0], earlier_plan=earlier_plan)["msg"]
     assert f"An earlier run started with vault_quorum_lost {', '.join(earlier_plan['lost'])}, but now it is " in message
     result = run.run()
     assert result.rc == 0, result.output
-    shamir.assert_whole()
+    shamir.assert_recovered()
     assert result.record["runs"] == len(STEPS) + 1
     # The old data is kept on each host.
     for node in cluster.nodes:
-        [backup] = node.data.glob("aside-*")
+        [backup] = node.data.glob("custodes-backup-*")
         assert (backup / "vault.db").is_file(), node.name

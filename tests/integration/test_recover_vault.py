@@ -42,7 +42,7 @@ STEPS = [
     "Issue the dynamic canaries",
     "Tolerates the loss of a node",
 ]
-SKIP_REDUNDANCY_WAIT = {"vault_recovery_redundant_timeout": 0}
+SKIP_REDUNDANCY_WAIT = {"vault_recovery_redundancy_timeout": 0}
 """Variables for tests that do not check fault tolerance."""
 
 SECRET_KEY = "store-secret-key"
@@ -178,7 +178,7 @@ def total(
     )
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_check_mode_reports_the_plan_and_changes_nothing(total: TotalLossRecovery) -> None:
     assert total.checked.rc == 0, total.checked.output
     assert "initialize a temporary cluster on the fresh nodes" in total.checked.words
@@ -191,7 +191,7 @@ def test_check_mode_reports_the_plan_and_changes_nothing(total: TotalLossRecover
     assert not total.checked_left
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_recovers_all_secrets_of_a_lost_cluster(total: TotalLossRecovery) -> None:
     assert total.finished.rc == 0, total.finished.output
     assert_recovered(total.origin)
@@ -203,7 +203,7 @@ def steps(total: TotalLossRecovery) -> list[str]:
     return [step for step in STEPS if step not in skipped]
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_skips_and_reports_the_damaged_snapshot(total: TotalLossRecovery) -> None:
     record, fetched = total.finished.record, total.finished.directory / total.origin.snapshot.name
     assert record["snapshot"]["path"] == str(fetched)
@@ -214,7 +214,7 @@ def test_skips_and_reports_the_damaged_snapshot(total: TotalLossRecovery) -> Non
     assert f"Rejected snapshot {rejected['path']}" in total.finished.output
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_record_has_all_steps_and_checks(total: TotalLossRecovery) -> None:
     record = total.finished.record
     assert (record["status"], record["problem"], record["runs"]) == ("recovered", None, 3)
@@ -235,7 +235,7 @@ def test_record_has_all_steps_and_checks(total: TotalLossRecovery) -> None:
     }
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_record_compares_the_times_with_the_objectives(total: TotalLossRecovery) -> None:
     record = total.finished.record
     started = datetime.fromisoformat(record["started_at"])
@@ -247,7 +247,7 @@ def test_record_compares_the_times_with_the_objectives(total: TotalLossRecovery)
     assert (record["rto_objective_seconds"], record["rto_met"]) == (900, True)
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_record_has_every_canary(total: TotalLossRecovery) -> None:
     seed, nodes = total.origin.seed, total.origin.cluster.addresses
     secrets = total.finished.record["secrets"]
@@ -260,7 +260,7 @@ def test_record_has_every_canary(total: TotalLossRecovery) -> None:
     assert dynamic == [True] * len(seed.dynamic_canaries)
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_record_is_private_and_also_in_markdown(total: TotalLossRecovery) -> None:
     record = total.finished.record_file
     page = record.with_suffix(".md")
@@ -270,7 +270,7 @@ def test_record_is_private_and_also_in_markdown(total: TotalLossRecovery) -> Non
     assert str(page) in total.finished.words
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_removes_keys_and_token_of_the_temporary_cluster(total: TotalLossRecovery) -> None:
     remaining_files = {file.name for file in total.finished.directory.iterdir()}
     record, snapshot = total.finished.record_file, total.origin.snapshot.name
@@ -280,7 +280,7 @@ def test_removes_keys_and_token_of_the_temporary_cluster(total: TotalLossRecover
         total.origin.cluster.client(token=total.temporary["root_token"]).read("auth/token/lookup-self")
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_output_logs_and_files_contain_no_secrets(total: TotalLossRecovery) -> None:
     origin, temporary = total.origin, total.temporary
     assert bool(total.database_passwords) is bool(origin.seed.dynamic_canaries), (

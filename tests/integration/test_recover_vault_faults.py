@@ -34,7 +34,7 @@ from lab.playbook import (
 from lab.processes import free_port, wait_for
 from lab.vault import VaultNode
 
-SKIP_REDUNDANCY_WAIT = {"vault_recovery_redundant_timeout": 0}
+SKIP_REDUNDANCY_WAIT = {"vault_recovery_redundancy_timeout": 0}
 """For the tests that do not check whether the cluster is fault-tolerant again."""
 PREFLIGHT = "Check every node and plan the recovery"
 INITIALISE = "Initialize the first node"
@@ -190,7 +190,8 @@ def test_shamir_recovery_without_inventory_finishes_after_a_kill(shamir: Origin,
 def test_node_that_missed_the_key_change_is_reported_even_if_it_serves_requests(lost: Origin) -> None:
     """Vault lets a node that was down during the restore join the restored cluster with its old keys."""
     cluster = lost.cluster
-    cluster.initialize(shares=1, threshold=1, wait_voters=False)
+    # If only two nodes were voters yet, the loss of one of them would cost the quorum.
+    cluster.initialize(shares=1, threshold=1)
     late_node = cluster.nodes[2]
     late_node.kill()
     response = cluster.leader().request(
@@ -249,7 +250,7 @@ def test_node_that_missed_the_key_change_is_restarted(lost: Origin, tmp_path: Pa
     assert_recovered(lost)
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_node_that_stays_down_is_excluded_and_joins_later(lost: Origin, tmp_path: Path) -> None:
     cluster = lost.cluster
     first, second, dead = cluster.nodes

@@ -17,7 +17,7 @@ from lab.playbook import FORKED_VAULT_MODULES, Origin, Playbook, make_origin
 from lab.processes import wait_for
 from lab.vault import VaultNode
 
-pytestmark = pytest.mark.both
+pytestmark = pytest.mark.both_products
 
 NEWER_SECRET = {"value": "written after the snapshot"}
 PLAN_TASK = "Show the recovery plan"
@@ -57,7 +57,7 @@ def recovery(origin: Origin, node: VaultNode, folder: Path, **variables: Any) ->
         folder,
         login=origin.seed.recovery,
         vault_recovery_nodes=[node.address],
-        vault_recovery_redundant_timeout=0,
+        vault_recovery_redundancy_timeout=0,
         **variables,
     )
     playbook.env = {**FORKED_VAULT_MODULES, "VAULT_TOKEN": origin.root_token}
@@ -158,7 +158,7 @@ def test_restore_targets_the_copy_even_if_it_advertises_the_origin_address(
         vault_recovery_nodes=[node.address],
         vault_recovery_ca_cert=str(copy.ca_file),
         vault_recovery_origin_isolated=True,
-        vault_recovery_redundant_timeout=0,
+        vault_recovery_redundancy_timeout=0,
     )
     prepared.inventory = None
     prepared.env = FORKED_VAULT_MODULES

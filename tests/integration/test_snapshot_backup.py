@@ -23,7 +23,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.arch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import Report, run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import Store, Stored
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import Store, StoredSnapshot
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.faulty import FaultyS3
@@ -90,7 +90,7 @@ class BackupJob:
 
     @property
     def names(self) -> list[list[str]]:
-        return [[entry.name for entry in store.listing()] for store in self.stores]
+        return [[entry.name for entry in store.list_snapshots()] for store in self.stores]
 
     def destinations(self, **by_type: dict[str, Any]) -> list[dict[str, Any]]:
         """Return the destinations, with additional options by type."""
@@ -162,11 +162,11 @@ def _read(store: Store, name: str) -> bytes:
         return b"".join(chunks)
 
 
-def _assert_all_valid(stores: list[Store], verified: set[tuple[str, Stored]]) -> list[int]:
+def _assert_all_valid(stores: list[Store], verified: set[tuple[str, StoredSnapshot]]) -> list[int]:
     """Check all snapshots and their manifests. Return the number of verified snapshots in each store."""
     counts = []
     for store in stores:
-        entries = store.listing()
+        entries = store.list_snapshots()
         for entry in entries:
             if (store.label, entry) not in verified:
                 data, reader = _read(store, entry.name), SnapshotReader()
@@ -184,14 +184,14 @@ def _assert_all_valid(stores: list[Store], verified: set[tuple[str, Stored]]) ->
 # ---- successful runs
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_every_destination_has_the_same_verified_snapshot(lab: Lab, run: BackupJob, small: VaultCluster) -> None:
     report = run.run(seal_key_id="none, it is Shamir's")
     assert (report.result, report.problem, report.warnings) == ("success", None, [])
     assert report.snapshot is not None
     name, folder, bucket = report.snapshot["name"], *run.stores
     assert run.names == [[name], [name]]
-    assert [destination["proof"] for destination in report.destinations] == ["read back", "checksum"]
+    assert [destination["verification_method"] for destination in report.destinations] == ["read back", "checksum"]
     assert _read(folder, name) == _read(bucket, name)
     assert verify_file(Path(folder.label, name)).sha256 == report.snapshot["sha256"]
     for store in (folder, bucket):
@@ -219,8 +219,8 @@ def test_deletes_old_snapshots_after_the_verification(run: BackupJob) -> None:
 
 
 def test_reads_back_every_copy_in_every_second_run(run: BackupJob) -> None:
-    proofs = [run.run(read_back_every=2).destinations[1]["proof"] for _unused in range(3)]
-    assert proofs == ["checksum", "read back", "checksum"]
+    methods = [run.run(read_back_every=2).destinations[1]["verification_method"] for _unused in range(3)]
+    assert methods == ["checksum", "read back", "checksum"]
 
 
 # ---- a destination fails
@@ -399,7 +399,7 @@ def test_modules_store_list_and_download_a_snapshot(ansible: Ansible, run: Backu
     name = backups[1]["snapshot"]["name"]
     assert listed["latest"]["name"] == name
     assert [(snapshot["name"], snapshot["verified"]) for snapshot in listed["snapshots"]] == [(name, True)] * 2
-    assert any("versioning" in sentence for sentence in listed["stores"][1]["warnings"])
+    assert any("versioning" in warning for warning in listed["stores"][1]["warnings"])
     assert [check_run["changed"], fetched["changed"], rerun["changed"]] == [True, True, False]
     path = Path(fetched["path"])
     assert (path, path.stat().st_mode & 0o777) == (dest / name, 0o600)
@@ -468,7 +468,7 @@ def test_killed_runs_leave_only_valid_snapshots(run: BackupJob, small: VaultClus
     destinations = run.destinations(filesystem=retention, s3=retention)
     write_private(config, json.dumps({**run.config, "vault": _as_root(small), "destinations": destinations}).encode())
     rng = random.Random(20261124)  # noqa: S311
-    verified: set[tuple[str, Stored]] = set()
+    verified: set[tuple[str, StoredSnapshot]] = set()
     max_counts, killed = [0, 0], 0
     with subprocess.Popen(
         [sys.executable, "-c", _RUNNER_SCRIPT, str(config)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True

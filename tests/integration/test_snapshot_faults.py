@@ -46,7 +46,7 @@ def large(lab: Lab) -> VaultCluster:
 
 
 @pytest.fixture
-def whole(large: VaultCluster) -> Iterator[VaultCluster]:
+def healthy_cluster(large: VaultCluster) -> Iterator[VaultCluster]:
     """Return the large cluster with all nodes running, and restart them after the test."""
     yield large
     for node in large.nodes:
@@ -63,10 +63,10 @@ def folder(tmp_path: Path) -> Path:
 
 
 @pytest.fixture(scope="module")
-def real(cluster: VaultCluster, seeded: Seed, tmp_path_factory: pytest.TempPathFactory) -> bytes:
+def real_snapshot(cluster: VaultCluster, seeded: Seed, tmp_path_factory: pytest.TempPathFactory) -> bytes:
     """Return the content of a snapshot of the shared cluster."""
     path = tmp_path_factory.mktemp("real") / "real.snap"
-    return download.take(_client(cluster, cluster.leader()), path, 60).path.read_bytes()
+    return download.take_snapshot(_client(cluster, cluster.leader()), path, 60).path.read_bytes()
 
 
 def _client(cluster: VaultCluster, node: VaultNode, **options: Any) -> VaultClient:
@@ -99,14 +99,14 @@ def _is_valid(data: bytes) -> bool:
 # ---- damaged files
 
 
-def test_detects_every_damaged_byte(real: bytes) -> None:
-    intact, tar_bytes = _read(real), gzip.decompress(real)
+def test_detects_every_damaged_byte(real_snapshot: bytes) -> None:
+    intact, tar_bytes = _read(real_snapshot), gzip.decompress(real_snapshot)
     assert intact is not None
     rng = random.Random(20261124)  # noqa: S311
     for _unused in range(2000):
         # The first 10 bytes are the gzip header, which does not affect the content.
-        position = rng.randrange(10, len(real))
-        damaged = bytearray(real)
+        position = rng.randrange(10, len(real_snapshot))
+        damaged = bytearray(real_snapshot)
         damaged[position] ^= 0xFF
         info = _read(bytes(damaged))
         if info is not None:
@@ -117,14 +117,24 @@ def test_detects_every_damaged_byte(real: bytes) -> None:
                 manifest.check_manifest(Path("x.snap"), info, {"sha256": intact.sha256})
 
 
-def test_detects_every_truncation(real: bytes) -> None:
+def test_detects_every_truncation(real_snapshot: bytes) -> None:
     rng = random.Random(1124)  # noqa: S311
-    lengths = [0, 1, 2, 9, 10, 11, len(real) - 8, len(real) - 1, *(rng.randrange(len(real)) for _unused in range(200))]
-    assert [length for length in lengths if _is_valid(real[:length])] == []
+    lengths = [
+        0,
+        1,
+        2,
+        9,
+        10,
+        11,
+        len(real_snapshot) - 8,
+        len(real_snapshot) - 1,
+        *(rng.randrange(len(real_snapshot)) for _unused in range(200)),
+    ]
+    assert [length for length in lengths if _is_valid(real_snapshot[:length])] == []
 
 
-def test_detects_a_truncation_between_members(real: bytes) -> None:
-    tar_bytes = gzip.decompress(real)
+def test_detects_a_truncation_between_members(real_snapshot: bytes) -> None:
+    tar_bytes = gzip.decompress(real_snapshot)
     assert _is_valid(gzip.compress(tar_bytes))
     with tarfile.open(fileobj=BytesIO(tar_bytes)) as tar:
         members = tar.getmembers()
@@ -139,13 +149,13 @@ def test_detects_a_truncation_between_members(real: bytes) -> None:
     assert [len(cut) for cut in cuts if _is_valid(gzip.compress(cut))] == [ends[-1] + 1024]
 
 
-def test_modules_skip_damaged_snapshots(ansible: Ansible, real: bytes, folder: Path) -> None:
+def test_modules_skip_damaged_snapshots(ansible: Ansible, real_snapshot: bytes, folder: Path) -> None:
     empty = folder / "empty"
     empty.mkdir()
     good, cut, flipped = (folder / f"prod-2026112{day}T020000Z.snap" for day in (1, 2, 3))
-    good.write_bytes(real)
-    cut.write_bytes(real[:-100])
-    flipped.write_bytes(real[:500] + bytes([real[500] ^ 1]) + real[501:])
+    good.write_bytes(real_snapshot)
+    cut.write_bytes(real_snapshot[:-100])
+    flipped.write_bytes(real_snapshot[:500] + bytes([real_snapshot[500] ^ 1]) + real_snapshot[501:])
     chosen, too_few, none, damaged, intact, missing = ansible.run(
         [
             task("vault_raft_snapshot_find", path=str(folder)),
@@ -163,20 +173,20 @@ def test_modules_skip_damaged_snapshots(ansible: Ansible, real: bytes, folder: P
     assert "Not tried: " in too_few["msg"]
     assert str(empty) in none["msg"]
     assert (damaged["verified"], damaged["changed"]) == (False, False)
-    assert "cut short" in damaged["problem"]
-    assert (intact["verified"], intact["size"]) == (True, len(real))
+    assert "truncated" in damaged["problem"]
+    assert (intact["verified"], intact["size"]) == (True, len(real_snapshot))
     assert missing["error_type"] == FileError.__name__
 
 
 # ---- the leader fails during a snapshot
 
 
-def _at_first_data(monkeypatch: pytest.MonkeyPatch, act: Callable[[], object]) -> None:
-    """Call `act` when the first part of a snapshot arrives, and for each part that was already sent."""
+def _at_first_data(monkeypatch: pytest.MonkeyPatch, callback: Callable[[], object]) -> None:
+    """Call `callback` when the first part of a snapshot arrives, and for each part that was already sent."""
 
     class HookedReader(archive.SnapshotReader):
         def feed(self, data: bytes) -> None:
-            act()
+            callback()
             super().feed(data)
 
     monkeypatch.setattr(download, "SnapshotReader", HookedReader)
@@ -193,40 +203,46 @@ def _wait_for_successor(cluster: VaultCluster, standby: VaultNode) -> VaultNode:
     return successor
 
 
-def test_leader_is_killed_during_a_snapshot(whole: VaultCluster, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    leader, standby, dest = whole.leader(), _standby(whole), folder / "x.snap"
+def test_leader_is_killed_during_a_snapshot(
+    healthy_cluster: VaultCluster, folder: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    leader, standby, dest = healthy_cluster.leader(), _standby(healthy_cluster), folder / "x.snap"
     dest.write_bytes(b"previous content")
     with monkeypatch.context() as patch:
         _at_first_data(patch, leader.kill)
         with pytest.raises(VaultUnreachableError) as excinfo:
-            download.take(_client(whole, standby), dest, 60)
+            download.take_snapshot(_client(healthy_cluster, standby), dest, 60)
     assert f"at {leader.address}: the connection was lost" in str(excinfo.value)
     assert _names(folder) == ["x.snap"]
     assert dest.read_bytes() == b"previous content"
-    successor = _wait_for_successor(whole, standby)
+    successor = _wait_for_successor(healthy_cluster, standby)
     assert successor is not leader
-    snapshot = download.take(_client(whole, standby), dest, 60)
+    snapshot = download.take_snapshot(_client(healthy_cluster, standby), dest, 60)
     assert snapshot.manifest["node"] == successor.address
     assert archive.verify_file(dest).size > LARGE_SNAPSHOT_BYTES
     assert _names(folder) == ["x.snap", "x.snap.json"]
 
 
 def test_leader_hangs_during_a_snapshot(
-    ansible: Ansible, whole: VaultCluster, folder: Path, monkeypatch: pytest.MonkeyPatch
+    ansible: Ansible, healthy_cluster: VaultCluster, folder: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    leader, standby, dest = whole.leader(), _standby(whole), folder / "x.snap"
+    leader, standby, dest = healthy_cluster.leader(), _standby(healthy_cluster), folder / "x.snap"
     with monkeypatch.context() as patch:
         _at_first_data(patch, leader.pause)
         with pytest.raises(VaultUnreachableError) as excinfo:
-            download.take(_client(whole, standby), dest, first_byte_timeout=10)
+            download.take_snapshot(_client(healthy_cluster, standby), dest, first_byte_timeout=10)
     assert f"at {leader.address}: connected, but no response within 10 s" in str(excinfo.value)
-    options: dict[str, Any] = {"ca_cert": str(whole.ca_file), "token": whole.root_token, "dest": str(dest)}
+    options: dict[str, Any] = {
+        "ca_cert": str(healthy_cluster.ca_file),
+        "token": healthy_cluster.root_token,
+        "dest": str(dest),
+    }
     (frozen,) = ansible.run([task("vault_raft_snapshot", url=leader.address, connect_timeout=1, **options)])
     assert frozen["error_type"] == "VaultUnreachableError"
     assert f"at {leader.address}: connected, but no TLS handshake within 1 s" in frozen["msg"]
     assert _names(folder) == []
     leader.kill()
-    _wait_for_successor(whole, standby)
+    _wait_for_successor(healthy_cluster, standby)
     (snapshot,) = ansible.run([task("vault_raft_snapshot", url=standby.address, **options)])
     assert snapshot["size"] == archive.verify_file(dest).size > LARGE_SNAPSHOT_BYTES
 
@@ -234,54 +250,54 @@ def test_leader_hangs_during_a_snapshot(
 # ---- the leader fails during a restore
 
 
-def _after_upload(monkeypatch: pytest.MonkeyPatch, act: Callable[[], object]) -> None:
+def _after_upload(monkeypatch: pytest.MonkeyPatch, callback: Callable[[], object]) -> None:
     original = VaultClient.upload
 
     def upload(self: VaultClient, path: str, body: Any, timeout: float) -> None:
         original(self, path, body, timeout)
-        act()
+        callback()
 
     monkeypatch.setattr(VaultClient, "upload", upload)
 
 
 @pytest.fixture
-def stored(whole: VaultCluster, folder: Path) -> Path:
-    return download.take(_client(whole, whole.leader()), folder / "stored.snap", 60).path
+def stored(healthy_cluster: VaultCluster, folder: Path) -> Path:
+    return download.take_snapshot(_client(healthy_cluster, healthy_cluster.leader()), folder / "stored.snap", 60).path
 
 
 def test_fails_if_the_leader_is_killed_after_the_upload(
-    whole: VaultCluster, stored: Path, monkeypatch: pytest.MonkeyPatch
+    healthy_cluster: VaultCluster, stored: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    leader = whole.leader()
+    leader = healthy_cluster.leader()
     _after_upload(monkeypatch, leader.kill)
     with pytest.raises(VaultUnreachableError) as excinfo:
-        restore.restore(_client(whole, leader), stored, False, 60, reload_timeout=1)
+        restore.restore(_client(healthy_cluster, leader), stored, False, 60, reload_timeout=1)
     assert f"{leader.address} received the snapshot, but has not loaded it after 1 s" in str(excinfo.value)
     assert "Read its log before you restore again" in str(excinfo.value)
 
 
 def test_fails_if_the_leader_restarts_as_a_standby(
-    whole: VaultCluster, stored: Path, monkeypatch: pytest.MonkeyPatch
+    healthy_cluster: VaultCluster, stored: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    leader = whole.leader()
+    leader = healthy_cluster.leader()
     successors: list[VaultNode] = []
 
     def lose_leadership() -> None:
         leader.kill()
-        successors.append(whole.wait_active())
+        successors.append(healthy_cluster.wait_active())
         leader.start()
 
     _after_upload(monkeypatch, lose_leadership)
     with pytest.raises(VaultUnreachableError) as excinfo:
-        restore.restore(_client(whole, leader), stored, False, 60, reload_timeout=60)
+        restore.restore(_client(healthy_cluster, leader), stored, False, 60, reload_timeout=60)
     assert f"The leadership changed from {leader.address} to {successors[0].address}" in str(excinfo.value)
     assert "It is unknown whether the new leader has the snapshot" in str(excinfo.value)
 
 
 def test_fails_if_the_leader_is_killed_during_the_upload(
-    whole: VaultCluster, stored: Path, monkeypatch: pytest.MonkeyPatch
+    healthy_cluster: VaultCluster, stored: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    leader = whole.leader()
+    leader = healthy_cluster.leader()
     original = VaultClient.upload
 
     def upload(self: VaultClient, path: str, body: Any, timeout: float) -> None:
@@ -295,29 +311,29 @@ def test_fails_if_the_leader_is_killed_during_the_upload(
 
     monkeypatch.setattr(VaultClient, "upload", upload)
     with pytest.raises(VaultUnreachableError) as excinfo:
-        restore.restore(_client(whole, leader), stored, False, 60, 60)
+        restore.restore(_client(healthy_cluster, leader), stored, False, 60, 60)
     assert f"at {leader.address}" in str(excinfo.value)
     assert "It is unknown whether the snapshot was restored" in str(excinfo.value)
-    assert whole.wait_active() is not leader
+    assert healthy_cluster.wait_active() is not leader
 
 
 # ---- full disk
 
 
 def test_full_disk_keeps_the_existing_snapshot(
-    ansible: Ansible, whole: VaultCluster, real: bytes, tiny: Path, folder: Path
+    ansible: Ansible, healthy_cluster: VaultCluster, real_snapshot: bytes, tiny: Path, folder: Path
 ) -> None:
     old = tiny / "old.snap"
-    old.write_bytes(real)
+    old.write_bytes(real_snapshot)
     replaced, new, elsewhere = ansible.run(
         [
             task("vault_raft_snapshot", dest=str(old)),
             task("vault_raft_snapshot", dest=str(tiny)),
             task("vault_raft_snapshot", dest=str(folder)),
         ],
-        url=_standby(whole).address,
-        ca_cert=str(whole.ca_file),
-        token=whole.root_token,
+        url=_standby(healthy_cluster).address,
+        ca_cert=str(healthy_cluster.ca_file),
+        token=healthy_cluster.root_token,
     )
     for result in (replaced, new):
         assert result["error_type"] == "FileError"
@@ -325,18 +341,19 @@ def test_full_disk_keeps_the_existing_snapshot(
         assert str(tiny) in result["msg"]
         assert "Free disk space or choose another folder" in result["msg"]
     assert _names(tiny) == ["old.snap"]
-    assert old.read_bytes() == real
+    assert old.read_bytes() == real_snapshot
     assert archive.verify_file(elsewhere["path"]).size > LARGE_SNAPSHOT_BYTES
 
 
-def test_reports_a_file_size_limit(whole: VaultCluster, folder: Path) -> None:
+def test_reports_a_file_size_limit(healthy_cluster: VaultCluster, folder: Path) -> None:
     dest = folder / "x.snap"
     soft, hard = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (4 * 2**20, hard))
     try:
         with pytest.raises(FileError, match="File too large"):
-            download.take(_client(whole, whole.leader()), dest, 60)
+            download.take_snapshot(_client(healthy_cluster, healthy_cluster.leader()), dest, 60)
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
     assert _names(folder) == []
-    assert archive.verify_file(download.take(_client(whole, whole.leader()), dest, 60).path).size > LARGE_SNAPSHOT_BYTES
+    snapshot = download.take_snapshot(_client(healthy_cluster, healthy_cluster.leader()), dest, 60)
+    assert archive.verify_file(snapshot.path).size > LARGE_SNAPSHOT_BYTES

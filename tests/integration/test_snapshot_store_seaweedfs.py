@@ -87,7 +87,7 @@ def test_server_rejects_data_corrupted_in_transit(s3: SeaweedFS, bucket: str, pr
         put(store, data)
 
     proxy.heal()
-    assert make_store(s3, bucket).listing() == []
+    assert make_store(s3, bucket).list_snapshots() == []
     assert versions(s3, bucket) == []
 
 
@@ -97,7 +97,7 @@ def test_deleted_snapshot_can_be_restored_from_its_version(s3: SeaweedFS, bucket
 
     store.delete(NAME)
 
-    assert store.listing() == []
+    assert store.list_snapshots() == []
     ((key, version),) = versions(s3, bucket)
     body = s3.s3().get_object(Bucket=bucket, Key=key, VersionId=version)["Body"].read()
     assert body == SMALL
@@ -140,7 +140,7 @@ def test_listing_reads_every_page(s3: SeaweedFS, bucket: str, proxy: FaultyS3) -
             client.put_object(Bucket=bucket, Key=key, Body=b"{}")
     client.put_object(Bucket=bucket, Key=f"{PREFIX}-2/{OLD}", Body=b"{}")
 
-    entries = make_store(s3, bucket, endpoint_url=proxy.endpoint).listing()
+    entries = make_store(s3, bucket, endpoint_url=proxy.endpoint).list_snapshots()
 
     assert [stored.name for stored in entries] == names[::-1]
     assert all(stored.has_manifest for stored in entries)

@@ -98,7 +98,7 @@ def uploads(moto: Moto, bucket: str) -> list[str]:
 
 
 def assert_nothing_is_left(moto: Moto, bucket: str, store: Store) -> None:
-    assert store.listing() == []
+    assert store.list_snapshots() == []
     assert moto.s3().list_objects_v2(Bucket=bucket)["KeyCount"] == 0
     assert uploads(moto, bucket) == []
 
@@ -112,7 +112,7 @@ def test_written_snapshot_is_stored(moto: Moto, bucket: str, data: bytes) -> Non
     assert store.label == f"s3://{bucket}/{PREFIX}"
     assert content(store) == data
     assert store.checksum_matches(NAME, sha256) is True
-    (stored,) = store.listing()
+    (stored,) = store.list_snapshots()
     assert (stored.name, stored.size, stored.has_manifest) == (NAME, len(data), False)
     assert stored.taken_at == datetime(2026, 11, 24, 5, 30, tzinfo=timezone.utc)
     assert uploads(moto, bucket) == []
@@ -125,7 +125,7 @@ def test_manifest_is_stored_and_deleted_with_its_snapshot(moto: Moto, bucket: st
 
     store.write_manifest(NAME, {"index": 7})
 
-    assert store.listing()[0].has_manifest
+    assert store.list_snapshots()[0].has_manifest
     assert store.read_manifest(NAME) == {"index": 7}
     store.delete(NAME)
     store.delete(NAME)
@@ -138,10 +138,10 @@ def test_recovery_lock_is_not_listed_as_a_snapshot(moto: Moto, bucket: str) -> N
     now = datetime(2026, 11, 24, 3, tzinfo=timezone.utc)
     nodes = ["https://vault-1:8200"]
     lock_store(store, alice, nodes, "", now, writes=True)
-    assert store.listing() == []
+    assert store.list_snapshots() == []
     with pytest.raises(RecoveryError, match=f"Its lock is s3://{bucket}/{PREFIX}/recovery-lock-alice.snap.json"):
         lock_store(store, bob, nodes, "", now, writes=True)
-    assert store.locks() == ["recovery-lock-alice.snap"]
+    assert store.list_locks() == ["recovery-lock-alice.snap"]
     unlock_store(store, alice)
     assert_nothing_is_left(moto, bucket, store)
 
@@ -172,13 +172,13 @@ def test_objects_have_the_configured_properties(moto: Moto, bucket: str, data: b
 
 
 @pytest.mark.parametrize("data", [SMALL, LARGE], ids=["in one request", "in parts"])
-@pytest.mark.parametrize(("asked", "set_"), [(None, "aws:kms"), ("AES256", "AES256"), ("none", None)])
+@pytest.mark.parametrize(("configured", "expected"), [(None, "aws:kms"), ("AES256", "AES256"), ("none", None)])
 def test_objects_use_the_configured_encryption(
-    moto: Moto, bucket: str, data: bytes, asked: str | None, set_: str | None
+    moto: Moto, bucket: str, data: bytes, configured: str | None, expected: str | None
 ) -> None:
-    put(make_store(moto, bucket, server_side_encryption=asked), data)
+    put(make_store(moto, bucket, server_side_encryption=configured), data)
 
-    assert head(moto, bucket).get("ServerSideEncryption") == set_
+    assert head(moto, bucket).get("ServerSideEncryption") == expected
 
 
 def test_object_lock_protects_the_snapshot_and_its_manifest(moto: Moto) -> None:
@@ -202,7 +202,7 @@ def test_versioned_bucket_keeps_deleted_objects(moto: Moto) -> None:
 
     store.delete(NAME)
 
-    assert store.listing() == []
+    assert store.list_snapshots() == []
     versions = moto.s3().list_object_versions(Bucket=bucket)
     assert [version["Key"] for version in versions["Versions"]] == [f"{PREFIX}/{NAME}"]
 
@@ -223,7 +223,7 @@ def test_listing_reads_every_page_and_stays_under_its_prefix(moto: Moto, bucket:
     keys += [f"{PREFIX}/deeper/{NAME}", f"{PREFIX}-2/{NAME}", f"{PREFIX}/.{NAME}", f"{PREFIX}/notes.txt", NAME]
     moto.fill_bucket(bucket, keys)
     with FaultyS3(moto.endpoint) as proxy:
-        entries = make_store(moto, bucket, endpoint_url=proxy.endpoint).listing()
+        entries = make_store(moto, bucket, endpoint_url=proxy.endpoint).list_snapshots()
 
     assert [stored.name for stored in entries] == names[::-1]
     assert all(stored.has_manifest for stored in entries)
@@ -278,7 +278,7 @@ def test_lost_response_does_not_fail_the_upload(
 
 
 @pytest.mark.parametrize(
-    ("kind", "said"),
+    ("kind", "expected_message"),
     [
         ("unavailable", r"503 ServiceUnavailable: .* \(tried 2 times\)\. The service is overloaded or unavailable"),
         ("slow_down", r"503 SlowDown: Please reduce your request rate \(tried 2 times\)\. The service is overloaded"),
@@ -290,7 +290,7 @@ def test_lost_response_does_not_fail_the_upload(
 )
 @pytest.mark.parametrize(("operation", "part"), [("PutObject", None), ("UploadPart", 2)])
 def test_persistent_fault_fails_in_bounded_time_and_leaves_nothing(
-    moto: Moto, bucket: str, faulty: FaultyS3, kind: str, said: str, operation: str, part: int | None
+    moto: Moto, bucket: str, faulty: FaultyS3, kind: str, expected_message: str, operation: str, part: int | None
 ) -> None:
     store = make_store(moto, bucket, endpoint_url=faulty.endpoint, timeout=4 if kind == "hang" else 20, retries=1)
     faulty.fail(kind, operation, part)
@@ -300,7 +300,7 @@ def test_persistent_fault_fails_in_bounded_time_and_leaves_nothing(
     part_suffix = f" (part {part})" if part else ""
     start = f"Cannot upload {NAME}{part_suffix} in s3://{bucket}/{PREFIX} at {faulty.endpoint}: {operation} "
     assert message.startswith(start)
-    assert re.search(said, message), message
+    assert re.search(expected_message, message), message
     faulty.heal()
     assert_nothing_is_left(moto, bucket, store)
     assert store.checksum_matches(NAME, put(store, SMALL)) is True
@@ -315,7 +315,7 @@ def test_upload_interrupted_by_an_outage_is_cleaned_up_later(moto: Moto, bucket:
 
     faulty.heal()
     assert uploads(moto, bucket) == [f"{PREFIX}/{NAME}"]
-    assert store.listing() == []
+    assert store.list_snapshots() == []
     (cleaned,) = store.clean(timedelta(hours=1))
     assert f"unfinished upload of s3://{bucket}/{PREFIX}/{NAME}" in cleaned
     assert_nothing_is_left(moto, bucket, store)
@@ -399,7 +399,7 @@ def test_missing_snapshot_or_bucket_is_reported(moto: Moto, bucket: str) -> None
     with pytest.raises(FileError, match=f"Cannot read {NAME} .* 404 NoSuchKey.*List the snapshots in this store"):
         content(store)
     missing_store = make_store(moto, "there-is-no-such-bucket")
-    for operation in (missing_store.listing, missing_store.warnings, lambda: missing_store.clean(timedelta(0))):
+    for operation in (missing_store.list_snapshots, missing_store.warnings, lambda: missing_store.clean(timedelta(0))):
         with pytest.raises(FileError, match=r"404 NoSuchBucket.*Create the bucket, or correct bucket"):
             operation()
     assert "404 NoSuchBucket" in put_expecting_error(missing_store, SMALL)
@@ -410,7 +410,7 @@ def test_error_names_the_unreachable_endpoint(moto: Moto, bucket: str) -> None:
     with pytest.raises(
         FileError, match=r"at http://127\.0\.0\.1:9: ListObjectsV2 got no response: .*Check endpoint_url"
     ):
-        store.listing()
+        store.list_snapshots()
 
 
 def test_warns_about_missing_bucket_settings(moto: Moto, bucket: str) -> None:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificates import (
-    create_request,
+    create_csr,
     describe_certificate,
     parse_certificate,
 )
@@ -30,23 +30,25 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[StepCaServer]:
 
 
 @pytest.fixture
-def ours(server: StepCaServer) -> StepCa:
+def client(server: StepCaServer) -> StepCa:
     return StepCa(server.url, str(server.root_file))
 
 
-def test_health_roots_and_provisioners(server: StepCaServer, ours: StepCa) -> None:
-    ours.health()
-    assert ours.roots() == [server.root_file.read_text()]
-    assert len(ours.intermediates()) == 1
-    assert [(provisioner["type"], provisioner["name"]) for provisioner in ours.provisioners()] == [("JWK", PROVISIONER)]
+def test_health_roots_and_provisioners(server: StepCaServer, client: StepCa) -> None:
+    client.check_health()
+    assert client.roots() == [server.root_file.read_text()]
+    assert len(client.intermediates()) == 1
+    assert [(provisioner["type"], provisioner["name"]) for provisioner in client.provisioners()] == [
+        ("JWK", PROVISIONER)
+    ]
 
 
-def test_each_certificate_has_a_new_serial(server: StepCaServer, ours: StepCa) -> None:
+def test_each_certificate_has_a_new_serial(server: StepCaServer, client: StepCa) -> None:
     bundle = Bundle(server.root_file.read_bytes(), str(server.root_file))
     serials = set()
     for _number in range(2):
         name = "drill.example.com"
-        chain = ours.sign(name, create_request(name), PROVISIONER, server.password, "5m")
+        chain = client.sign(name, create_csr(name), PROVISIONER, server.password, "5m")
         verdict = verify_chain([parse_certificate(pem, "step-ca") for pem in chain], bundle, name)
         assert (verdict.reason, verdict.host_matches) == ("", True)
         assert verdict.days_left < 0.01
@@ -54,22 +56,22 @@ def test_each_certificate_has_a_new_serial(server: StepCaServer, ours: StepCa) -
     assert len(serials) == 2
 
 
-def test_rejected_requests(server: StepCaServer, ours: StepCa, tmp_path: Path) -> None:
+def test_rejected_requests(server: StepCaServer, client: StepCa, tmp_path: Path) -> None:
     name = "drill.example.com"
     with pytest.raises(CaError, match="cannot be decrypted"):
-        ours.sign(name, create_request(name), PROVISIONER, "wrong")
+        client.sign(name, create_csr(name), PROVISIONER, "wrong")
     with pytest.raises(CaError, match=rf"no JWK provisioner 'other'. Available provisioners: {PROVISIONER} \(JWK\)"):
-        ours.sign(name, create_request(name), "other", server.password)
+        client.sign(name, create_csr(name), "other", server.password)
     with pytest.raises(CaError, match="returned HTTP 40"):
-        ours.sign(name, create_request("other-host.example.com"), PROVISIONER, server.password)
+        client.sign(name, create_csr("other-host.example.com"), PROVISIONER, server.password)
     other = StepCaServer(tmp_path / "other")
     with pytest.raises(CaError, match="Check that ca_cert is its root"):
-        StepCa(server.url, str(other.root_file)).health()
+        StepCa(server.url, str(other.root_file)).check_health()
     with pytest.raises(CaError, match="Check that step-ca is running"):
-        StepCa("https://127.0.0.1:1").health()
+        StepCa("https://127.0.0.1:1").check_health()
 
 
-def test_the_modules(server: StepCaServer, ansible: Ansible) -> None:
+def test_ca_modules_end_to_end(server: StepCaServer, ansible: Ansible) -> None:
     ansible.secrets.append(server.password)
     connection = {"provider": "step_ca", "url": server.url, "ca_cert": str(server.root_file)}
     issue = {"name": "drill.example.com", "provisioner": PROVISIONER, "provisioner_password": server.password}

@@ -42,7 +42,7 @@ def start_hanging_server(stack: ExitStack) -> int:
 
 def test_result_of_each_endpoint(authority: Authority, stack: ExitStack) -> None:
     bundle = Bundle(authority.ca_file.read_bytes(), str(authority.ca_file))
-    valid_port = serve(stack, authority.issue("good"))
+    valid_port = serve(stack, authority.issue("valid"))
     expired = serve(stack, authority.issue("expired", expired=True))
     plain = int(stack.enter_context(Receiver()).http.rpartition(":")[2])
     endpoints = [
@@ -55,7 +55,7 @@ def test_result_of_each_endpoint(authority: Authority, stack: ExitStack) -> None
         Endpoint("127.0.0.1", 1),
     ]
     fields = [entry.to_dict(0) for entry in verify_endpoints(endpoints, [], bundle, timeout=10)]
-    assert [entry["good"] for entry in fields] == [True, True, False, False, False, False, False]
+    assert [entry["valid"] for entry in fields] == [True, True, False, False, False, False, False]
     reasons = [
         "",
         "",
@@ -97,7 +97,7 @@ def test_server_that_requires_a_client_certificate(
     server.join()
     assert len(errors) == 1
     fields = result.to_dict(0)
-    assert fields["good"], fields["reason"]
+    assert fields["valid"], fields["reason"]
 
 
 def test_thousand_endpoints_with_some_that_hang(authority: Authority, stack: ExitStack) -> None:

@@ -16,8 +16,8 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.errors import TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore import Keystore
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import certificates, read_roots
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.trust_store import System, TrustStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import parse_roots, split_bundle
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.trust_store import SystemStore, TrustStore
 from lab.pki import Authority
 from lab.receiver import Receiver
 
@@ -31,12 +31,12 @@ RootSpec = tuple[str, Authority, str]
 
 
 # keytool spends half of its CPU time on optimizing code that runs once.
-JAVA = ("-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC")
+JVM_OPTIONS = ("-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC")
 
 
 def run(command: Sequence[str]) -> tuple[int, str]:
     program, *arguments = command
-    jvm_options = JAVA if program == "keytool" else ()
+    jvm_options = JVM_OPTIONS if program == "keytool" else ()
     result = subprocess.run([program, *jvm_options, *arguments], capture_output=True, text=True, check=False)
     return result.returncode, result.stdout + result.stderr
 
@@ -63,12 +63,12 @@ class Debian:
             *("--hooksdir", str(folder / "hooks")),
         )
         self.bundle = self.links / "ca-certificates.crt"
-        self.system = System(str(folder / "local"), str(self.bundle), command, str(self.links))
+        self.system = SystemStore(str(folder / "local"), str(self.bundle), command, str(self.links))
         assert run(command)[0] == 0
 
     def apply(self, *specs: RootSpec) -> bool:
         """Apply the roots and return whether that is a change. Check that a second run changes nothing."""
-        roots = read_roots(
+        roots = parse_roots(
             [
                 {"name": name, "content": authority.ca_file.read_text(), "state": state}
                 for name, authority, state in specs
@@ -89,7 +89,7 @@ def debian(tmp_path: Path, pki: Callable[[str], Authority]) -> Debian:
 
 
 @pytest.fixture
-def served(pki: Callable[[str], Authority]) -> Iterator[Callable[[Authority], int]]:
+def start_server(pki: Callable[[str], Authority]) -> Iterator[Callable[[Authority], int]]:
     """Return a function that starts an endpoint with a certificate of the given CA and returns its port."""
     receivers = []
 
@@ -102,7 +102,7 @@ def served(pki: Callable[[str], Authority]) -> Iterator[Callable[[Authority], in
         receiver.__exit__(None, None, None)
 
 
-def clients(debian: Debian, port: int) -> dict[str, bool]:
+def check_clients(debian: Debian, port: int) -> dict[str, bool]:
     """Return which clients accept the certificate: Python with the bundle, Python and openssl with the links."""
     handshakes = {}
     for name, path in (("cafile", debian.bundle), ("capath", debian.links)):
@@ -128,52 +128,55 @@ def clients(debian: Debian, port: int) -> dict[str, bool]:
     return {**handshakes, "openssl": result.returncode == 0}
 
 
-ALL = {"cafile": True, "capath": True, "openssl": True}
-NONE = dict.fromkeys(ALL, False)
+ALL_ACCEPT = {"cafile": True, "capath": True, "openssl": True}
+ALL_REJECT = dict.fromkeys(ALL_ACCEPT, False)
 
 
 @needs_update
 def test_trust_two_roots_then_remove_one(
-    debian: Debian, pki: Callable[[str], Authority], served: Callable[[Authority], int]
+    debian: Debian, pki: Callable[[str], Authority], start_server: Callable[[Authority], int]
 ) -> None:
     old, new = pki("Old"), pki("New")
-    old_port, new_port = served(old), served(new)
-    assert (clients(debian, old_port), clients(debian, new_port)) == (NONE, NONE)
+    old_port, new_port = start_server(old), start_server(new)
+    assert (check_clients(debian, old_port), check_clients(debian, new_port)) == (ALL_REJECT, ALL_REJECT)
     assert debian.apply(("old", old, "present"))
     assert debian.apply(("old", old, "present"), ("new", new, "present"))
-    assert (clients(debian, old_port), clients(debian, new_port)) == (ALL, ALL)
+    assert (check_clients(debian, old_port), check_clients(debian, new_port)) == (ALL_ACCEPT, ALL_ACCEPT)
     assert debian.apply(("old", old, "absent"), ("new", new, "present"))
-    assert (clients(debian, old_port), clients(debian, new_port)) == (NONE, ALL)
-    assert len(certificates(debian.bundle.read_bytes(), "it")) == 2
+    assert (check_clients(debian, old_port), check_clients(debian, new_port)) == (ALL_REJECT, ALL_ACCEPT)
+    assert len(split_bundle(debian.bundle.read_bytes(), "test bundle")) == 2
 
 
 @needs_update
-@pytest.mark.parametrize("first", [True, False])
+@pytest.mark.parametrize("remove_first", [True, False])
 def test_new_root_of_a_rebuilt_ca_is_found_after_removal_of_the_old_root(
-    debian: Debian, pki: Callable[[str], Authority], served: Callable[[Authority], int], first: bool
+    debian: Debian, pki: Callable[[str], Authority], start_server: Callable[[Authority], int], remove_first: bool
 ) -> None:
     roots = [pki("The CA"), pki("The CA")]
     names = ["a", "b"]
     debian.apply(*((name, root, "present") for name, root in zip(names, roots, strict=True)))
-    removed_index, kept_index = (0, 1) if first else (1, 0)
-    ports = [served(root) for root in roots]
-    assert [clients(debian, port) for port in ports] == [ALL, ALL]
+    removed_index, kept_index = (0, 1) if remove_first else (1, 0)
+    ports = [start_server(root) for root in roots]
+    assert [check_clients(debian, port) for port in ports] == [ALL_ACCEPT, ALL_ACCEPT]
     debian.apply(
         (names[removed_index], roots[removed_index], "absent"), (names[kept_index], roots[kept_index], "present")
     )
-    assert (clients(debian, ports[removed_index]), clients(debian, ports[kept_index])) == (NONE, ALL)
+    assert (check_clients(debian, ports[removed_index]), check_clients(debian, ports[kept_index])) == (
+        ALL_REJECT,
+        ALL_ACCEPT,
+    )
     # The removed root can be added again.
     debian.apply((names[removed_index], roots[removed_index], "present"))
-    assert [clients(debian, port) for port in ports] == [ALL, ALL]
+    assert [check_clients(debian, port) for port in ports] == [ALL_ACCEPT, ALL_ACCEPT]
 
 
 @needs_update
 def test_failed_update_is_rolled_back(
-    debian: Debian, pki: Callable[[str], Authority], served: Callable[[Authority], int], tmp_path: Path
+    debian: Debian, pki: Callable[[str], Authority], start_server: Callable[[Authority], int], tmp_path: Path
 ) -> None:
     old, new = pki("Old"), pki("New")
     debian.apply(("old", old, "present"))
-    old_port, new_port = served(old), served(new)
+    old_port, new_port = start_server(old), start_server(new)
     # The update fails while it writes the bundle, as on a full disk.
     broken = tmp_path / "broken"
     broken.write_text(f"#!/bin/sh\n: > {debian.bundle}\nexit 1\n")
@@ -184,10 +187,10 @@ def test_failed_update_is_rolled_back(
         debian.apply(("old", old, "present"), ("new", new, "present"))
     with pytest.raises(TlsError, match="All changes were rolled back"):
         debian.apply(("old", old, "absent"))
-    assert (clients(debian, old_port), clients(debian, new_port)) == (ALL, NONE)
+    assert (check_clients(debian, old_port), check_clients(debian, new_port)) == (ALL_ACCEPT, ALL_REJECT)
     debian.system = working
     assert debian.apply(("old", old, "present"), ("new", new, "present"))
-    assert (clients(debian, old_port), clients(debian, new_port)) == (ALL, ALL)
+    assert (check_clients(debian, old_port), check_clients(debian, new_port)) == (ALL_ACCEPT, ALL_ACCEPT)
 
 
 @needs_keytool
@@ -211,14 +214,14 @@ def test_java_keystore(tmp_path: Path, pki: Callable[[str], Authority], kind: st
     assert run([*import_command, "-file", str(third_party.ca_file), "-storepass:file", str(password)])[0] == 0
 
     def apply(*specs: RootSpec) -> bool:
-        roots = read_roots(
+        roots = parse_roots(
             [
                 {"name": name, "content": authority.ca_file.read_text(), "state": state}
                 for name, authority, state in specs
             ],
             datetime.now(timezone.utc),
         )
-        store = TrustStore(roots, None, run, anchors=False)
+        store = TrustStore(roots, None, run, manage_system=False)
         plan = store.plan((), [Keystore(str(path), str(password), run)])
         if plan.changed:
             store.apply(plan)
@@ -230,7 +233,7 @@ def test_java_keystore(tmp_path: Path, pki: Callable[[str], Authority], kind: st
     entries = Keystore(str(path), str(password), run).entries()
     expected = {"theirs": third_party, "new": new}
     assert entries == {
-        name: next(iter(certificates(authority.ca_file.read_bytes(), name))) for name, authority in expected.items()
+        name: next(iter(split_bundle(authority.ca_file.read_bytes(), name))) for name, authority in expected.items()
     }
     before = path.read_bytes()
     with pytest.raises(TlsError, match="alias theirs also contains it"):

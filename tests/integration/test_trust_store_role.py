@@ -18,7 +18,7 @@ from typing import Any
 
 import ansible_collections.custodes.security_dr as collection
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import certificates
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import split_bundle
 from lab.cases import refusals
 from lab.pki import Authority
 from lab.playbook import FORKED_MODULES, Finished, Playbook
@@ -36,10 +36,10 @@ module.exit_json(changed=False, resources=same)
     "k8s": """
 spec = {"definition": {"type": "dict"}, "state": {"type": "str"}}
 module = AnsibleModule(spec, supports_check_mode=True)
-wanted = [module.params["definition"]] if module.params["state"] == "present" else []
-changed = json.loads(FILE.read_text()) != wanted
+desired = [module.params["definition"]] if module.params["state"] == "present" else []
+changed = json.loads(FILE.read_text()) != desired
 if changed and not module.check_mode:
-    FILE.write_text(json.dumps(wanted))
+    FILE.write_text(json.dumps(desired))
 module.exit_json(changed=changed)
 """,
 }
@@ -56,7 +56,7 @@ class Site:
         return self.playbook.run(*arguments, timeout=120, **variables)
 
     @property
-    def map(self) -> dict[str, str]:
+    def configmap(self) -> dict[str, str]:
         """Return the data of the ConfigMap, empty if it does not exist."""
         resources: list[dict[str, Any]] = json.loads(self.cluster.read_text())
         data: dict[str, str] = resources[0]["data"] if resources else {}
@@ -92,9 +92,9 @@ def make_root(name: str, authority: Authority, state: str = "present") -> dict[s
     return {"name": name, "content": authority.ca_file.read_text(), "state": state}
 
 
-def census(authority: Authority) -> list[Mapping[str, Any]]:
-    """Return a census of one certificate that leads to the given root."""
-    fingerprint = next(iter(certificates(authority.ca_file.read_bytes(), "it")))
+def make_scan(authority: Authority) -> list[Mapping[str, Any]]:
+    """Return an endpoint scan with one certificate that chains to the given root."""
+    fingerprint = next(iter(split_bundle(authority.ca_file.read_bytes(), "test bundle")))
     now = datetime.now(timezone.utc).isoformat()
     return [{"name": "www:443", "anchor": {"fingerprint_sha256": fingerprint}, "checked_at": now}]
 
@@ -102,12 +102,12 @@ def census(authority: Authority) -> list[Mapping[str, Any]]:
 def test_configmap_follows_the_same_rules(site: Site, tmp_path: Path) -> None:
     old, new = Authority(tmp_path / "old", "Old"), Authority(tmp_path / "new", "New")
     check_run = site.converge("--check", trust_store_roots=[make_root("old", old)])
-    assert (check_run.rc, site.map) == (0, {}), check_run.output
+    assert (check_run.rc, site.configmap) == (0, {}), check_run.output
 
     both = [make_root("old", old), make_root("new", new)]
     result = site.converge(trust_store_roots=both)
     assert result.rc == 0, result.output
-    assert site.map == {"ca.crt": f"# old\n{old.ca_file.read_text()}# new\n{new.ca_file.read_text()}"}
+    assert site.configmap == {"ca.crt": f"# old\n{old.ca_file.read_text()}# new\n{new.ca_file.read_text()}"}
     rerun = site.converge(trust_store_roots=both)
     assert (rerun.rc, rerun.output.count("changed=0")) == (0, 2), rerun.output
 
@@ -116,18 +116,18 @@ def test_configmap_follows_the_same_rules(site: Site, tmp_path: Path) -> None:
         Path(f"{site.bundle}-{host}").unlink()
     without_old_root = [make_root("old", old, "absent"), make_root("new", new)]
     cases = {
-        "none": {"trust_store_roots": without_old_root, "trust_store_census": []},
-        "old": {"trust_store_roots": without_old_root, "trust_store_census": census(old)},
+        "none": {"trust_store_roots": without_old_root, "trust_store_endpoint_scan": []},
+        "old": {"trust_store_roots": without_old_root, "trust_store_endpoint_scan": make_scan(old)},
         "unnamed": {"trust_store_roots": [make_root("new", new)]},
     }
     errors = refusals(site.playbook, "trust_store", cases, "--limit", "app-1")
     assert "without an endpoint scan" in errors["none"]
     assert "still chains to old" in errors["old"]
     assert "external_bundle has a certificate that would be removed" in errors["unnamed"]
-    assert old.ca_file.read_text() in site.map["ca.crt"]
+    assert old.ca_file.read_text() in site.configmap["ca.crt"]
 
-    result = site.converge(trust_store_roots=without_old_root, trust_store_census=census(new))
+    result = site.converge(trust_store_roots=without_old_root, trust_store_endpoint_scan=make_scan(new))
     assert result.rc == 0, result.output
-    assert site.map == {"ca.crt": f"# new\n{new.ca_file.read_text()}"}
+    assert site.configmap == {"ca.crt": f"# new\n{new.ca_file.read_text()}"}
     rerun = site.converge(trust_store_roots=without_old_root)
     assert (rerun.rc, rerun.output.count("changed=0")) == (0, 2), rerun.output

@@ -122,7 +122,7 @@ def test_reads_the_token_from_all_sources(
     assert "vault login" in none["msg"]
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_every_login_works_and_its_token_is_revoked(
     ansible: Ansible,
     lab: Lab,
@@ -149,7 +149,7 @@ def test_every_login_works_and_its_token_is_revoked(
     wait_for("no token of a login is left", lambda: _accessors(cluster) <= before)
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_reports_refused_logins(
     ansible: Ansible,
     lab: Lab,

@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import download, restore
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import SnapshotCorruptError
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import cluster as several
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import cluster as cluster_utils
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import errors, health
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
 from integration.run_ansible import Ansible, task
@@ -240,8 +240,8 @@ def test_token_is_not_forwarded_on_a_standby_redirect(cluster: VaultCluster, tmp
     assert excinfo.value.status == 307
     assert f"{node.address}: redirected (HTTP 307) to {leader.address}" in str(excinfo.value)
     assert cluster.root_token not in str(excinfo.value)
-    assert standby.at_leader().connection.url == leader.address
-    snapshot = download.take(standby, tmp_path / "x.snap", 60)
+    assert standby.for_leader().connection.url == leader.address
+    snapshot = download.take_snapshot(standby, tmp_path / "x.snap", 60)
     assert snapshot.manifest["node"] == leader.address
 
 
@@ -250,7 +250,7 @@ def test_error_names_the_node_that_stays_down(ansible: Ansible, cluster: VaultCl
     nodes = [*cluster.addresses[:2], dead]
     ca = str(cluster.ca_file)
     with pytest.raises(errors.VaultUnreachableError) as excinfo:
-        several.wait_for([_client(url, ca) for url in nodes], "serving", timeout=1)
+        cluster_utils.wait_for([_client(url, ca) for url in nodes], "serving", timeout=1)
     assert "not serving after " in str(excinfo.value)
     assert dead in str(excinfo.value)
     for url in nodes[:2]:
@@ -277,12 +277,12 @@ def test_leader_is_found_if_the_listener_redacts_addresses(lab: Lab, ansible: An
     response = cluster.nodes[0].client().sys.initialize(secret_shares=1, secret_threshold=1)
     cluster.unseal_all(response["keys"])
     ca = str(cluster.ca_file)
-    state = several.wait_for([_client(url, ca) for url in cluster.addresses], "serving", 60)
+    state = cluster_utils.wait_for([_client(url, ca) for url in cluster.addresses], "serving", 60)
     leader = cluster.leader()
     assert state.leader_address == leader.address
     [standby] = [node for node in cluster.nodes if node is not leader]
     assert standby.request("GET", "sys/leader").json()["leader_address"] == ""
-    assert _client(standby.address, ca).at_leader().connection.url == leader.address
+    assert _client(standby.address, ca).for_leader().connection.url == leader.address
     [info] = ansible.run([task("vault_health_info", url=standby.address, ca_cert=ca)])
     assert (info["serving"], info["leader_address"], info["version"]) == (True, leader.address, None)
     cluster.stop()
@@ -300,7 +300,7 @@ def test_redundant_does_not_wait_for_a_permanent_non_voter(lab: Lab) -> None:
     cluster.initialize(shares=1, threshold=1, wait_voters=False)
     ca = str(cluster.ca_file)
     clients = [VaultClient(Connection(url, ca_cert=ca), cluster.root_token) for url in cluster.addresses]
-    state = several.wait_for(clients, "redundant", timeout=60)
+    state = cluster_utils.wait_for(clients, "redundant", timeout=60)
     assert state.autopilot is not None
     assert (len(state.autopilot["voters"]), len(state.peers or [])) == (2, 3)
     cluster.stop()

@@ -83,7 +83,7 @@ def test_health_of_the_active_node_and_a_standby(ansible: Ansible, cluster: Vaul
         assert (result["cluster_name"], result["seal"]["type"], result["autopilot"]) == ("shared", "awskms", None)
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_health_has_the_autopilot_state_with_a_privileged_token(
     ansible: Ansible, cluster: VaultCluster, seeded: Seed, standby: VaultNode
 ) -> None:
@@ -106,7 +106,7 @@ def test_health_has_the_autopilot_state_with_a_privileged_token(
     assert "was refused" in results[4]["problem"]
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_health_of_unavailable_nodes(ansible: Ansible, fresh: VaultCluster) -> None:
     unreachable = f"https://127.0.0.1:{free_port()}"
     uninitialized, down = ansible.run(
@@ -128,7 +128,7 @@ def test_health_of_unavailable_nodes(ansible: Ansible, fresh: VaultCluster) -> N
     assert (seal["type"], seal["threshold"], seal["shares"], seal["progress"]) == ("shamir", 3, 5, 0)
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_cluster_info_with_every_goal(ansible: Ansible, cluster: VaultCluster, seeded: Seed) -> None:
     goals = ("reachable", "unsealed", "serving", "redundant")
     results = ansible.run(
@@ -174,7 +174,7 @@ def test_init_refuses_to_show_or_lose_the_keys(ansible: Ansible, fresh: VaultClu
     assert fresh.nodes[0].health() == 501
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_init_writes_the_keys_to_a_file(ansible: Ansible, fresh: VaultCluster, tmp_path: Path) -> None:
     file = tmp_path / "init.json"
     options = {**_connection_options(fresh), "output_file": str(file), "key_shares": 3, "key_threshold": 2}
@@ -200,7 +200,7 @@ def test_init_writes_the_keys_to_a_file(ansible: Ansible, fresh: VaultCluster, t
     assert fresh.nodes[0].request("GET", "auth/token/lookup-self", token=init["root_token"]).status_code == 200
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_init_returns_the_keys_with_no_log_and_they_unseal(ansible: Ansible, fresh: VaultCluster) -> None:
     connection = _connection_options(fresh)
     runs = four_runs("vault_operator_init", no_log=True, key_threshold=2, **connection)
@@ -233,7 +233,7 @@ def test_init_returns_the_keys_with_no_log_and_they_unseal(ansible: Ansible, fre
     fresh.wait_active()
 
 
-@pytest.mark.both
+@pytest.mark.both_products
 def test_takes_snapshots_to_a_file_and_to_a_folder(
     ansible: Ansible, cluster: VaultCluster, seeded: Seed, standby: VaultNode, tmp_path: Path
 ) -> None:

@@ -19,7 +19,7 @@ from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.vault import VaultCluster
 
-pytestmark = pytest.mark.both
+pytestmark = pytest.mark.both_products
 
 
 @pytest.fixture(scope="module")
@@ -85,7 +85,7 @@ def _simulate_client_writes(cluster: VaultCluster) -> Iterator[None]:
 def snapshot(origin: VaultCluster, tmp_path: Path) -> Path:
     """A snapshot of the origin, whose marker was `saved` and is `newer` now."""
     _write_marker(origin, "saved")
-    path = download.take(_client(origin), tmp_path / "origin.snap", 60).path
+    path = download.take_snapshot(_client(origin), tmp_path / "origin.snap", 60).path
     _write_marker(origin, "newer")
     return path
 
@@ -121,7 +121,7 @@ def test_check_mode_and_invalid_input_restore_nothing(
 def test_manifest_of_another_snapshot_is_detected(origin: VaultCluster, snapshot: Path) -> None:
     original = snapshot.with_name("kept.snap")
     snapshot.rename(original)
-    later = download.take(_client(origin), snapshot, 60).path
+    later = download.take_snapshot(_client(origin), snapshot, 60).path
     original.replace(later)
     with pytest.raises(errors.SnapshotMismatchError, match="One of the files was replaced"):
         restore.restore(_client(origin), later, False, 60, 60)

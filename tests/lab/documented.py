@@ -305,7 +305,7 @@ def _check_agent(arguments: Sequence[str]) -> Iterator[str]:
     output = io.StringIO()
     with contextlib.redirect_stderr(output), contextlib.redirect_stdout(output):
         try:
-            cli._parsed(arguments)
+            cli._parse_args(arguments)
         except SystemExit as end:
             if end.code not in (0, None):
                 yield output.getvalue().strip()

@@ -23,7 +23,10 @@ from typing import Any
 import requests
 import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import zipapp
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager import Secrets, configuration
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager import (
+    Secrets,
+    build_alertmanager_config,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.rules import select
 from ansible_collections.custodes.security_dr.plugins.module_utils.logs import fluent_bit as fluent_bit_config
 
@@ -286,7 +289,9 @@ class DrillLab:
             "critical": ["webhook"],
             "watchdog": [],
         }
-        alertmanager = Alertmanager(self.folder / "am", url, configuration(routes, Secrets({}, str(self.folder))))
+        alertmanager = Alertmanager(
+            self.folder / "am", url, build_alertmanager_config(routes, Secrets({}, str(self.folder)))
+        )
         self._started(alertmanager)
         rules = self.folder / "rules.json"
         rules.write_text(json.dumps(select(yaml.safe_load(RULES.read_text()), ["alertmanager"], {}, "lab", {})))

@@ -18,10 +18,13 @@ REFERENCE = ROOT / "docs" / "reference"
 
 
 def test_documented_metrics_match_the_exported_metrics() -> None:
-    run_metrics, destination_metrics = dict.fromkeys(snapshot._SINGLE, 1), dict.fromkeys(snapshot._BY_DESTINATION, 1)
+    run_metrics, destination_metrics = (
+        dict.fromkeys(snapshot._RUN_METRICS, 1),
+        dict.fromkeys(snapshot._DESTINATION_METRICS, 1),
+    )
     report = {
         "findings": [],
-        "blind": [],
+        "blind_spots": [],
         "duration": 1,
         "log_store": "ready",
         "baseline": {"written": "2026-11-27T20:00:00Z"},
@@ -30,7 +33,7 @@ def test_documented_metrics_match_the_exported_metrics() -> None:
     exposition = (
         snapshot.render("success", run_metrics, [("s3", destination_metrics)])
         + detection.render(report, 1.0)
-        + record.metrics([])
+        + record.render_metrics([])
     )
     rules = yaml.safe_load((ROOT / "roles/monitoring_rules/files/monitoring-health.rules.yml").read_text())
     recorded_names = [rule["record"] for rule in rules["groups"][0]["rules"] if "record" in rule]

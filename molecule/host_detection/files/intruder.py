@@ -18,17 +18,17 @@ import sys
 import time
 from pathlib import Path
 
-KEPT = Path("/root/intruder.json")
+STATE_FILE = Path("/root/intruder.json")
 SLEEP = shutil.which("sleep") or "/bin/sleep"
-HOSTILE = "evil\n\x1b[31mred\x1b[0m\u202e"
+HOSTILE_NAME = "evil\n\x1b[31mred\x1b[0m\u202e"
 """Used in names. If it is not escaped, it injects a log line and changes the terminal color."""
-SHOWN = "evil\\x0a\\x1b[31mred"
+ESCAPED_NAME = "evil\\x0a\\x1b[31mred"
 PORT = 4545
 
 TIMER = "/etc/systemd/system/telemetry.timer"
 FILES = {
     "/etc/cron.d/intruder": "*/5 * * * * root /opt/intruder\n",
-    f"/etc/cron.d/{HOSTILE}": "*/5 * * * * root /opt/intruder\n",
+    f"/etc/cron.d/{HOSTILE_NAME}": "*/5 * * * * root /opt/intruder\n",
     "/etc/systemd/system/telemetry.service": "[Service]\nType=oneshot\nExecStart=/bin/true\n",
     TIMER: "[Timer]\nOnCalendar=yearly\n",
     # A harmless library that every program loads anyway.
@@ -38,13 +38,13 @@ CHANGED = {"/etc/crontab": "17 3 * * * root /opt/intruder\n"}
 DELETED = "/etc/cron.d/nightly-report"
 """Created by prepare.yml."""
 
-FOUND = [
+EXPECTED_FINDINGS = [
     ("process.miner_name", "T1496", "xmrig"),
     ("process.miner_arguments", "T1496", "backup-agent"),
     ("process.deleted_executable", "T1070.004", "/opt/updater"),
     ("listener.unexpected", "T1571", str(PORT)),
     ("schedule.cron", "T1053.003", "/etc/cron.d/intruder"),
-    ("schedule.cron", "T1053.003", SHOWN),
+    ("schedule.cron", "T1053.003", ESCAPED_NAME),
     ("schedule.cron", "T1053.003", "/etc/crontab"),
     ("schedule.cron", "T1053.003", DELETED),
     ("schedule.timer", "T1053.006", TIMER),
@@ -67,52 +67,54 @@ def start(*arguments: str, name: str = "") -> int:
     return process.pid
 
 
-def copied(path: str) -> str:
+def copy_sleep_binary(path: str) -> str:
     """Copy sleep to another name."""
     shutil.copy2(SLEEP, path)
     return path
 
 
-def listens() -> bool:
+def is_listening() -> bool:
     """Return whether a process listens on the port over IPv6."""
     rows = [line.split() for line in Path("/proc/net/tcp6").read_text().splitlines()[1:]]
     return any(row[1].endswith(f":{PORT:04X}") and row[3] == "0A" for row in rows)
 
 
 def plant() -> None:
-    changed = {path: Path(path).read_text() for path in (*CHANGED, DELETED)}
-    pool = ["-o", "stratum+tcp://pool.example.org:3333", "-u", f"wallet{HOSTILE}"]
+    original_contents = {path: Path(path).read_text() for path in (*CHANGED, DELETED)}
+    pool = ["-o", "stratum+tcp://pool.example.org:3333", "-u", f"wallet{HOSTILE_NAME}"]
     pids = [
-        start(copied("/opt/xmrig"), "3600"),
+        start(copy_sleep_binary("/opt/xmrig"), "3600"),
         start("/usr/bin/perl", "-e", "sleep 3600", "--", *pool, name="backup-agent"),
-        start(copied("/opt/updater"), "3600"),
+        start(copy_sleep_binary("/opt/updater"), "3600"),
         start("/usr/bin/python3", "-m", "http.server", "--bind", "::", "--directory", "/srv", str(PORT)),
     ]
-    KEPT.write_text(json.dumps({"pids": pids, "changed": changed}))
+    STATE_FILE.write_text(json.dumps({"pids": pids, "changed": original_contents}))
     Path("/opt/updater").unlink()
     for path, content in FILES.items():
         Path(path).write_text(content)
-    for path, more in CHANGED.items():
-        Path(path).write_text(changed[path] + more)
+    for path, added_text in CHANGED.items():
+        Path(path).write_text(original_contents[path] + added_text)
     Path(DELETED).unlink()
     subprocess.run(["systemctl", "daemon-reload"], check=True)
     for _unused in range(100):
-        if listens():
+        if is_listening():
             break
         time.sleep(0.1)
-    json.dump([{"rule": rule, "technique": number, "names": names} for rule, number, names in FOUND], sys.stdout)
+    json.dump(
+        [{"rule": rule, "technique": number, "names": names} for rule, number, names in EXPECTED_FINDINGS], sys.stdout
+    )
 
 
 def remove() -> None:
-    kept = json.loads(KEPT.read_text())
-    for pid in kept["pids"]:
+    state = json.loads(STATE_FILE.read_text())
+    for pid in state["pids"]:
         os.kill(pid, signal.SIGKILL)
     for path in (*FILES, "/opt/xmrig"):
         Path(path).unlink()
-    for path, content in kept["changed"].items():
+    for path, content in state["changed"].items():
         Path(path).write_text(content)
     subprocess.run(["systemctl", "daemon-reload"], check=True)
-    KEPT.unlink()
+    STATE_FILE.unlink()
 
 
 if __name__ == "__main__":

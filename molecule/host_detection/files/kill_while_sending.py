@@ -14,10 +14,10 @@ import time
 from pathlib import Path
 
 SERVICE = "custodes-detection.service"
-SECONDS = 60
+TIMEOUT_SECONDS = 60
 
 
-def connected(port: int) -> bool:
+def is_connected(port: int) -> bool:
     """Return whether this host has a connection to that port on another host."""
     rows = [line.split() for line in Path("/proc/net/tcp").read_text().splitlines()[1:]]
     return any(row[2].endswith(f":{port:04X}") and row[3] == "01" for row in rows)
@@ -26,10 +26,10 @@ def connected(port: int) -> bool:
 def main(port: int, *, start: bool) -> int:
     if start:
         subprocess.run(["systemctl", "start", "--no-block", SERVICE], check=True)
-    deadline = time.monotonic() + SECONDS
-    while not connected(port):
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    while not is_connected(port):
         if time.monotonic() > deadline:
-            sys.stderr.write(f"nothing was sent to port {port} in {SECONDS} s\n")
+            sys.stderr.write(f"nothing was sent to port {port} in {TIMEOUT_SECONDS} s\n")
             return 1
         time.sleep(0.02)
     # By then it has sent the request and waits for the answer.

@@ -19,14 +19,14 @@ all:
         token_credential: webhook
         ca_cert: "{{ lab_ca_on_host }}"
         timeout: 10
-    # The one that timer.yml adds.
+    # The destination that upgrade.yml adds.
     lab_more_destinations:
       - name: fourth
         url: "{{ lab_webhooks }}/fourth"
         token_credential: webhook
         ca_cert: "{{ lab_ca_on_host }}"
         timeout: 10
-    # All of them, for lab_judge.
+    # The names of all webhooks, for lab_judge.
     lab_webhook_names: [first, second, third, fourth]
     lab_hold_seconds: 5
 fleet:

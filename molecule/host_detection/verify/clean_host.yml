@@ -32,13 +32,13 @@
     - name: Verify that there are no findings and no blind spots, and that the log store is ready
       ansible.builtin.assert:
         that:
-          - found.counts | dict2items | rejectattr('key', 'eq', 'info') | map(attribute='value') | sum == 0
-          - found.blind | length == 0
-          - found.log_store == 'ready'
-          - found.baseline.state == 'compared'
-          - found.problem is none
+          - report.counts | dict2items | rejectattr('key', 'eq', 'info') | map(attribute='value') | sum == 0
+          - report.blind_spots | length == 0
+          - report.log_store == 'ready'
+          - report.baseline.state == 'compared'
+          - report.problem is none
       vars:
-        found: "{{ last.stdout | from_json }}"
+        report: "{{ last.stdout | from_json }}"
 
     - name: Run a scan that records nothing
       ansible.builtin.raw: custodes detect

@@ -12,7 +12,7 @@
   become: true
   tasks:
     - name: List the remaining files
-      ansible.builtin.include_tasks: ../tasks/left.yml
+      ansible.builtin.include_tasks: ../tasks/list_remaining_files.yml
 
     - name: Check the alert log
       ansible.builtin.stat:
@@ -22,9 +22,9 @@
     - name: Verify that only the logs and the state are left
       ansible.builtin.assert:
         that:
-          - left.stdout_lines | reject('match', '/var/(log/security|lib/custodes)/') | length == 0
+          - remaining_files.stdout_lines | reject('match', '/var/(log/security|lib/custodes)/') | length == 0
           - log.stat.exists and log.stat.size > 0
-        fail_msg: "{{ left.stdout }}"
+        fail_msg: "{{ remaining_files.stdout }}"
 
 - name: Remove host detection with its data
   ansible.builtin.import_playbook: ../../../playbooks/deploy_host_detection.yml
@@ -40,9 +40,9 @@
   become: true
   tasks:
     - name: List the remaining files
-      ansible.builtin.include_tasks: ../tasks/left.yml
+      ansible.builtin.include_tasks: ../tasks/list_remaining_files.yml
 
     - name: Verify that no file is left
       ansible.builtin.assert:
-        that: left.stdout_lines | length == 0
-        fail_msg: "{{ left.stdout }}"
+        that: remaining_files.stdout_lines | length == 0
+        fail_msg: "{{ remaining_files.stdout }}"

@@ -18,38 +18,38 @@ import urllib.request
 from collections import Counter
 
 
-def lines(story: str, host: str) -> Counter[int]:
+def count_lines(run_name: str, host: str) -> Counter[int]:
     """Return the numbers of the lines in Loki, with the number of copies."""
     found: Counter[int] = Counter()
     start = time.time_ns() - 1800 * 10**9
     while True:
-        wanted = f'{{host="{host}"}} |= `{story} line=`'
-        query = {"query": wanted, "start": start, "limit": 4000, "direction": "forward"}
+        logql = f'{{host="{host}"}} |= `{run_name} line=`'
+        query = {"query": logql, "start": start, "limit": 4000, "direction": "forward"}
         url = f"http://127.0.0.1:3100/loki/api/v1/query_range?{urllib.parse.urlencode(query)}"
-        with urllib.request.urlopen(url, timeout=10) as answer:
-            values = [one for stream in json.load(answer)["data"]["result"] for one in stream["values"]]
-        found.update(int(number) for _time, text in values for number in re.findall(rf"{story} line=(\d+) ", text))
+        with urllib.request.urlopen(url, timeout=10) as response:
+            values = [entry for stream in json.load(response)["data"]["result"] for entry in stream["values"]]
+        found.update(int(number) for _time, text in values for number in re.findall(rf"{run_name} line=(\d+) ", text))
         if len(values) < 4000:
             return found
         start = max(int(value[0]) for value in values) + 1
 
 
-story, host = sys.argv[1:3]
+run_name, host = sys.argv[1:3]
 if len(sys.argv) == 3:
-    sys.stdout.write(f"{len(lines(story, host))}\n")
+    sys.stdout.write(f"{len(count_lines(run_name, host))}\n")
     sys.exit()
-count, longest = int(sys.argv[3]), float(sys.argv[4])
-began = time.monotonic()
+count, timeout = int(sys.argv[3]), float(sys.argv[4])
+started_at = time.monotonic()
 while True:
     try:
-        has = lines(story, host)
+        delivered = count_lines(run_name, host)
     except OSError:
-        has = Counter()
-    missing = set(range(count)) - set(has)
-    waited = time.monotonic() - began
-    if not missing or waited > longest:
+        delivered = Counter()
+    missing = set(range(count)) - set(delivered)
+    waited = time.monotonic() - started_at
+    if not missing or waited > timeout:
         break
     time.sleep(0.25)
-doubled = sum(has.values()) - len(has)
-sys.stdout.write(f"{host}, {story}: {count - len(missing)} of {count} lines, {doubled} twice, {waited:.1f} s\n")
+duplicates = sum(delivered.values()) - len(delivered)
+sys.stdout.write(f"{host}, {run_name}: {count - len(missing)} of {count} lines, {duplicates} twice, {waited:.1f} s\n")
 sys.exit(1 if missing or not count else 0)

@@ -18,7 +18,7 @@ from pathlib import Path
 TOKENS, CERTIFICATE, KEY = Path("/etc/gate/tokens"), "/etc/gate/cert.pem", "/etc/gate/key.pem"
 
 
-class Gate(BaseHTTPRequestHandler):
+class AuthProxy(BaseHTTPRequestHandler):
     """The connection of one client."""
 
     protocol_version = "HTTP/1.1"
@@ -29,22 +29,22 @@ class Gate(BaseHTTPRequestHandler):
         """Forward the request to Loki, and return the answer."""
         body = self.rfile.read(int(self.headers.get("Content-Length") or 0))
         if self.headers.get("Authorization", "").removeprefix("Bearer ") not in TOKENS.read_text().split():
-            self._answer(401, b"")
+            self._respond(401, b"")
             return
-        kept = {name: value for name, value in self.headers.items() if name.lower().startswith("content-")}
+        headers = {name: value for name, value in self.headers.items() if name.lower().startswith("content-")}
         loki = http.client.HTTPConnection("127.0.0.1", self.upstream, timeout=20)
         try:
-            loki.request(self.command, self.path, body, kept)
-            answer = loki.getresponse()
-            self._answer(answer.status, answer.read())
+            loki.request(self.command, self.path, body, headers)
+            response = loki.getresponse()
+            self._respond(response.status, response.read())
         except (OSError, http.client.HTTPException):
-            self._answer(502, b"")
+            self._respond(502, b"")
         finally:
             loki.close()
 
     do_POST = do_GET  # noqa: N815
 
-    def _answer(self, status: int, body: bytes) -> None:
+    def _respond(self, status: int, body: bytes) -> None:
         # A client that disconnected repeats its request.
         with suppress(OSError):
             self.send_response(status)
@@ -65,8 +65,8 @@ class _Server(ThreadingHTTPServer):
 
 
 if __name__ == "__main__":
-    Gate.upstream = int(sys.argv[3])
-    server = _Server((sys.argv[1], int(sys.argv[2])), Gate)
+    AuthProxy.upstream = int(sys.argv[3])
+    server = _Server((sys.argv[1], int(sys.argv[2])), AuthProxy)
     context = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     context.load_cert_chain(CERTIFICATE, KEY)
     # The handshake runs in the connection's own thread, so that a stalled client does not block the others.

@@ -13,11 +13,11 @@ import sys
 import threading
 from pathlib import Path
 
-ended = threading.Event()
-signal.signal(signal.SIGTERM, lambda _number, _frame: ended.set())
-story, count = sys.argv[1], 0
+stopped = threading.Event()
+signal.signal(signal.SIGTERM, lambda _number, _frame: stopped.set())
+run_name, count = sys.argv[1], 0
 with Path("/var/log/app/app.log").open("a", buffering=1) as log:
-    while not ended.wait(0.02):
-        log.write(f"{story} line={count} of the test\n")
+    while not stopped.wait(0.02):
+        log.write(f"{run_name} line={count} of the test\n")
         count += 1
-Path(f"/run/writer-{story}").write_text(str(count))
+Path(f"/run/writer-{run_name}").write_text(str(count))

@@ -5,9 +5,9 @@
   become: true
   tasks:
     - name: Start to log before the outage of both log stores
-      ansible.builtin.include_tasks: ../tasks/write.yml
+      ansible.builtin.include_tasks: ../tasks/start_writer.yml
       vars:
-        write_story: both-away
+        log_run_name: both-down
 
     - name: Kill both log stores
       ansible.builtin.command: systemctl kill --signal=KILL loki
@@ -29,14 +29,14 @@
       run_once: true
 
     - name: Verify that the outage lost no line
-      ansible.builtin.include_tasks: ../tasks/complete.yml
+      ansible.builtin.include_tasks: ../tasks/verify_delivery.yml
       vars:
-        complete_story: both-away
+        log_run_name: both-down
 
     - name: Start to log before Fluent Bit is killed
-      ansible.builtin.include_tasks: ../tasks/write.yml
+      ansible.builtin.include_tasks: ../tasks/start_writer.yml
       vars:
-        write_story: killed
+        log_run_name: killed
 
     - name: Read the process ID before the kill
       ansible.builtin.systemd_service:
@@ -62,6 +62,6 @@
         seconds: 3
 
     - name: Verify that the restart lost no line
-      ansible.builtin.include_tasks: ../tasks/complete.yml
+      ansible.builtin.include_tasks: ../tasks/verify_delivery.yml
       vars:
-        complete_story: killed
+        log_run_name: killed

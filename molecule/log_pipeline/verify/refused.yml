@@ -5,32 +5,32 @@
   any_errors_fatal: true
   become: true
   vars:
-    good_primary: {type: loki, host: loki-1, port: 3443, ca_file: "{{ lab_ca_on_host }}", token_env: PRIMARY_TOKEN}
+    valid_primary: {type: loki, host: loki-1, port: 3443, ca_file: "{{ lab_ca_on_host }}", token_env: PRIMARY_TOKEN}
     # A part of the expected message for each case.
     cases:
-      - {name: an unknown type, secondary: {type: gopher, host: loki-2, port: 3443}, says: "has the unknown type 'gopher'"}
-      - {name: a missing token, secondary: {type: loki, host: loki-2, port: 3443, token_env: NOT_GIVEN}, says: "NOT_GIVEN, which is not set"}
-      - {name: the same backend twice, secondary: {type: loki, host: "{{ hostvars['loki-1'].ansible_host }}", port: 3443}, says: have the same address}
-      - {name: a missing CA file, secondary: {type: loki, host: loki-2, port: 3443, ca_file: /etc/ssl/no-such.pem}, says: /etc/ssl/no-such.pem}
-      - {name: an invalid label, secondary: {type: loki, host: loki-2, port: 3443, labels: {no-label: x}}, says: "label 'no-label'"}
-      - {name: the push path of Loki, secondary: {type: http, host: loki-2, port: 3443, uri: /loki/api/v1/push}, says: Use the loki type}
+      - {name: an unknown type, secondary: {type: gopher, host: loki-2, port: 3443}, error: "has the unknown type 'gopher'"}
+      - {name: a missing token, secondary: {type: loki, host: loki-2, port: 3443, token_env: NOT_GIVEN}, error: "NOT_GIVEN, which is not set"}
+      - {name: the same backend twice, secondary: {type: loki, host: "{{ hostvars['loki-1'].ansible_host }}", port: 3443}, error: have the same address}
+      - {name: a missing CA file, secondary: {type: loki, host: loki-2, port: 3443, ca_file: /etc/ssl/no-such.pem}, error: /etc/ssl/no-such.pem}
+      - {name: an invalid label, secondary: {type: loki, host: loki-2, port: 3443, labels: {no-label: x}}, error: "label 'no-label'"}
+      - {name: the push path of Loki, secondary: {type: http, host: loki-2, port: 3443, uri: /loki/api/v1/push}, error: Use the loki type}
   tasks:
     - name: Read the state before the refused deployments
-      ansible.builtin.include_tasks: ../tasks/state.yml
+      ansible.builtin.include_tasks: ../tasks/read_state.yml
 
     - name: Remember the state
       ansible.builtin.set_fact:
         before: "{{ state }}"
 
     - name: Check that each case is refused
-      ansible.builtin.include_tasks: ../tasks/refuse.yml
+      ansible.builtin.include_tasks: ../tasks/expect_rejection.yml
       loop: "{{ cases }}"
       loop_control:
-        loop_var: refuse_case
-        label: "{{ refuse_case.name }}"
+        loop_var: invalid_case
+        label: "{{ invalid_case.name }}"
 
     - name: Read the state after the refused deployments
-      ansible.builtin.include_tasks: ../tasks/state.yml
+      ansible.builtin.include_tasks: ../tasks/read_state.yml
 
     - name: Check that nothing was changed
       ansible.builtin.assert:
@@ -65,7 +65,7 @@
             quiet: true
 
     - name: Read the state after the rollback
-      ansible.builtin.include_tasks: ../tasks/state.yml
+      ansible.builtin.include_tasks: ../tasks/read_state.yml
 
     - name: Check that Fluent Bit was restarted with the previous configuration
       ansible.builtin.assert:

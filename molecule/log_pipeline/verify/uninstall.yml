@@ -12,9 +12,9 @@
       changed_when: true
 
     - name: Start to log before the removal
-      ansible.builtin.include_tasks: ../tasks/write.yml
+      ansible.builtin.include_tasks: ../tasks/start_writer.yml
       vars:
-        write_story: removed
+        log_run_name: removed
 
     - name: Count the lines in the local file
       ansible.builtin.command: wc -l /var/log/fluent-bit-local/all.log
@@ -30,8 +30,8 @@
     - name: Check that Fluent Bit is stopped and its configuration removed
       ansible.builtin.command: "{{ item }}"
       changed_when: false
-      failed_when: __gone.rc == 0
-      register: __gone
+      failed_when: __removal_check.rc == 0
+      register: __removal_check
       loop:
         - systemctl is-active fluent-bit
         - ls /etc/fluent-bit/custodes.yaml
@@ -44,13 +44,13 @@
       loop:
         - find /var/lib/fluent-bit/storage -name *.flb -size +0
         - wc -l /var/log/fluent-bit-local/all.log
-      register: __left
+      register: __remaining_files
 
     - name: Check that the queues and the local file still exist
       ansible.builtin.assert:
         that:
-          - __left.results[0].stdout_lines | length > 0
-          - (__left.results[1].stdout.split()[0] | int) >= (__before.stdout.split()[0] | int) > 0
+          - __remaining_files.results[0].stdout_lines | length > 0
+          - (__remaining_files.results[1].stdout.split()[0] | int) >= (__before.stdout.split()[0] | int) > 0
         quiet: true
 
 - name: Deploy the pipeline again
@@ -75,6 +75,6 @@
           SECONDARY_TOKEN: "{{ lab_tokens.second }}"
 
     - name: Verify that all lines arrive, including those written without Fluent Bit
-      ansible.builtin.include_tasks: ../tasks/complete.yml
+      ansible.builtin.include_tasks: ../tasks/verify_delivery.yml
       vars:
-        complete_story: removed
+        log_run_name: removed

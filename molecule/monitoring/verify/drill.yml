@@ -15,7 +15,7 @@
         name: drilled
         systemd_unit: drilled.service
       check_mode: true
-      register: __could
+      register: __check_mode_result
 
     - name: Stop the service, and wait for the rollback timer
       custodes.security_dr.drill_fault:
@@ -44,7 +44,7 @@
         name: drilled
         systemd_unit: drilled.service
         state: rolled_back
-      register: __late
+      register: __late_rollback
 
     - name: Inject the fault again
       custodes.security_dr.drill_fault:
@@ -56,7 +56,7 @@
         name: drilled
         systemd_unit: drilled.service
         state: rolled_back
-      register: __in_time
+      register: __early_rollback
 
     - name: List the rollback timers that are left
       ansible.builtin.raw: systemctl list-timers --all --no-legend 'custodes-drill-*'
@@ -67,18 +67,18 @@
       custodes.security_dr.drill_fault:
         name: nothing
         systemd_unit: nothing-of-that-name.service
-      register: __nothing
-      failed_when: __nothing.error_type | default('') != 'DrillError'
+      register: __unknown_service
+      failed_when: __unknown_service.error_type | default('') != 'DrillError'
 
     - name: Check the results of the faults
       ansible.builtin.assert:
         that:
-          - __could is changed
+          - __check_mode_result is changed
           - __injected is changed and __injected.fault.confirmed_at is not none
-          - __late.fault.rolled_back_by == 'timer'
-          - __in_time.fault.rolled_back_by == 'drill'
+          - __late_rollback.fault.rolled_back_by == 'timer'
+          - __early_rollback.fault.rolled_back_by == 'drill'
           - __timers.stdout | length == 0
-          - "'Nothing was injected' in __nothing.msg"
+          - "'Nothing was injected' in __unknown_service.msg"
 
     - name: Install the timer of the rehearsal
       ansible.builtin.import_role:
@@ -93,6 +93,6 @@
 
     - name: Check that the command's arguments were not changed
       ansible.builtin.raw: journalctl --unit=custodes-drill-rehearsal.service --output=cat --no-pager
-      register: __said
+      register: __journal
       changed_when: false
-      failed_when: "'a rehearsal of 100% and $HOME, with spaces -e dr_drill_mode=rehearsal' not in __said.stdout"
+      failed_when: "'a rehearsal of 100% and $HOME, with spaces -e dr_drill_mode=rehearsal' not in __journal.stdout"

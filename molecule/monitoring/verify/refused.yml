@@ -5,10 +5,10 @@
   become: true
   vars:
     cases:
-      - {name: an invalid interval, role: monitoring_rules, config: {global: {scrape_interval: often}}, says: not a valid duration}
-      - {name: an invalid label, role: monitoring_rules, labels: {no-label: x}, says: no-label}
-      - {name: a peer without a port, role: alertmanager_routes, peers: [mon-1], says: "has invalid peers: mon-1"}
-      - {name: an unknown receiver, role: alertmanager_routes, critical: [unknown], says: "refers to the receiver unknown, which does not exist"}
+      - {name: an invalid interval, role: monitoring_rules, config: {global: {scrape_interval: often}}, error: not a valid duration}
+      - {name: an invalid label, role: monitoring_rules, labels: {no-label: x}, error: no-label}
+      - {name: a peer without a port, role: alertmanager_routes, peers: [mon-1], error: "has invalid peers: mon-1"}
+      - {name: an unknown receiver, role: alertmanager_routes, critical: [unknown], error: "refers to the receiver unknown, which does not exist"}
   tasks:
     - name: Read the processes and the configuration before the refused deployments
       ansible.builtin.raw: pidof prometheus prometheus-alertmanager; find /etc/prometheus -type f -exec sha256sum {} +
@@ -16,11 +16,11 @@
       register: __before
 
     - name: Check that each case is refused
-      ansible.builtin.include_tasks: ../tasks/refuse.yml
+      ansible.builtin.include_tasks: ../tasks/expect_rejection.yml
       loop: "{{ cases }}"
       loop_control:
-        loop_var: refuse_case
-        label: "{{ refuse_case.name }}"
+        loop_var: invalid_case
+        label: "{{ invalid_case.name }}"
 
     - name: Check that processes and configuration did not change
       ansible.builtin.raw: pidof prometheus prometheus-alertmanager; find /etc/prometheus -type f -exec sha256sum {} +

@@ -27,8 +27,8 @@
     - name: Check that no secret and no dashboard is left
       ansible.builtin.raw: find /etc/prometheus /var/lib/grafana -name alertmanager-secrets -o -name security-infrastructure.json
       changed_when: false
-      register: __left
-      failed_when: __left.stdout | length > 0
+      register: __remaining_files
+      failed_when: __remaining_files.stdout | length > 0
 
 - name: Remove the watchdog
   hosts: watchdog

@@ -1,5 +1,5 @@
 ---
-# The variables of an operator. create.yml generates an inventory with the hosts and the variables lab_….
+# Variables that an operator would set. create.yml generates an inventory with the hosts and the lab_* variables.
 apps:
   vars:
     root_old: {name: lab-old, content: "{{ lookup('ansible.builtin.file', lab_roots.old) }}"}

@@ -35,7 +35,7 @@ def main(
 ) -> int:
     """Run the command specified in argv. Return the exit code."""
     argv = sys.argv[1:] if argv is None else argv
-    options = Detect.of_service(argv) or _parsed(argv)
+    options = Detect.parse_service_args(argv) or _parse_args(argv)
     try:
         return int(options.start(options, os.environ if environ is None else environ, out or sys.stdout))
     except ConfigError as error:
@@ -43,7 +43,7 @@ def main(
         return EXIT_USAGE
 
 
-def _parsed(argv: Sequence[str]) -> argparse.Namespace:
+def _parse_args(argv: Sequence[str]) -> argparse.Namespace:
     import argparse  # noqa: PLC0415 - the service does not need it
 
     parser = argparse.ArgumentParser(prog="custodes", description="Agent of the custodes.security_dr collection.")
@@ -51,7 +51,7 @@ def _parsed(argv: Sequence[str]) -> argparse.Namespace:
     for command in COMMANDS:
         description = (command.__doc__ or "").strip()
         subparser = commands.add_parser(command.name, help=description, description=description)
-        command.options(subparser)
+        command.add_arguments(subparser)
         subparser.set_defaults(start=command.run)
     return parser.parse_args(argv)
 

@@ -14,8 +14,8 @@ from typing import Any, Optional
 from ..errors import ConfigError
 from ..host.files import FileError, explain, read_json
 
-CREDENTIAL = "_credential"
-SECRETS = frozenset(
+CREDENTIAL_SUFFIX = "_credential"
+SECRET_OPTIONS = frozenset(
     {"token", "secret_id", "password", "jwt", "aws_secret_key", "aws_security_token", "secret_key", "session_token"}
 )
 """Vault authentication and snapshot store options that are treated as secrets in every section."""
@@ -32,16 +32,17 @@ def read_config(path: str, environ: Mapping[str, str]) -> dict[str, Any]:
     """
     try:
         config = read_json(path)
-        readable_by_all = bool(os.stat(path).st_mode & stat.S_IROTH)
+        world_readable = bool(os.stat(path).st_mode & stat.S_IROTH)
     except FileNotFoundError as error:
         raise ConfigError(f"{path} does not exist. Set the path of the configuration with --config.") from error
     except FileError as error:
         raise ConfigError(str(error)) from error
     inline = sorted(_find_inline_secrets(config))
-    if inline and readable_by_all:
+    if inline and world_readable:
         raise ConfigError(
-            f"{path} contains secrets ({', '.join(inline)}) and is world-readable. Use {inline[0]}{CREDENTIAL} with "
-            f"the name of a credential instead, or run: chmod o-r {path}. Then rotate the exposed secret."
+            f"{path} contains secrets ({', '.join(inline)}) and is world-readable. "
+            f"Use {inline[0]}{CREDENTIAL_SUFFIX} with the name of a credential instead, or run: chmod o-r {path}. "
+            "Then rotate the exposed secret."
         )
     folder = environ.get("CREDENTIALS_DIRECTORY") or os.path.join(os.path.dirname(path), "credentials")
     resolved: dict[str, Any] = _resolve_credentials(config, folder)
@@ -50,7 +51,7 @@ def read_config(path: str, environ: Mapping[str, str]) -> dict[str, Any]:
 
 def _find_inline_secrets(value: Any) -> set[str]:
     if isinstance(value, Mapping):
-        names = {name for name, item in value.items() if name in SECRETS and item}
+        names = {name for name, item in value.items() if name in SECRET_OPTIONS and item}
         return names.union(*map(_find_inline_secrets, value.values()))
     return set().union(*map(_find_inline_secrets, value)) if isinstance(value, list) else set()
 
@@ -62,14 +63,14 @@ def _resolve_credentials(value: Any, folder: str) -> Any:
         return value
     resolved = {}
     for name, item in value.items():
-        if name.endswith(CREDENTIAL):
-            resolved[name[: -len(CREDENTIAL)]] = _credential(folder, name, item)
+        if name.endswith(CREDENTIAL_SUFFIX):
+            resolved[name[: -len(CREDENTIAL_SUFFIX)]] = _read_credential(folder, name, item)
         else:
             resolved[name] = _resolve_credentials(item, folder)
     return resolved
 
 
-def _credential(folder: str, option: str, name: Any) -> str:
+def _read_credential(folder: str, option: str, name: Any) -> str:
     if not isinstance(name, str) or not name or "/" in name:
         raise ConfigError(f"{option} must be the name of a file in {folder}, not a path and not the secret itself.")
     path = os.path.join(folder, name)
@@ -87,7 +88,7 @@ def _credential(folder: str, option: str, name: Any) -> str:
     return value
 
 
-def become_owner(folder: Optional[str]) -> None:
+def switch_to_folder_owner(folder: Optional[str]) -> None:
     """As root, switch to the owner of the folder, so that a manual run creates no files that the service cannot write.
 
     Raises ConfigError if the owner's user ID has no name on this host.

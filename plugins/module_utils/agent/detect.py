@@ -36,7 +36,7 @@ class Detect:
     name = "detect"
 
     @staticmethod
-    def options(parser: argparse.ArgumentParser) -> None:
+    def add_arguments(parser: argparse.ArgumentParser) -> None:
         """Add this command's options."""
         mode = parser.add_mutually_exclusive_group()
         mode.add_argument("--run", action="store_true", help="record the findings and send alerts, as the service does")
@@ -48,7 +48,7 @@ class Detect:
         parser.add_argument("--json", action="store_true", help="print the whole report as one JSON object")
 
     @staticmethod
-    def of_service(argv: Sequence[str]) -> Optional[SimpleNamespace]:
+    def parse_service_args(argv: Sequence[str]) -> Optional[SimpleNamespace]:
         """Return the options if argv matches the systemd unit's arguments. This avoids argparse (10% of scan time)."""
         if len(argv) != 4 or list(argv[:3]) != ["detect", "--run", "--config"]:
             return None
@@ -87,7 +87,7 @@ def _load_settings(config: Mapping[str, Any]) -> Settings:
 def _load_last_report(config: Mapping[str, Any]) -> tuple[dict[str, Any], int]:
     from ..detection import job  # noqa: PLC0415 - as above
 
-    return job.last(_load_settings(config)), OK
+    return job.load_last_report(_load_settings(config)), OK
 
 
 def _scan(config: Mapping[str, Any], *, record: bool) -> tuple[dict[str, Any], int]:
@@ -112,17 +112,17 @@ def _scan(config: Mapping[str, Any], *, record: bool) -> tuple[dict[str, Any], i
 
 def _needs_attention(report: Mapping[str, Any]) -> bool:
     severities = {finding["severity"] for finding in report.get("findings", ())}
-    return bool(severities & FAILING_SEVERITIES or report.get("blind") or report.get("problem"))
+    return bool(severities & FAILING_SEVERITIES or report.get("blind_spots") or report.get("problem"))
 
 
 def _format(report: Mapping[str, Any], *, as_json: bool) -> str:
-    from ..detection.report import text  # noqa: PLC0415 - as above
+    from ..detection.report import format_report  # noqa: PLC0415 - as above
 
     if as_json:
         return json.dumps(report, sort_keys=True) + "\n"
     if not report:
         return "There is no recorded run yet. Start one: systemctl start custodes-detection.service\n"
-    return text(report)
+    return format_report(report)
 
 
 def _rebaseline(settings: Settings, options: Any, out: TextIO) -> int:

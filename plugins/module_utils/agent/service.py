@@ -23,22 +23,22 @@ from typing import Any, NamedTuple, Optional
 from ..host.files import explain
 from ..host.run_lock import LOCK
 from ..notify.events import SEVERITIES
-from .errors import ServiceError
-from .wanted import (
+from .desired_state import (
     CONFIG_FOLDER,
     PYTHON,
     UNITS_FOLDER,
+    DesiredState,
     File,
     Host,
-    Wanted,
+    build_desired_files,
     credential_names,
     credential_path,
-    files,
-    interpreter_of,
-    orphans,
+    find_unused_credentials,
+    parse_interpreter,
 )
+from .errors import ServiceError
 
-Run = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]]
+CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]]
 """Runs a program with additional environment variables. Returns exit code, standard output, standard error."""
 
 FOLDERS = {"state_directory": 0o700, "log_directory": 0o700}
@@ -79,68 +79,71 @@ class Service:
     """An agent command installed on this host.
 
     Args:
-        wanted: the expected files.
+        desired: the expected files.
         run: runs a program.
         root: folder to use as "/".
-        check: whether to run in check mode. The new files are still validated.
+        check_mode: whether to run in check mode. The new files are still validated.
     """
 
-    def __init__(self, wanted: Wanted, run: Run, root: str = "/", *, check: bool = False) -> None:
-        self.wanted = wanted
+    def __init__(self, desired: DesiredState, run: CommandRunner, root: str = "/", *, check_mode: bool = False) -> None:
+        self.desired = desired
         self.host = Host(root)
-        self._run, self._check = run, check
+        self._run, self._check_mode = run, check_mode
         self._changes: list[str] = []
         self._warnings: list[str] = []
 
-    def present(self, *, verify: bool = True) -> Outcome:
+    def install(self, *, verify: bool = True) -> Outcome:
         """Install, configure, start and test-run the service. Raises ServiceError and FileError."""
         self._preflight()
-        wanted, agent = self.wanted, self.host.read(self.wanted.path)
-        interpreter = wanted.interpreter or interpreter_of(agent) or PYTHON
-        all_files = files(self.host, wanted, agent, interpreter)
-        changed_files = [file for file in all_files if not self.host.is_as(file)]
-        unused_credentials = orphans(self.host, wanted, credential_names(wanted.config) | set(wanted.credentials))
+        desired, agent = self.desired, self.host.read(self.desired.path)
+        interpreter = desired.interpreter or parse_interpreter(agent) or PYTHON
+        all_files = build_desired_files(self.host, desired, agent, interpreter)
+        changed_files = [file for file in all_files if not self.host.is_up_to_date(file)]
+        unused_credentials = find_unused_credentials(
+            self.host, desired, credential_names(desired.config) | set(desired.credentials)
+        )
         if changed_files:
-            self._rehearse(all_files, changed_files, interpreter)
-        self._folders()
+            self._validate_files(all_files, changed_files, interpreter)
+        self._create_folders()
         for file in changed_files:
-            self._do(file.what, self.host.write, file)
+            self._apply_change(file.description, self.host.write, file)
         for name in unused_credentials:
-            self._do(f"credential {name} removed", self._remove, credential_path(name))
-        units = self._systemd(changed_files)
-        changed = bool(self._changes)
-        report, ran = (self._verified(units, all_files, changed=changed)) if verify else (None, False)
+            self._apply_change(f"credential {name} removed", self._remove, credential_path(name))
+        units = self._activate_timer(changed_files)
+        report, ran = self._verify_service(units, all_files, changed=bool(self._changes)) if verify else (None, False)
         return Outcome(self._changes, _build_diffs(changed_files), report, ran, self._warnings)
 
-    def absent(self, *, purge: bool = False) -> Outcome:
+    def uninstall(self, *, purge: bool = False) -> Outcome:
         """Stop and remove the service. Keep its data unless `purge` is set. Raises ServiceError and FileError."""
         self._preflight()
-        wanted = self.wanted
-        config = {**wanted.config, **self.host.json(wanted.config_file)}
-        units = [f"{UNITS_FOLDER}/{name}" for name in sorted(wanted.units, reverse=True)]
+        desired = self.desired
+        config = {**desired.config, **self.host.read_config(desired.config_file)}
+        units = [f"{UNITS_FOLDER}/{name}" for name in sorted(desired.units, reverse=True)]
         before = {path: self.host.read(path).decode(errors="replace") for path in units}
-        loaded_units = [name for name, unit in self._ask().items() if unit.get("LoadState") != "not-found"]
-        if self._exists(f"{UNITS_FOLDER}/{wanted.timer}"):
-            self._do("timer disabled", self._systemctl, "disable", wanted.timer)
+        loaded_units = [
+            name for name, unit in self._read_unit_properties().items() if unit.get("LoadState") != "not-found"
+        ]
+        if self._exists(f"{UNITS_FOLDER}/{desired.timer}"):
+            self._apply_change("timer disabled", self._systemctl, "disable", desired.timer)
         # Stop the timer first, because it would start the service again.
         for name in sorted(loaded_units, reverse=True):
-            self._do(f"{name} stopped", self._systemctl, "stop", name)
-        credentials = [credential_path(name) for name in orphans(self.host, wanted, set())]
+            self._apply_change(f"{name} stopped", self._systemctl, "stop", name)
+        credentials = [credential_path(name) for name in find_unused_credentials(self.host, desired, set())]
         metrics = [path for path in [config.get("metrics_file")] if isinstance(path, str)]
-        removable = [*units, *credentials, *metrics, *(self._purgeable(config) if purge else [])]
-        if not self.host.other_configs(wanted.command):
-            removable.append(wanted.path)
-        removed = [path for path in [*removable, wanted.config_file] if self._exists(path)]
+        removable = [*units, *credentials, *metrics, *(self._list_purgeable_files(config) if purge else [])]
+        if not self.host.list_other_configs(desired.command):
+            removable.append(desired.path)
+        removed = [path for path in [*removable, desired.config_file] if self._exists(path)]
         for path in removed:
-            self._do(f"{path} removed", self._remove, path)
+            self._apply_change(f"{path} removed", self._remove, path)
         if loaded_units:
-            self._do("", self._systemctl, "daemon-reload")
+            self._apply_change("", self._systemctl, "daemon-reload")
             # Otherwise a failed unit would remain in the list of units.
-            self._do("", self._run, ["systemctl", "reset-failed", *loaded_units], {})
+            self._apply_change("", self._run, ["systemctl", "reset-failed", *loaded_units], {})
         folders = [f"{CONFIG_FOLDER}/credentials", CONFIG_FOLDER]
         folders += [str(config[name]) for name in FOLDERS if purge and name in config]
         folders += [folder for folder in map(os.path.dirname, folders) if os.path.basename(folder) == "custodes"]
-        for folder in [] if self._check else folders:
+        for folder in [] if self._check_mode else folders:
             # A folder with other files is still in use.
             with suppress(OSError):
                 self.host.path(folder).rmdir()
@@ -151,14 +154,14 @@ class Service:
         return Outcome(self._changes, diffs, None, False, [])
 
     def _preflight(self) -> None:
-        self.wanted.check()
+        self.desired.validate()
         if not self.host.path("/run/systemd/system").is_dir():
             raise ServiceError("systemd is not running on this host, but the agent needs it. Nothing was changed.")
         if self.host.root == "/" and os.geteuid() != 0:
             raise ServiceError("This task needs root. Set `become: true`. Nothing was changed.")
 
-    def _do(self, description: str, action: Callable[..., Any], *arguments: Any) -> None:
-        if not self._check:
+    def _apply_change(self, description: str, action: Callable[..., Any], *arguments: Any) -> None:
+        if not self._check_mode:
             action(*arguments)
         self._changes += [description] if description else []
 
@@ -171,7 +174,7 @@ class Service:
         except OSError as error:
             raise ServiceError(f"Cannot remove {path}: {explain(error)}. Fix the cause and run this again.") from error
 
-    def _purgeable(self, config: Mapping[str, Any]) -> list[str]:
+    def _list_purgeable_files(self, config: Mapping[str, Any]) -> list[str]:
         """Return the agent's own files in its folders."""
         paths = []
         for option, patterns in PURGE_PATTERNS.items():
@@ -181,18 +184,18 @@ class Service:
                 paths += [f"{folder}/{name}" for name in names]
         return paths
 
-    def _folders(self) -> None:
-        config = self.wanted.config
+    def _create_folders(self) -> None:
+        config = self.desired.config
         modes = {CONFIG_FOLDER: 0o755, f"{CONFIG_FOLDER}/credentials": 0o700}
         modes.update((config[name], mode) for name, mode in FOLDERS.items() if config.get(name))
         if config.get("metrics_file"):
             modes[os.path.dirname(config["metrics_file"])] = 0o755
-        modes[os.path.dirname(self.wanted.path)] = 0o755
+        modes[os.path.dirname(self.desired.path)] = 0o755
         for path, mode in modes.items():
             if not self.host.path(path).is_dir():
-                self._do(f"folder {path}", self._make, path, mode)
+                self._apply_change(f"folder {path}", self._create_folder, path, mode)
 
-    def _make(self, path: str, mode: int) -> None:
+    def _create_folder(self, path: str, mode: int) -> None:
         folder = self.host.path(path)
         try:
             folder.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
@@ -202,9 +205,9 @@ class Service:
             raise ServiceError(f"Cannot create {path}: {explain(error)}. Fix the cause and run this again.") from error
 
     @contextmanager
-    def _scratch(self) -> Iterator[Path]:
+    def _staging_folder(self) -> Iterator[Path]:
         """Yield a locked, root-only temporary folder in memory. Delete any files left by a killed run."""
-        folder = self.host.path(f"/run/custodes-{self.wanted.command}.new")
+        folder = self.host.path(f"/run/custodes-{self.desired.command}.new")
         folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         handle = os.open(folder, os.O_RDONLY | os.O_NOFOLLOW)
         try:
@@ -223,40 +226,40 @@ class Service:
             shutil.rmtree(folder, ignore_errors=True)
             os.close(handle)
 
-    def _rehearse(self, all_files: Sequence[File], changed_files: Sequence[File], interpreter: str) -> None:
+    def _validate_files(self, all_files: Sequence[File], changed_files: Sequence[File], interpreter: str) -> None:
         """Validate the new configuration with the new agent, and the new units with systemd. Raises ServiceError."""
-        with self._scratch() as folder:
+        with self._staging_folder() as folder:
             config, credentials = folder / "config" / "new.json", folder / "credentials"
             self._copy_credentials(credentials)
             for file in all_files:
                 target = {
-                    self.wanted.path: folder / "agent" / "custodes",
-                    self.wanted.config_file: config,
-                    **{credential_path(name): credentials / name for name in self.wanted.credentials},
+                    self.desired.path: folder / "agent" / "custodes",
+                    self.desired.config_file: config,
+                    **{credential_path(name): credentials / name for name in self.desired.credentials},
                 }.get(file.path, folder / "units" / os.path.basename(file.path))
                 handle = os.open(target, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
                 with os.fdopen(handle, "wb") as stream:
-                    stream.write(self._startable(file, interpreter))
-            if any(file.what == "agent" for file in changed_files):
+                    stream.write(self._get_staged_content(file, interpreter))
+            if any(file.description == "agent" for file in changed_files):
                 self._check_python(interpreter)
-            if any(not file.what.startswith("unit ") for file in changed_files):
+            if any(not file.description.startswith("unit ") for file in changed_files):
                 self._check_config(interpreter, folder / "agent" / "custodes", config, credentials)
-            if any(file.what.startswith("unit ") for file in changed_files):
+            if any(file.description.startswith("unit ") for file in changed_files):
                 self._check_units(folder / "units")
 
     def _copy_credentials(self, folder: Path) -> None:
         """Copy the credentials that the configuration references but that this task does not manage."""
-        for name in credential_names(self.wanted.config) - set(self.wanted.credentials):
+        for name in credential_names(self.desired.config) - set(self.desired.credentials):
             content = self.host.read(credential_path(name))
             if content:
                 handle = os.open(folder / name, os.O_WRONLY | os.O_CREAT, 0o600)
                 with os.fdopen(handle, "wb") as stream:
                     stream.write(content)
 
-    def _startable(self, file: File, interpreter: str) -> bytes:
+    def _get_staged_content(self, file: File, interpreter: str) -> bytes:
         """Return the content to validate. Until the agent exists, units point to Python so systemd accepts them."""
-        if file.what.startswith("unit ") and not self._exists(self.wanted.path):
-            return file.content.replace(f"={self.wanted.path} ".encode(), f"={interpreter} ".encode())
+        if file.description.startswith("unit ") and not self._exists(self.desired.path):
+            return file.content.replace(f"={self.desired.path} ".encode(), f"={interpreter} ".encode())
         return file.content
 
     def _check_python(self, interpreter: str) -> None:
@@ -268,15 +271,15 @@ class Service:
             )
 
     def _check_config(self, interpreter: str, agent: Path, config: Path, credentials: Path) -> None:
-        command = [interpreter, "-I", str(agent), self.wanted.command, "--check-config", "--config", str(config)]
+        command = [interpreter, "-I", str(agent), self.desired.command, "--check-config", "--config", str(config)]
         code, out, err = self._run(command, {"CREDENTIALS_DIRECTORY": str(credentials)})
         if code != 0:
-            output = (err or out).strip().replace(str(config), self.wanted.config_file)
+            output = (err or out).strip().replace(str(config), self.desired.config_file)
             output = output.replace(str(credentials), f"{CONFIG_FOLDER}/credentials")
             raise ServiceError(f"The configuration is invalid: {output[-1500:]} Nothing was changed.")
 
     def _check_units(self, folder: Path) -> None:
-        names = [str(folder / name) for name in sorted(self.wanted.units)]
+        names = [str(folder / name) for name in sorted(self.desired.units)]
         code, out, err = self._run(["systemd-analyze", "verify", "--man=no", *names], {"SYSTEMD_LOG_COLOR": "0"})
         output = [line.replace(f"{folder}/", "") for line in (out + err).splitlines() if str(folder) in line]
         # systemd only warns about an invalid value and ignores it, which could leave a timer that never fires. Unknown
@@ -293,68 +296,75 @@ class Service:
             raise ServiceError(f"systemctl {' '.join(arguments)} failed: {(err or out).strip()[-1500:]}")
         return out
 
-    def _ask(self) -> dict[str, dict[str, str]]:
+    def _read_unit_properties(self) -> dict[str, dict[str, str]]:
         """Return properties of the service and the timer, by unit name."""
-        names = [self.wanted.service, self.wanted.timer]
+        names = [self.desired.service, self.desired.timer]
         blocks = self._systemctl("show", f"--property={','.join(_PROPERTIES)}", *names).split("\n\n")
         units = [dict(line.split("=", 1) for line in block.splitlines() if "=" in line) for block in blocks]
         by_name = {unit.get("Id"): unit for unit in units}
         return {name: by_name.get(name, {}) for name in names}
 
-    def _systemd(self, changed_files: Sequence[File]) -> Units:
+    def _activate_timer(self, changed_files: Sequence[File]) -> Units:
         """Reload systemd if needed, and ensure that the timer is enabled and running."""
-        units, timer = self._ask(), self.wanted.timer
-        changed = {file.what for file in changed_files}
+        units, timer = self._read_unit_properties(), self.desired.timer
+        changed = {file.description for file in changed_files}
         stale = [name for name in units if units[name].get("NeedDaemonReload") == "yes"]
-        if stale or any(what.startswith("unit ") for what in changed):
-            self._do("" if changed else "systemd reloaded", self._systemctl, "daemon-reload")
+        if stale or any(description.startswith("unit ") for description in changed):
+            self._apply_change("" if changed else "systemd reloaded", self._systemctl, "daemon-reload")
         if units[timer].get("UnitFileState") != "enabled":
-            self._do("timer enabled", self._systemctl, "enable", timer)
+            self._apply_change("timer enabled", self._systemctl, "enable", timer)
         if units[timer].get("ActiveState") != "active":
-            self._do("timer started", self._systemctl, "start", timer)
+            self._apply_change("timer started", self._systemctl, "start", timer)
         elif timer in stale or f"unit {timer}" in changed:
-            self._do("timer restarted", self._systemctl, "restart", timer)
+            self._apply_change("timer restarted", self._systemctl, "restart", timer)
         return units
 
-    def _verified(
+    def _verify_service(
         self, units: Units, all_files: Sequence[File], *, changed: bool
     ) -> tuple[Optional[dict[str, Any]], bool]:
         """Return a run report for the current files, and whether a new run was needed. Raises ServiceError."""
-        state = units[self.wanted.service]
-        report = self._last()
-        fresh = report is not None and not report.get("problem") and self._is_newer(report, all_files)
-        if self._check or (not changed and fresh and state.get("Result", "success") == "success"):
+        state = units[self.desired.service]
+        report = self._read_last_report()
+        fresh = report is not None and not report.get("problem") and self._is_report_current(report, all_files)
+        if self._check_mode or (not changed and fresh and state.get("Result", "success") == "success"):
             return report, False
         if state.get("ActiveState") == "activating":
             # This run started before the files were written, so wait for it and start another one.
-            self._run(["systemctl", "start", self.wanted.service], {})
-        code, _out, err = self._run(["systemctl", "start", self.wanted.service], {})
-        report = self._last()
+            self._run(["systemctl", "start", self.desired.service], {})
+        code, _out, err = self._run(["systemctl", "start", self.desired.service], {})
+        report = self._read_last_report()
         if code != 0 or report is None or report.get("problem"):
-            raise ServiceError(self._why(err, report))
+            raise ServiceError(self._describe_failure(err, report))
         return report, True
 
-    def _last(self) -> Optional[dict[str, Any]]:
+    def _read_last_report(self) -> Optional[dict[str, Any]]:
         """Return the report of the last run, or None."""
-        wanted = self.wanted
-        if not self._exists(wanted.path):
+        desired = self.desired
+        if not self._exists(desired.path):
             return None
-        command = [str(self.host.path(wanted.path)), wanted.command, "--last", "--json", "--config", wanted.config_file]
+        command = [
+            str(self.host.path(desired.path)),
+            desired.command,
+            "--last",
+            "--json",
+            "--config",
+            desired.config_file,
+        ]
         _code, out, _err = self._run(command, {})
         with suppress(ValueError):
             report = json.loads(out)
             return report if isinstance(report, dict) and report else None
         return None
 
-    def _is_newer(self, report: Mapping[str, Any], all_files: Sequence[File]) -> bool:
+    def _is_report_current(self, report: Mapping[str, Any], all_files: Sequence[File]) -> bool:
         """Return whether the run started after the last file was written. The resolution is one second."""
         with suppress(ValueError, OSError):
             started = datetime.fromisoformat(str(report.get("started")).replace("Z", "+00:00")).timestamp()
             return all(int(self.host.path(file.path).lstat().st_mtime) <= started for file in all_files)
         return False
 
-    def _why(self, err: str, report: Optional[Mapping[str, Any]]) -> str:
-        service = self.wanted.service
+    def _describe_failure(self, err: str, report: Optional[Mapping[str, Any]]) -> str:
+        service = self.desired.service
         arguments = [f"--unit={service}", f"--lines={JOURNAL_LINES}", "--output=cat", "--no-pager"]
         journal = self._run(["journalctl", *arguments], {})[1].strip()
         problem = str((report or {}).get("problem") or "").strip()
@@ -376,7 +386,7 @@ def summarize(report: Optional[Mapping[str, Any]]) -> dict[str, Any]:
         "baseline": report.get("baseline"),
         "counts": report.get("counts") or {},
         "findings": [{name: finding.get(name) for name in fields} for finding in findings[:MAX_SUMMARY_ITEMS]],
-        "blind": list(report.get("blind") or [])[:MAX_SUMMARY_ITEMS],
+        "blind_spots": list(report.get("blind_spots") or [])[:MAX_SUMMARY_ITEMS],
         "log_store": report.get("log_store"),
     }
 

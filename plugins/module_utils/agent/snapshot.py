@@ -13,7 +13,7 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any, Optional, TextIO
 
 from ..errors import ConfigError, CustodesError
-from .config import become_owner, read_config
+from .config import read_config, switch_to_folder_owner
 
 if TYPE_CHECKING:
     import argparse
@@ -29,7 +29,7 @@ class Snapshot:
     name = "snapshot"
 
     @staticmethod
-    def options(parser: argparse.ArgumentParser) -> None:
+    def add_arguments(parser: argparse.ArgumentParser) -> None:
         """Add this command's options."""
         mode = parser.add_mutually_exclusive_group(required=True)
         mode.add_argument("--once", action="store_true", help="take one snapshot now")
@@ -74,12 +74,12 @@ class Snapshot:
             return OK
         if options.accept_flagged:
             config["accept_flagged"] = True
-        become_owner(config.get("state_directory"))
+        switch_to_folder_owner(config.get("state_directory"))
         # systemd sends SIGTERM when a run takes too long. Record such a run as failed, with metrics.
         signal.signal(signal.SIGTERM, _handle_sigterm)
         report = job.run_job(config, environ)
         result = report.to_dict()
-        out.write(json.dumps(result, sort_keys=True) + "\n" if options.json else snapshot_text(result))
+        out.write(json.dumps(result, sort_keys=True) + "\n" if options.json else format_report(result))
         return OK if report.ok else FAILED
 
 
@@ -103,7 +103,7 @@ def _handle_sigterm(_number: int, _frame: Optional[FrameType]) -> None:
     raise SystemExit("stopped by SIGTERM: manually, or because the run took longer than TimeoutStartSec of its service")
 
 
-def snapshot_text(report: Mapping[str, Any]) -> str:
+def format_report(report: Mapping[str, Any]) -> str:
     """Format a run's report for a terminal or the journal."""
     snapshot = report["snapshot"] or {}
     name = f" {snapshot['name']}" if snapshot else ""

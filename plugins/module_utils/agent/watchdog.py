@@ -27,7 +27,7 @@ class Watchdog:
     name = "watchdog"
 
     @staticmethod
-    def options(parser: argparse.ArgumentParser) -> None:
+    def add_arguments(parser: argparse.ArgumentParser) -> None:
         """Add this command's options."""
         mode = parser.add_mutually_exclusive_group(required=True)
         mode.add_argument("--run", action="store_true", help="check the servers and notify, as the service does")
@@ -39,32 +39,32 @@ class Watchdog:
     @staticmethod
     def run(options: Any, environ: Mapping[str, str], out: TextIO) -> int:
         """Run this command. Return the exit code. Raises ConfigError."""
-        from ..detection.memory import Memory  # noqa: PLC0415
-        from ..watchdog import job as heartbeat  # noqa: PLC0415 - the other commands do not need it
+        from ..detection.scan_state import ScanState  # noqa: PLC0415
+        from ..watchdog import job  # noqa: PLC0415 - the other commands do not need it
 
         config = read_config(options.config, environ)
         try:
-            settings = heartbeat.Settings.from_config(config, VERSION)
+            settings = job.Settings.from_config(config, VERSION)
             if options.check_config:
                 out.write(f"{options.config} is valid.\n")
                 return OK
             if options.last:
-                memory = Memory.load(settings.memory)
-                report = {**memory.last_run, "findings": memory.active()} if memory.last_run else {}
+                memory = ScanState.load(settings.state_file)
+                report = {**memory.last_run, "findings": memory.list_open_findings()} if memory.last_run else {}
             else:
-                report = heartbeat.run(settings, VERSION)
+                report = job.run(settings, VERSION)
         except CustodesError as error:
             raise ConfigError(f"{options.config}: {error}" if options.check_config else str(error)) from error
-        out.write(json.dumps(report, sort_keys=True) + "\n" if options.json else watchdog_text(report))
+        out.write(json.dumps(report, sort_keys=True) + "\n" if options.json else format_report(report))
         return FAILED if report.get("problem") and options.run else OK
 
 
-def watchdog_text(report: Mapping[str, Any]) -> str:
+def format_report(report: Mapping[str, Any]) -> str:
     """Format a run's report for a terminal or the journal."""
     if not report:
         return "There is no recorded run yet. Start one: systemctl start custodes-watchdog.service\n"
     lines = [f"{finding['severity']}: {finding['summary']}" for finding in report["findings"]]
-    lines += [f"Not checked: {message}" for message in report["blind"]]
+    lines += [f"Not checked: {message}" for message in report["blind_spots"]]
     for name, destination in report["delivery"].get("destinations", {}).items():
         lines += [f"Webhook {name}: {destination['problem']}"] if destination["problem"] else []
     lines += [f"FAILED: {report['problem']}"] if report["problem"] else []

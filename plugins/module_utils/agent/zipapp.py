@@ -34,7 +34,7 @@ EPOCH = (1980, 1, 1, 0, 0, 0)
 """Earliest time that a zip file can store. The fixed time makes the build reproducible."""
 MAIN = f"from {PACKAGE}.agent.cli import run\n\nrun()\n"
 
-Read = Callable[[str], bytes]
+FileReader = Callable[[str], bytes]
 
 # Unchecked hash-based byte code (PEP 552), because Python must not compare the modification times of the files.
 _COMPILE = """
@@ -60,7 +60,7 @@ def read_package_file(path: str) -> bytes:
     return data
 
 
-def sources(read: Read = read_package_file) -> dict[str, bytes]:
+def collect_sources(read: FileReader = read_package_file) -> dict[str, bytes]:
     """Return the CLI module and its imports from this package, by path. Packages end in ``__init__.py``."""
     files: dict[str, bytes] = {}
     pending_modules = {tuple(cli.__name__.split(".")[-2:])}
@@ -102,7 +102,7 @@ def _find_imports(code: bytes, package: tuple[str, ...]) -> set[tuple[str, ...]]
     return imports - {()}
 
 
-def build(interpreter: str, read: Read = read_package_file, *, compiled: bool = True) -> bytes:
+def build(interpreter: str, read: FileReader = read_package_file, *, compiled: bool = True) -> bytes:
     """Build the executable file.
 
     Args:
@@ -121,7 +121,7 @@ def build(interpreter: str, read: Read = read_package_file, *, compiled: bool = 
     # Stored without compression, because other versions of zlib would create different bytes.
     files = {"__main__.py": MAIN.encode(), **_package_sources(read)}
     if compiled:
-        files.update(byte_code(interpreter, files))
+        files.update(compile_bytecode(interpreter, files))
     with zipfile.ZipFile(buffer, "a", zipfile.ZIP_STORED) as archive:
         for path, code in sorted(files.items()):
             entry = zipfile.ZipInfo(path, EPOCH)
@@ -130,11 +130,11 @@ def build(interpreter: str, read: Read = read_package_file, *, compiled: bool = 
     return buffer.getvalue()
 
 
-def _package_sources(read: Read) -> dict[str, bytes]:
-    return {f"{PACKAGE}/{path}": code for path, code in sources(read).items()}
+def _package_sources(read: FileReader) -> dict[str, bytes]:
+    return {f"{PACKAGE}/{path}": code for path, code in collect_sources(read).items()}
 
 
-def byte_code(interpreter: str, files: Mapping[str, bytes]) -> dict[str, bytes]:
+def compile_bytecode(interpreter: str, files: Mapping[str, bytes]) -> dict[str, bytes]:
     """Compile the sources with `interpreter`. Return ``x.pyc`` for each ``x.py``, or {} if it cannot run.
 
     The result is reproducible: a new process with a fixed hash seed compiles the sources each time.
@@ -156,7 +156,7 @@ def byte_code(interpreter: str, files: Mapping[str, bytes]) -> dict[str, bytes]:
         return {}
 
 
-def interpreter_of(content: bytes) -> Optional[str]:
+def parse_interpreter(content: bytes) -> Optional[str]:
     """Return an installed agent's interpreter, or None if the content is not an agent."""
     first_line = content.split(b"\n", 1)[0]
     words = first_line[2:].split() if first_line.startswith(b"#!") else []
@@ -173,7 +173,7 @@ def describe(content: bytes) -> str:
     return "\n".join([content.split(b"\n", 1)[0].decode(errors="replace"), *files]) + "\n"
 
 
-def installed(dest: Path) -> tuple[bytes, int]:
+def read_installed(dest: Path) -> tuple[bytes, int]:
     """Return the file's content and mode, or (b"", 0) if it does not exist. Raises FileError."""
     try:
         return dest.read_bytes(), dest.stat().st_mode & 0o7777

@@ -81,7 +81,7 @@ class Secrets:
         return value.strip()
 
 
-def configuration(options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
+def build_alertmanager_config(options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     """Return the whole configuration, ready to serialize as YAML or JSON.
 
     Args:

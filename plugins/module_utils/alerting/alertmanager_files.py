@@ -26,7 +26,7 @@ from .errors import AlertingError
 from .prometheus import Http
 
 HEADER = b"# Written by custodes.security_dr.alertmanager_config, which replaces all of it. Previous file: *.orig\n"
-SECRETS = "alertmanager-secrets"
+SECRETS_FOLDER = "alertmanager-secrets"
 """The secrets directory, located next to the configuration."""
 FILE_MODE = 0o640
 FOLDER_MODE = 0o750
@@ -36,13 +36,13 @@ RETRY_SECONDS = 0.5
 """Seconds between connection attempts."""
 
 
-class Running:
+class AlertmanagerServer:
     """A running Alertmanager.
 
     Args:
         url: the base URL, with the path of a reverse proxy if there is one.
         ca_cert: path to a PEM CA bundle. None uses the system trust store.
-        patience: seconds to wait for a newly started Alertmanager to respond.
+        startup_timeout: seconds to wait for a newly started Alertmanager to respond.
 
     Raises AlertingError.
     """
@@ -51,18 +51,18 @@ class Running:
         self,
         url: str,
         ca_cert: Optional[str] = None,
-        patience: float = 10.0,
+        startup_timeout: float = 10.0,
         sleep: Callable[[float], None] = time.sleep,
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
         self.url = url.rstrip("/")
-        self._http = Http(url, ca_cert or "", what="Alertmanager")
-        self._patience = patience
+        self._http = Http(url, ca_cert or "", server_name="Alertmanager")
+        self._startup_timeout = startup_timeout
         self._sleep = sleep
         self._monotonic = monotonic
 
     def config_hash(self) -> int:
-        """Return the hash of the configuration in use, comparable with hash_of(). Raises AlertingError."""
+        """Return the hash of the configuration in use, comparable with compute_config_hash(). Raises AlertingError."""
         metrics = self._request("/metrics", "GET")
         match = re.search(r"^alertmanager_config_hash (\S+)$", metrics, re.MULTILINE)
         if not match:
@@ -74,7 +74,7 @@ class Running:
         self._request("/-/reload", "POST")
 
     def _request(self, path: str, method: str) -> str:
-        deadline = self._monotonic() + self._patience
+        deadline = self._monotonic() + self._startup_timeout
         while True:
             try:
                 status, body = self._http(method, path)
@@ -89,17 +89,17 @@ class Running:
         return body
 
 
-def hash_of(data: bytes) -> int:
+def compute_config_hash(data: bytes) -> int:
     """Return the alertmanager_config_hash value for this file: the first 48 bits of its MD5, little-endian."""
     return int.from_bytes(hashlib.md5(data, usedforsecurity=False).digest()[:6], "little")
 
 
-def text_of(config: Mapping[str, Any]) -> bytes:
+def serialize_config(config: Mapping[str, Any]) -> bytes:
     """Return the content of the configuration file. JSON is valid YAML."""
     return HEADER + json.dumps(config, indent=2).encode() + b"\n"
 
 
-def shown(content: Optional[Content]) -> str:
+def format_for_diff(content: Optional[Content]) -> str:
     """Return a configuration for the diff. Hide webhook URL paths and any content that the module did not write."""
     if content is None:
         return ""
@@ -123,19 +123,19 @@ class ConfigFiles:
         dest: path of the configuration, as in Alertmanager's --config.file.
         group: the group that Alertmanager runs as.
         check: runs amtool on a file and returns its exit code and output.
-        running: the Alertmanager to reload and verify; None skips both steps.
+        server: the Alertmanager to reload and verify; None skips both steps.
 
     Its methods raise AlertingError, and FileError if a file cannot be read or written.
     """
 
     def __init__(
-        self, dest: str, group: str, check: Callable[[str], tuple[int, str]], running: Optional[Running]
+        self, dest: str, group: str, check: Callable[[str], tuple[int, str]], server: Optional[AlertmanagerServer]
     ) -> None:
         self.dest = dest
-        self.secrets_folder = os.path.join(os.path.dirname(dest), SECRETS)
+        self.secrets_folder = os.path.join(os.path.dirname(dest), SECRETS_FOLDER)
         self._original = f"{dest}.orig"
         self._check = check
-        self._running = running
+        self._server = server
         if not os.path.isdir(os.path.dirname(dest)):
             raise AlertingError(f"The directory {os.path.dirname(dest)} does not exist. Install Alertmanager first.")
         try:
@@ -145,25 +145,25 @@ class ConfigFiles:
                 f"The group {group} does not exist. Specify the group that Alertmanager runs as."
             ) from None
 
-    def wanted(self, config: bytes, secrets: Mapping[str, str]) -> list[Change]:
+    def plan_install(self, config: bytes, secrets: Mapping[str, str]) -> list[Change]:
         """Return the changes for state=present: first the secrets, then the configuration, then the files to remove."""
         current = read(self.dest, MAX_FILE_BYTES)
         candidates = [
-            self._file(os.path.join(self.secrets_folder, name), text.encode()) for name, text in secrets.items()
+            self._plan_write(os.path.join(self.secrets_folder, name), text.encode()) for name, text in secrets.items()
         ]
         if current and not current.data.startswith(HEADER):
             candidates.append(Change(self._original, read(self._original, MAX_FILE_BYTES), current))
-        candidates.append(self._file(self.dest, config))
-        candidates += self._secrets_gone(secrets)
+        candidates.append(self._plan_write(self.dest, config))
+        candidates += self._plan_secret_removal(secrets)
         return [change for change in candidates if change.before != change.after]
 
-    def unwanted(self) -> list[Change]:
+    def plan_removal(self) -> list[Change]:
         """Return the changes for state=absent, which restore the configuration from before the first run."""
         current, original = read(self.dest, MAX_FILE_BYTES), read(self._original, MAX_FILE_BYTES)
         if current is None or not current.data.startswith(HEADER):
             # An interrupted run may have restored the configuration without removing the other files.
             leftovers = [Change(self._original, original, None)] if original and original == current else []
-            return [*leftovers, *self._secrets_gone(())]
+            return [*leftovers, *self._plan_secret_removal(())]
         if original is None:
             raise AlertingError(
                 f"Cannot restore the configuration from before the first run: {self._original} does not exist. Write "
@@ -172,13 +172,13 @@ class ConfigFiles:
         return [
             Change(self.dest, current, original),
             Change(self._original, original, None),
-            *self._secrets_gone(()),
+            *self._plan_secret_removal(()),
         ]
 
-    def _file(self, path: str, data: bytes) -> Change:
+    def _plan_write(self, path: str, data: bytes) -> Change:
         return Change(path, read(path, MAX_FILE_BYTES), Content(data, FILE_MODE, os.geteuid(), self._gid))
 
-    def _secrets_gone(self, names_to_keep: Sequence[str] | Mapping[str, str]) -> list[Change]:
+    def _plan_secret_removal(self, names_to_keep: Sequence[str] | Mapping[str, str]) -> list[Change]:
         try:
             names = sorted(os.listdir(self.secrets_folder))
         except FileNotFoundError:
@@ -204,14 +204,14 @@ class ConfigFiles:
             output = output.replace(temp_path, self.dest).strip()[-1500:]
             raise AlertingError(f"amtool rejects {self.dest}: {output} Nothing was changed.")
 
-    def stale(self, changes: Sequence[Change]) -> bool:
+    def needs_reload(self, changes: Sequence[Change]) -> bool:
         """Return whether Alertmanager is running with a configuration other than the desired one."""
-        if self._running is None:
+        if self._server is None:
             return False
         after = next((change.after for change in changes if change.path == self.dest), None) or read(
             self.dest, MAX_FILE_BYTES
         )
-        return after is not None and self._running.config_hash() != hash_of(after.data)
+        return after is not None and self._server.config_hash() != compute_config_hash(after.data)
 
     def apply(self, changes: Sequence[Change]) -> None:
         """Write the files, reload Alertmanager and verify that it uses them. On failure, restore all files."""
@@ -237,13 +237,13 @@ class ConfigFiles:
         self._remove_folder()
 
     def _reload(self) -> None:
-        if self._running is None:
+        if self._server is None:
             return
         current = read(self.dest, MAX_FILE_BYTES)
-        self._running.reload()
-        if current is not None and self._running.config_hash() != hash_of(current.data):
+        self._server.reload()
+        if current is not None and self._server.config_hash() != compute_config_hash(current.data):
             raise AlertingError(
-                f"Alertmanager at {self._running.url} was reloaded, but does not use {self.dest}: its --config.file "
+                f"Alertmanager at {self._server.url} was reloaded, but does not use {self.dest}: its --config.file "
                 "points to another file, or the address belongs to another Alertmanager."
             )
 

@@ -17,9 +17,9 @@ from typing import Any, Optional
 from urllib.parse import quote, urlencode
 
 from .errors import AlertingError
-from .prometheus import Answer
+from .prometheus import Response
 
-Send = Callable[..., Answer]
+Send = Callable[..., Response]
 """Sends a request: method, path and optionally a JSON body."""
 
 POLL_SECONDS = 0.5
@@ -44,7 +44,7 @@ class Alertmanager:
         self._send = send
         self._url = url
 
-    def active(self) -> list[dict[str, Any]]:
+    def list_active_alerts(self) -> list[dict[str, Any]]:
         """Return labels, annotations and startsAt of firing alerts that are neither silenced nor inhibited.
 
         Raises AlertingError.
@@ -76,7 +76,7 @@ class Alertmanager:
             raise AlertingError(f"{self._url}/api/v2/alerts rejected the alert: {status}, {body.strip()[:300]}")
 
 
-def matching(alerts: Sequence[Mapping[str, Any]], labels: Mapping[str, str]) -> list[Mapping[str, Any]]:
+def filter_by_labels(alerts: Sequence[Mapping[str, Any]], labels: Mapping[str, str]) -> list[Mapping[str, Any]]:
     """Return the alerts that have all of these labels."""
     return [alert for alert in alerts if all(alert["labels"].get(name) == value for name, value in labels.items())]
 
@@ -87,15 +87,15 @@ class Receiver:
     Args:
         kind: one of RECEIVERS.
         send: sends a request to the receiver's API; for a webhook, to the URL that returns the received alerts.
-        where: the address to show in error messages.
+        url: the address to show in error messages.
     """
 
-    def __init__(self, kind: str, send: Send, where: str) -> None:
+    def __init__(self, kind: str, send: Send, url: str) -> None:
         self._kind = kind
         self._send = send
-        self._where = where
+        self._url = url
 
-    def arrived(self, marker: str, since: float) -> Optional[dict[str, Any]]:
+    def find_alert(self, marker: str, since: float) -> Optional[dict[str, Any]]:
         """Return `id` and `acknowledged` of the alert that contains the marker, or None if it did not arrive.
 
         Args:
@@ -103,24 +103,24 @@ class Receiver:
 
         Raises AlertingError.
         """
-        status, body = self._send("GET", self._path(since))
+        status, body = self._send("GET", self._build_query_path(since))
         if status != 200:
             raise AlertingError(
-                f"{self._where} returned HTTP {status}: {body.strip()[:200]!r}. Check its token and address."
+                f"{self._url} returned HTTP {status}: {body.strip()[:200]!r}. Check its token and address."
             )
         if self._kind == "webhook":
             return {"id": marker, "acknowledged": None} if marker in body else None
         response = _parse_json(body)
         key = {"pagerduty": "incidents", "opsgenie": "data", "jsm": "values"}[self._kind]
         if not isinstance(response, Mapping) or not isinstance(response.get(key), list):
-            raise AlertingError(f"{self._where} did not return a list of {key}: {body.strip()[:200]!r}.")
+            raise AlertingError(f"{self._url} did not return a list of {key}: {body.strip()[:200]!r}.")
         for alert in response[key]:
             if marker in json.dumps(alert):
                 acknowledged = alert.get("status") == "acknowledged" or bool(alert.get("acknowledged"))
                 return {"id": str(alert.get("id", "")), "acknowledged": acknowledged}
         return None
 
-    def _path(self, since: float) -> str:
+    def _build_query_path(self, since: float) -> str:
         if self._kind == "webhook":
             return ""
         if self._kind == "pagerduty":
@@ -131,7 +131,7 @@ class Receiver:
         return "/v1/alerts?size=100&query=" + quote("status:open")
 
 
-def headers(kind: str, token: str) -> dict[str, str]:
+def build_auth_headers(kind: str, token: str) -> dict[str, str]:
     """Return the authentication headers for a receiver's API, or {} if there is no token."""
     if not token:
         return {}

@@ -9,4 +9,4 @@ from ..errors import CustodesError
 
 
 class AlertingError(CustodesError):
-    """The message includes the attempted action, the address, the response and the next step."""
+    """An alerting operation failed. The message gives the action, the address, the response and the next step."""

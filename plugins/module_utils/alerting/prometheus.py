@@ -19,7 +19,7 @@ from typing import Any
 
 from .errors import AlertingError
 
-Answer = tuple[int, str]
+Response = tuple[int, str]
 """An HTTP status and a body."""
 
 _MAX_RESPONSE_BYTES = 64 * 1024 * 1024
@@ -36,7 +36,7 @@ class Http:
         ca_cert: path to the CA bundle. If empty, the system trust store is used.
         username, password: optional credentials for basic authentication.
         timeout: request timeout in seconds.
-        what: the name of the server in error messages.
+        server_name: the name of the server in error messages.
         headers: additional headers.
     """
 
@@ -47,16 +47,16 @@ class Http:
         username: str = "",
         password: str = "",
         timeout: float = 10.0,
-        what: str = "Prometheus",
+        server_name: str = "Prometheus",
         headers: Mapping[str, str] | None = None,
     ) -> None:
         if not url.startswith(("http://", "https://")):
             raise AlertingError(
-                f"{url!r} is not a valid address for {what}: use http://HOST:PORT or https://HOST:PORT."
+                f"{url!r} is not a valid address for {server_name}: use http://HOST:PORT or https://HOST:PORT."
             )
         self.url = url.rstrip("/")
         self._timeout = timeout
-        self._what = what
+        self._server_name = server_name
         self._headers = dict(headers or {})
         if username:
             encoded = base64.b64encode(f"{username}:{password}".encode()).decode()
@@ -69,7 +69,7 @@ class Http:
             urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context), _NoRedirect()
         )
 
-    def __call__(self, method: str, path: str, body: Any = None) -> Answer:
+    def __call__(self, method: str, path: str, body: Any = None) -> Response:
         """Send a request (JSON body optional) and return the response. Raises AlertingError if there is no response."""
         content = None if body is None else json.dumps(body).encode()
         headers = self._headers if body is None else {**self._headers, "Content-Type": "application/json"}
@@ -85,7 +85,8 @@ class Http:
             # The query may contain a secret.
             safe_url = self.url.partition("?")[0]
             raise AlertingError(
-                f"{self._what} is not responding at {safe_url}: {reason}. Is it running, and is this its address?"
+                f"{self._server_name} is not responding at {safe_url}: {reason}. "
+                "Is it running, and is this its address?"
             ) from error
 
 
@@ -95,17 +96,17 @@ class _NoRedirect(urllib.request.HTTPRedirectHandler):
 
 
 @dataclass(frozen=True)
-class Loaded:
+class ConfigStatus:
     """The state of a running Prometheus.
 
     Attributes:
-        at: when it last loaded its configuration, in seconds since the epoch; None if unknown.
-        good: whether the last configuration reload succeeded.
+        loaded_at: when it last loaded its configuration, in seconds since the epoch; None if unknown.
+        reload_succeeded: whether the last configuration reload succeeded.
         alerts: the names of the alerts in each rule file, by path, in order.
     """
 
-    at: float | None
-    good: bool
+    loaded_at: float | None
+    reload_succeeded: bool
     alerts: dict[str, list[str]] = field(default_factory=dict)
 
 
@@ -117,28 +118,30 @@ class Prometheus:
         url: the address to show in error messages.
     """
 
-    def __init__(self, http: Callable[[str, str], Answer], url: str) -> None:
+    def __init__(self, http: Callable[[str, str], Response], url: str) -> None:
         self._http = http
         self._url = url
 
-    def lifecycle(self) -> bool:
+    def is_lifecycle_enabled(self) -> bool:
         """Return whether Prometheus accepts reload requests over HTTP. Raises AlertingError."""
         return bool(self._get("/api/v1/status/flags").get("web.enable-lifecycle") == "true")
 
-    def loaded(self) -> Loaded:
+    def get_config_status(self) -> ConfigStatus:
         """Return the loaded configuration's state and alerts. Raises AlertingError."""
         runtime = self._get("/api/v1/status/runtimeinfo")
         alerts: dict[str, list[str]] = {}
         for group in self._get("/api/v1/rules?type=alert").get("groups") or []:
             names = alerts.setdefault(group.get("file", ""), [])
             names.extend(rule["name"] for rule in group.get("rules") or [])
-        return Loaded(_parse_timestamp(runtime.get("lastConfigTime")), bool(runtime.get("reloadConfigSuccess")), alerts)
+        return ConfigStatus(
+            _parse_timestamp(runtime.get("lastConfigTime")), bool(runtime.get("reloadConfigSuccess")), alerts
+        )
 
-    def slow_scrapes(self, max_interval: float) -> dict[str, float]:
+    def find_slow_scrapes(self, max_interval: float) -> dict[str, float]:
         """Return the scrape intervals longer than `max_interval` seconds, by job. Raises AlertingError."""
         targets = self._get("/api/v1/targets?state=active").get("activeTargets") or []
         intervals = {
-            target["labels"].get("job", ""): duration(target["scrapeInterval"])
+            target["labels"].get("job", ""): parse_duration(target["scrapeInterval"])
             for target in targets
             if target.get("scrapeInterval")
         }
@@ -150,7 +153,7 @@ class Prometheus:
         if status == 200:
             return
         if "not enabled" in body:
-            raise AlertingError(no_lifecycle(self._url))
+            raise AlertingError(format_lifecycle_error(self._url))
         raise AlertingError(
             f"{self._url}/-/reload returned HTTP {status}: {body.strip()[:500]}. Prometheus keeps running with its "
             "previous configuration, but its next restart will fail. See its log: journalctl -u prometheus -n 20."
@@ -171,7 +174,7 @@ class Prometheus:
         return data
 
 
-def no_lifecycle(url: str) -> str:
+def format_lifecycle_error(url: str) -> str:
     """Return the error message for a Prometheus that does not accept reload requests over HTTP."""
     return (
         f"Prometheus at {url} does not accept reload requests over HTTP. Start it with --web.enable-lifecycle, or use "
@@ -179,7 +182,7 @@ def no_lifecycle(url: str) -> str:
     )
 
 
-def duration(text: str) -> float:
+def parse_duration(text: str) -> float:
     """Convert a Prometheus duration, such as 1m30s, to seconds. Raises AlertingError."""
     if not _DURATION.fullmatch(text):
         raise AlertingError(f"{text!r} is not a valid duration such as 10s or 1m30s.")

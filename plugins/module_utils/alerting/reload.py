@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Protocol
 
 from .errors import AlertingError
-from .prometheus import Loaded
+from .prometheus import ConfigStatus
 
 _ALERT = re.compile(r"^\s*(?:-\s+)?[\"']?alert[\"']?:\s*[\"']?(\w+)", re.MULTILINE)
 _POLL_SECONDS = 0.5
@@ -21,11 +21,11 @@ _POLL_SECONDS = 0.5
 class Server(Protocol):
     """The part of the Prometheus client that Reload needs."""
 
-    def loaded(self) -> Loaded:
+    def get_config_status(self) -> ConfigStatus:
         """Return the loaded configuration's state and alerts."""
 
 
-def alerts_in(path: str) -> list[str]:
+def read_alert_names(path: str) -> list[str]:
     """Return the alert names in a rule file, in order, or [] if the file does not exist. Raises AlertingError."""
     try:
         with open(path, encoding="utf-8") as file:
@@ -36,7 +36,7 @@ def alerts_in(path: str) -> list[str]:
         raise AlertingError(f"Cannot read {path}: {error}.") from error
 
 
-def newest(paths: Sequence[str]) -> float:
+def get_latest_mtime(paths: Sequence[str]) -> float:
     """Return the newest modification time of these files, in seconds since the epoch, or 0 if none exists."""
     return max((os.stat(path).st_mtime for path in paths if os.path.exists(path)), default=0.0)
 
@@ -58,9 +58,9 @@ class Reload:
     def is_needed(self) -> bool:
         """Return whether Prometheus is running with outdated or different files. Raises AlertingError."""
         # Prometheus reports whole seconds.
-        return self._behind(self._server.loaded(), math.floor(self._changed_at))
+        return self._is_outdated(self._server.get_config_status(), math.floor(self._changed_at))
 
-    def settle(
+    def trigger_and_wait(
         self, trigger: Callable[[], None], clock: Callable[[], float], sleep: Callable[[float], None], wait: float
     ) -> None:
         """Trigger the reload, and wait until Prometheus uses the current files.
@@ -75,37 +75,37 @@ class Reload:
             AlertingError: Prometheus rejected the files or did not load a rule file. It keeps its previous state.
         """
         start_time = clock()
-        before = self._server.loaded()
+        before = self._server.get_config_status()
         trigger()
-        loaded = self._server.loaded()
-        while self._behind(loaded, math.floor(start_time)) and clock() < start_time + wait:
-            if before.good and not loaded.good:
+        loaded = self._server.get_config_status()
+        while self._is_outdated(loaded, math.floor(start_time)) and clock() < start_time + wait:
+            if before.reload_succeeded and not loaded.reload_succeeded:
                 break
             sleep(_POLL_SECONDS)
-            loaded = self._server.loaded()
-        if not loaded.good:
+            loaded = self._server.get_config_status()
+        if not loaded.reload_succeeded:
             raise AlertingError(
                 "Prometheus rejected its configuration. It keeps running with the previous one, but its next restart "
                 "will fail. See its log (journalctl -u prometheus -n 20), or run promtool check config on its file."
             )
-        if loaded.at is not None and loaded.at < math.floor(start_time):
+        if loaded.loaded_at is not None and loaded.loaded_at < math.floor(start_time):
             raise AlertingError(
                 f"Prometheus has not reloaded within {wait:g} s. Check that the service's reload sends SIGHUP to this "
                 "Prometheus, and that the address belongs to the same server."
             )
         for path, names in self._expected.items():
             if loaded.alerts.get(path, []) != list(names):
-                raise AlertingError(self._unknown(path, names))
+                raise AlertingError(self._describe_rule_mismatch(path, names))
 
-    def _behind(self, loaded: Loaded, since: float) -> bool:
+    def _is_outdated(self, loaded: ConfigStatus, since: float) -> bool:
         return (
-            not loaded.good
-            or (loaded.at is not None and loaded.at < since)
+            not loaded.reload_succeeded
+            or (loaded.loaded_at is not None and loaded.loaded_at < since)
             or any(loaded.alerts.get(path, []) != list(names) for path, names in self._expected.items())
         )
 
     @staticmethod
-    def _unknown(path: str, names: Sequence[str]) -> str:
+    def _describe_rule_mismatch(path: str, names: Sequence[str]) -> str:
         if not names:
             return f"Prometheus has loaded its configuration, but still has the rules from {path}, which was removed."
         return (

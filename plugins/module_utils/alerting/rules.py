@@ -41,8 +41,8 @@ def jobs(source: Mapping[str, Any]) -> set[str]:
 
 def select(
     source: Mapping[str, Any],
-    wanted: Collection[str],
-    renamed: Mapping[str, Any],
+    enabled_components: Collection[str],
+    job_names: Mapping[str, Any],
     prometheus: str,
     labels: Mapping[str, Any],
 ) -> dict[str, Any]:
@@ -50,8 +50,8 @@ def select(
 
     Args:
         source: the content of a rule file. Rules without a `component` label are always kept.
-        wanted: the components that this Prometheus monitors; `prometheus` is always included.
-        renamed: the actual job names, keyed by the job names in the source.
+        enabled_components: the components that this Prometheus monitors; `prometheus` is always included.
+        job_names: the actual job names, keyed by the job names in the source.
         prometheus: the name of this Prometheus, for the `prometheus` label on Watchdog. Two servers that share an
             Alertmanager need separate heartbeats.
         labels: additional labels for every alert.
@@ -62,41 +62,40 @@ def select(
     Raises:
         AlertingError: an unknown component or job, an invalid name, or the same name for two jobs.
     """
-    _reject_unknown("component", wanted, components(source))
-    _reject_unknown("job", renamed, jobs(source))
-    for name in renamed.values():
+    _reject_unknown("component", enabled_components, components(source))
+    _reject_unknown("job", job_names, jobs(source))
+    for name in job_names.values():
         if not isinstance(name, str) or not _JOB_NAME.match(name):
             raise AlertingError(f"{name!r} is not a valid job name for rules: use letters, digits and _.:/-")
-    _reject_duplicate_jobs(jobs(source), renamed)
+    _reject_duplicate_jobs(jobs(source), job_names)
     for name, value in labels.items():
         if not _LABEL_NAME.match(name) or name.startswith("__") or name in _RESERVED:
             raise AlertingError(
                 f"{name!r} is not a valid label for alerts: use letters, digits and _, do not start with a digit or "
-                "__, "
-                f"and do not use {', '.join(sorted(_RESERVED))}."
+                f"__, and do not use {', '.join(sorted(_RESERVED))}."
             )
         if not isinstance(value, str):
             raise AlertingError(f"The label {name} has the value {value!r}, which is not a string. Put it in quotes.")
 
-    selected_components = {*wanted, DEFAULT_COMPONENT}
+    selected_components = {*enabled_components, DEFAULT_COMPONENT}
     groups = []
     for group in source["groups"]:
         rules = [rule for rule in group["rules"] if _get_component(rule) in selected_components]
-        groups.append({**group, "rules": [_customize_rule(rule, renamed, prometheus, labels) for rule in rules]})
+        groups.append({**group, "rules": [_customize_rule(rule, job_names, prometheus, labels) for rule in rules]})
     return {"groups": groups}
 
 
 def _customize_rule(
-    rule: Mapping[str, Any], renamed: Mapping[str, str], prometheus: str, labels: Mapping[str, str]
+    rule: Mapping[str, Any], job_names: Mapping[str, str], prometheus: str, labels: Mapping[str, str]
 ) -> dict[str, Any]:
     heartbeat = {"prometheus": prometheus} if rule.get("alert") == "Watchdog" else {}
     extra_labels = {**labels, **heartbeat} if "alert" in rule else {}
-    return {**rule, "expr": _rename_jobs(rule["expr"], renamed), "labels": {**rule["labels"], **extra_labels}}
+    return {**rule, "expr": _rename_jobs(rule["expr"], job_names), "labels": {**rule["labels"], **extra_labels}}
 
 
-def _rename_jobs(expression: str, renamed: Mapping[str, str]) -> str:
+def _rename_jobs(expression: str, job_names: Mapping[str, str]) -> str:
     def matcher(match: re.Match[str]) -> str:
-        names = [renamed.get(name, name) for name in match[2].split("|")]
+        names = [job_names.get(name, name) for name in match[2].split("|")]
         if match[1] == "=~":
             # The dot is the only character in a job name that is special in regular expressions.
             names = [name.replace(".", "[.]") for name in names]
@@ -105,17 +104,16 @@ def _rename_jobs(expression: str, renamed: Mapping[str, str]) -> str:
     return _JOB_MATCHER.sub(matcher, expression)
 
 
-def _reject_duplicate_jobs(known_names: Collection[str], renamed: Mapping[str, str]) -> None:
+def _reject_duplicate_jobs(known_names: Collection[str], job_names: Mapping[str, str]) -> None:
     """Reject duplicate job names, because each job's rules would match the other job's targets."""
     jobs_by_name: dict[str, list[str]] = {}
     for job in sorted(known_names):
-        jobs_by_name.setdefault(renamed.get(job, job), []).append(job)
+        jobs_by_name.setdefault(job_names.get(job, job), []).append(job)
     for name, source_jobs in jobs_by_name.items():
         if len(source_jobs) > 1:
             raise AlertingError(
                 f"The jobs {' and '.join(source_jobs)} would both have the name {name!r}, and the rules of each would "
-                "match "
-                "the other's targets. Make Prometheus scrape them as two jobs, and give each job its own name."
+                "match the other's targets. Make Prometheus scrape them as two jobs, and give each job its own name."
             )
 
 

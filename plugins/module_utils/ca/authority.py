@@ -32,17 +32,17 @@ class CertificateAuthority(Protocol):
 
 
 class RotatingAuthority(CertificateAuthority, Protocol):
-    """An authority whose roots can be changed through its API. If `dry` is set, nothing is changed."""
+    """An authority whose roots can be changed through its API. If `dry_run` is set, nothing is changed."""
 
-    def prepare(self, root: NewRoot, dry: bool = False) -> tuple[Optional[str], bool]:
+    def prepare(self, root: NewRoot, dry_run: bool = False) -> tuple[Optional[str], bool]:
         """Create a root that does not sign yet, or find an existing one. Raises CaError.
 
         Returns:
-            The ID of the root (None if `dry` and it does not exist), and whether it is new.
+            The ID of the root (None if `dry_run` and it does not exist), and whether it is new.
         """
 
-    def activate(self, reference: str, dry: bool = False) -> bool:
+    def activate(self, reference: str, dry_run: bool = False) -> bool:
         """Make the authority sign with this issuer. Return whether anything changed. Raises CaError."""
 
-    def retire(self, reference: str, dry: bool = False) -> bool:
+    def retire(self, reference: str, dry_run: bool = False) -> bool:
         """Revoke an issuer that no longer signs. Return whether anything changed. Raises CaError."""

@@ -20,25 +20,25 @@ else:
     CRYPTOGRAPHY_IMPORT_ERROR = None
 
 
-def parse_certificate(pem: str, title: str) -> x509.Certificate:
-    """Parse one certificate in PEM. `title` identifies the source in errors. Raises CaError."""
+def parse_certificate(pem: str, source: str) -> x509.Certificate:
+    """Parse one certificate in PEM. `source` appears in error messages. Raises CaError."""
     try:
         return x509.load_pem_x509_certificate(pem.encode())
     except (ValueError, AttributeError) as error:
-        raise CaError(f"{title} returned an invalid PEM certificate: {error}.") from error
+        raise CaError(f"{source} returned an invalid PEM certificate: {error}.") from error
 
 
-def to_pem(der: bytes, title: str) -> str:
-    """Convert a certificate from DER to PEM. `title` identifies the source in errors. Raises CaError."""
+def to_pem(der: bytes, source: str) -> str:
+    """Convert a certificate from DER to PEM. `source` appears in error messages. Raises CaError."""
     try:
         return x509.load_der_x509_certificate(der).public_bytes(serialization.Encoding.PEM).decode()
     except ValueError as error:
-        raise CaError(f"{title} returned an invalid DER certificate: {error}.") from error
+        raise CaError(f"{source} returned an invalid DER certificate: {error}.") from error
 
 
-def describe_certificate(pem: str, title: str) -> dict[str, Any]:
-    """Return the fields of a certificate that modules return. `title` identifies the source. Raises CaError."""
-    certificate = parse_certificate(pem, title)
+def describe_certificate(pem: str, source: str) -> dict[str, Any]:
+    """Return the fields of a certificate that modules return. `source` appears in errors. Raises CaError."""
+    certificate = parse_certificate(pem, source)
     return {
         "certificate": pem.strip() + "\n",
         "fingerprint_sha256": certificate.fingerprint(hashes.SHA256()).hex(),
@@ -49,22 +49,22 @@ def describe_certificate(pem: str, title: str) -> dict[str, Any]:
     }
 
 
-def total_lifetime(pem: str, title: str) -> float:
+def total_lifetime(pem: str, source: str) -> float:
     """Return the total lifetime of a certificate in seconds. Raises CaError."""
-    certificate = parse_certificate(pem, title)
+    certificate = parse_certificate(pem, source)
     return (certificate.not_valid_after_utc - certificate.not_valid_before_utc).total_seconds()
 
 
-def subject_key_id(pem: str, title: str) -> str:
+def subject_key_id(pem: str, source: str) -> str:
     """Return the subject key identifier in hexadecimal, or empty if the certificate has none. Raises CaError."""
     try:
-        extension = parse_certificate(pem, title).extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
+        extension = parse_certificate(pem, source).extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
     except x509.ExtensionNotFound:
         return ""
     return extension.value.digest.hex()
 
 
-def create_request(name: str) -> str:
+def create_csr(name: str) -> str:
     """Create a signing request in PEM for a DNS name. The private key is discarded: the certificate is only a test."""
     return (
         x509.CertificateSigningRequestBuilder()

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""JOSE for the JWK provisioners of step-ca: decrypt their key, and sign a one-time token with it.
+"""Decrypt the key of a step-ca JWK provisioner, and sign a one-time token with it.
 
 Supports only the step CLI defaults: PBES2-HS256+A128KW with AES-GCM, and keys on NIST curves. Sources: RFC 7515, RFC
 7516, RFC 7518 (4.8 and 5.3), RFC 7519.

@@ -80,20 +80,20 @@ class Spire:
         ]
         return issuers
 
-    def prepare(self, root: Optional[NewRoot] = None, dry: bool = False) -> tuple[Optional[str], bool]:  # noqa: ARG002
+    def prepare(self, root: Optional[NewRoot] = None, dry_run: bool = False) -> tuple[Optional[str], bool]:  # noqa: ARG002
         """See RotatingAuthority. SPIRE's own configuration defines name, lifetime and key, so `root` is not used."""
         before = self.authorities().get("prepared")
         if before:
             return before["authority_id"], False
-        if dry:
+        if dry_run:
             return None, True
         self._call("localauthority", "x509", "prepare")
         after = self.authorities().get("prepared")
         if not after:
-            raise CaError("SPIRE prepared an authority, but does not show it. Check the log of the SPIRE server.")
+            raise CaError("SPIRE prepared an authority, but does not show it. Check the SPIRE server log.")
         return after["authority_id"], True
 
-    def activate(self, authority: str, dry: bool = False) -> bool:
+    def activate(self, authority: str, dry_run: bool = False) -> bool:
         """Activate the prepared authority and return whether it changed. Raises CaError if it is not prepared."""
         slots = self.authorities()
         if _is_in_slot(slots, "active", authority):
@@ -103,16 +103,14 @@ class Spire:
                 f"SPIRE's authority {authority} is not the prepared one ({_format_slots(slots)}), so it was not "
                 "activated. Prepare one, and pass its ID as name."
             )
-        if dry:
+        if dry_run:
             return True
         self._call("localauthority", "x509", "activate", "-authorityID", authority)
         if not _is_in_slot(self.authorities(), "active", authority):
-            raise CaError(
-                f"SPIRE activated {authority}, but shows another one as active. Check the log of the SPIRE server."
-            )
+            raise CaError(f"SPIRE activated {authority}, but shows another one as active. Check the SPIRE server log.")
         return True
 
-    def retire(self, authority: str, dry: bool = False) -> bool:
+    def retire(self, authority: str, dry_run: bool = False) -> bool:
         """Taint the old authority so that all agents get new certificates, then revoke it. Return whether it changed.
 
         Raises:
@@ -131,15 +129,13 @@ class Spire:
         bundle_entry = self.bundle().get(authority.lower())
         if bundle_entry is None:
             return False
-        if dry:
+        if dry_run:
             return True
         if not bundle_entry[1]:
             self._call("localauthority", "x509", "taint", "-authorityID", authority)
         self._call("localauthority", "x509", "revoke", "-authorityID", authority)
         if authority.lower() in self.bundle():
-            raise CaError(
-                f"SPIRE revoked {authority}, but it is still in the bundle. Check the log of the SPIRE server."
-            )
+            raise CaError(f"SPIRE revoked {authority}, but it is still in the bundle. Check the SPIRE server log.")
         return True
 
     def _call(self, *args: str) -> Mapping[str, Any]:

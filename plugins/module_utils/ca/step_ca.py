@@ -28,7 +28,7 @@ except ImportError as error:
 else:
     REQUESTS_IMPORT_ERROR = None
 
-TOKEN_SECONDS = 300
+TOKEN_TTL_SECONDS = 300
 """Lifetime of a one-time token in seconds. Matches the step CLI."""
 
 
@@ -65,15 +65,15 @@ class StepCa:
         self._session.trust_env = False
         self._clock = clock
 
-    def health(self) -> None:
+    def check_health(self) -> None:
         """Check that step-ca is healthy. Raises CaError if it is not."""
         status = self._call("GET", "health").get("status")
         if status != "ok":
-            raise CaError(f"{self.url}/health returned the status {status!r}, not 'ok'. Check the log of step-ca.")
+            raise CaError(f"{self.url}/health returned the status {status!r}, not 'ok'. Check the step-ca log.")
 
     def describe_issuers(self) -> list[dict[str, Any]]:
-        """See CertificateAuthority. Return the roots, then the intermediates that sign."""
-        self.health()
+        """See CertificateAuthority. Return the roots, then the signing intermediates."""
+        self.check_health()
         issuers = []
         for state, pem in [("trusted", root) for root in self.roots()] + [
             ("active", intermediate) for intermediate in self.intermediates()
@@ -84,12 +84,12 @@ class StepCa:
 
     def roots(self) -> list[str]:
         """Return the roots that step-ca serves to its clients, in PEM. Raises CaError."""
-        return self._certificates("roots")
+        return self._fetch_certificates("roots")
 
     def intermediates(self) -> list[str]:
         """Return the signing intermediates in PEM, or empty for step-ca before 0.26. Raises CaError."""
         try:
-            return self._certificates("intermediates")
+            return self._fetch_certificates("intermediates")
         except CaNotFoundError:
             return []
 
@@ -123,7 +123,7 @@ class StepCa:
         Raises:
             CaError: the provisioner does not exist, the password is wrong, or step-ca rejected the request.
         """
-        token = self._token(name, self._jwk(provisioner, password), provisioner)
+        token = self._create_token(name, self._fetch_private_jwk(provisioner, password), provisioner)
         body = {"csr": request, "ott": token, **({"notAfter": ttl} if ttl else {})}
         response = self._call("POST", "1.0/sign", body)
         chain = response.get("certChain") or [pem for pem in (response.get("crt"), response.get("ca")) if pem]
@@ -131,7 +131,7 @@ class StepCa:
             raise CaError(f"{self.url}/1.0/sign returned no certificate. Check that url is the address of step-ca.")
         return list(chain)
 
-    def _jwk(self, provisioner: str, password: str) -> dict[str, Any]:
+    def _fetch_private_jwk(self, provisioner: str, password: str) -> dict[str, Any]:
         provisioners = self.provisioners()
         matches = [
             entry
@@ -149,7 +149,7 @@ class StepCa:
             )
         return {**decrypt_key(str(encrypted), password), "kid": (matches[0].get("key") or {}).get("kid", "")}
 
-    def _token(self, name: str, jwk: Mapping[str, Any], provisioner: str) -> str:
+    def _create_token(self, name: str, jwk: Mapping[str, Any], provisioner: str) -> str:
         now = int(self._clock())
         claims = {
             "aud": f"{self.url}/1.0/sign",
@@ -159,11 +159,11 @@ class StepCa:
             "jti": secrets.token_hex(32),
             "iat": now,
             "nbf": now,
-            "exp": now + TOKEN_SECONDS,
+            "exp": now + TOKEN_TTL_SECONDS,
         }
         return sign_jwt(claims, jwk)
 
-    def _certificates(self, path: str) -> list[str]:
+    def _fetch_certificates(self, path: str) -> list[str]:
         pems = self._call("GET", path).get("crts")
         if not isinstance(pems, list) or not all(isinstance(pem, str) for pem in pems):
             raise CaError(f"{self.url}/{path} returned no certificates. Check that url is the address of step-ca.")
@@ -192,7 +192,7 @@ class StepCa:
             reason = data.get("message") if isinstance(data, dict) else None
             raise CaError(
                 f"{method} {request_url} returned HTTP {response.status_code}: {reason or 'no reason given'}. "
-                "See the log of step-ca."
+                "See the step-ca log."
             )
         if not isinstance(data, dict):
             raise CaError(

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Rotate the root in a mount of Vault's PKI secrets engine.
+"""Rotate the root CA of a Vault PKI mount.
 
 The mount holds several issuers. A new root is created, becomes the default issuer, and then the old root is revoked.
 The caller must verify that every host trusts the new root before it signs. This module never deletes an issuer or its
@@ -22,7 +22,7 @@ from .authority import NewRoot
 from .certificates import describe_certificate, total_lifetime
 from .errors import CaError
 
-ROOT_KEYS = {"rsa": 4096, "ec": 384}
+ROOT_KEY_BITS = {"rsa": 4096, "ec": 384}
 """Key types of a root and their sizes in bits, chosen for a lifetime of years."""
 
 Request = Callable[..., Any]
@@ -59,9 +59,9 @@ class VaultPki:
         """Read one issuer by ID, name or ``default``."""
         data = self._call("GET", f"issuer/{reference}")
         return Issuer(
-            id=self._field(data, "issuer_id", f"issuer/{reference}"),
+            id=self._require_field(data, "issuer_id", f"issuer/{reference}"),
             name=data.get("issuer_name") or "",
-            certificate=self._field(data, "certificate", f"issuer/{reference}"),
+            certificate=self._require_field(data, "certificate", f"issuer/{reference}"),
             key_id=data.get("key_id") or "",
             revoked=bool(data.get("revoked")),
         )
@@ -77,13 +77,13 @@ class VaultPki:
             raise
         return [self.issuer(key) for key in listing.get("keys") or []]
 
-    def default(self) -> str:
+    def default_issuer_id(self) -> str:
         """Return the ID of the default issuer, or empty if the mount has none."""
         return self._call("GET", "config/issuers").get("default") or ""
 
     def describe_issuers(self) -> list[dict[str, Any]]:
         """See CertificateAuthority. The active issuer is the default of the mount."""
-        default = self.default()
+        default = self.default_issuer_id()
         rows = []
         for issuer in self.issuers():
             if issuer.revoked:
@@ -102,20 +102,20 @@ class VaultPki:
             )
         return rows
 
-    def prepare(self, root: NewRoot, dry: bool = False) -> tuple[Optional[str], bool]:
+    def prepare(self, root: NewRoot, dry_run: bool = False) -> tuple[Optional[str], bool]:
         """See RotatingAuthority. The root's key never leaves Vault.
 
         A repeated call finds the root by name, so an interrupted rotation can continue. The default issuer does not
-        change, even if the mount follows its latest issuer, because no host trusts the new root yet.
+        change, even with default_follows_latest_issuer, because no host trusts the new root yet.
 
         Raises CaError if the root with this name is valid for less than `ttl`.
         """
-        requested_seconds = seconds(root.ttl)
+        requested_seconds = parse_duration(root.ttl)
         root_issuer, created = next((issuer for issuer in self.issuers() if issuer.name == root.name), None), False
         if root_issuer is None:
-            if dry:
+            if dry_run:
                 return None, True
-            root_issuer, created = self._generate(root), True
+            root_issuer, created = self._generate_root(root), True
         lifetime = total_lifetime(root_issuer.certificate, self.mount)
         if lifetime < requested_seconds:
             raise CaError(
@@ -126,42 +126,42 @@ class VaultPki:
             )
         return root_issuer.id, created
 
-    def _generate(self, root: NewRoot) -> Issuer:
+    def _generate_root(self, root: NewRoot) -> Issuer:
         config = self._call("GET", "config/issuers")
         if config.get("default") and config.get("default_follows_latest_issuer"):
             self._call("POST", "config/issuers", _build_default_config(config["default"]))
         body: dict[str, Any] = {"issuer_name": root.name, "key_name": root.name, "common_name": root.common_name}
-        body.update({"ttl": root.ttl, "key_type": root.key_type, "key_bits": ROOT_KEYS[root.key_type]})
+        body.update({"ttl": root.ttl, "key_type": root.key_type, "key_bits": ROOT_KEY_BITS[root.key_type]})
         response = self._call("POST", "root/rotate/internal", body)
-        return self.issuer(self._field(response, "issuer_id", "root/rotate/internal"))
+        return self.issuer(self._require_field(response, "issuer_id", "root/rotate/internal"))
 
-    def activate(self, reference: str, dry: bool = False) -> bool:
-        """Make an issuer the default and verify it. Return whether it changed. If `dry` is set, change nothing.
+    def activate(self, reference: str, dry_run: bool = False) -> bool:
+        """Make an issuer the default and verify it. Return whether it changed. A dry run changes nothing.
 
         Raises:
             CaError: the issuer has no key in this mount or is revoked, or Vault did not store the default.
         """
         issuer = self.issuer(reference)
         if not issuer.key_id or issuer.revoked:
-            fault = "is revoked" if issuer.revoked else "has no key in this mount"
+            problem = "is revoked" if issuer.revoked else "has no key in this mount"
             raise CaError(
-                f"Issuer {reference} of {self.mount} {fault}, so it cannot sign and was not made the default. Specify "
-                "another issuer, or prepare a new one."
+                f"Issuer {reference} of {self.mount} {problem}, so it cannot sign and was not made the default. "
+                "Specify another issuer, or prepare a new one."
             )
-        if self.default() == issuer.id:
+        if self.default_issuer_id() == issuer.id:
             return False
-        if dry:
+        if dry_run:
             return True
         self._call("POST", "config/issuers", _build_default_config(issuer.id))
-        if self.default() != issuer.id:
+        if self.default_issuer_id() != issuer.id:
             raise CaError(
                 f"{self.mount}/config/issuers accepted {issuer.id} as the default, but does not return it. "
                 "Check for another program that changes this mount, then run the module again."
             )
         return True
 
-    def retire(self, reference: str, dry: bool = False) -> bool:
-        """Revoke an issuer permanently. Return whether it changed. If `dry` is set, change nothing.
+    def retire(self, reference: str, dry_run: bool = False) -> bool:
+        """Revoke an issuer permanently. Return whether it changed. A dry run changes nothing.
 
         Raises:
             CaError: the issuer is the default or a role uses it, so new certificates could no longer be issued.
@@ -169,18 +169,18 @@ class VaultPki:
         issuer = self.issuer(reference)
         if issuer.revoked:
             return False
-        if self.default() == issuer.id:
+        if self.default_issuer_id() == issuer.id:
             raise CaError(
                 f"Issuer {reference} is still the default of {self.mount}, so it was not revoked. "
                 "Activate its successor first."
             )
-        bound_roles = self._bound_to(issuer)
+        bound_roles = self._find_roles_using(issuer)
         if bound_roles:
             raise CaError(
                 f"These roles of {self.mount} issue from {reference}, so it was not revoked: {', '.join(bound_roles)}. "
                 f"Run for each role: vault patch {self.mount}/roles/{bound_roles[0]} issuer_ref=default"
             )
-        if dry:
+        if dry_run:
             return True
         self._call("POST", f"issuer/{issuer.id}/revoke", {})
         return True
@@ -200,11 +200,11 @@ class VaultPki:
         """
         body = {"common_name": name, **({"ttl": ttl} if ttl else {})}
         data = self._call("POST", f"issue/{role}", body)
-        certificate = self._field(data, "certificate", f"issue/{role}")
-        ca_chain = data.get("ca_chain") or [self._field(data, "issuing_ca", f"issue/{role}")]
+        certificate = self._require_field(data, "certificate", f"issue/{role}")
+        ca_chain = data.get("ca_chain") or [self._require_field(data, "issuing_ca", f"issue/{role}")]
         return [certificate, *(str(pem) for pem in ca_chain)]
 
-    def _bound_to(self, issuer: Issuer) -> list[str]:
+    def _find_roles_using(self, issuer: Issuer) -> list[str]:
         """Return the roles that refer to the issuer by ID or name. Roles that this login cannot read are skipped."""
         role_names = []
         for name in self._read_if_permitted("LIST", "roles").get("keys") or []:
@@ -234,7 +234,7 @@ class VaultPki:
             )
         return data
 
-    def _field(self, data: Mapping[str, Any], key: str, path: str) -> str:
+    def _require_field(self, data: Mapping[str, Any], key: str, path: str) -> str:
         value = data.get(key)
         if not isinstance(value, str) or not value:
             raise CaError(f"Vault's response to {self.mount}/{path} has no {key}. Vault 1.11 or newer is required.")
@@ -246,7 +246,7 @@ def _build_default_config(issuer: str) -> dict[str, Any]:
     return {"default": issuer, "default_follows_latest_issuer": False}
 
 
-def seconds(ttl: str) -> int:
+def parse_duration(ttl: str) -> int:
     """Convert a Vault duration (``87600h``, ``3650d`` or a number of seconds) to seconds. Raises CaError."""
     match = re.fullmatch(r"([0-9]{1,12})([smhd]?)", ttl.strip())
     if not match:

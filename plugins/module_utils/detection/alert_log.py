@@ -18,11 +18,11 @@ from typing import Any, Optional
 
 from ..host.files import explain
 from .errors import DetectionError
-from .findings import Finding, found, one_line
-from .memory import utc
+from .findings import Finding, create_finding, one_line
+from .scan_state import format_utc
 
 EXTRA_SEARCH_BYTES = 1024 * 1024
-"""Bytes to read beyond the events of an interrupted run, because incomplete lines may be between them."""
+"""Extra bytes to search for the events of an interrupted run, because incomplete lines also take up space."""
 
 _APPEND = os.O_RDWR | os.O_APPEND | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 _READ = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
@@ -33,11 +33,11 @@ def append(path: str, events: Sequence[Mapping[str, Any]], max_bytes: int, keep:
 
     Args:
         path: path to the log. Its folder is created with mode 0700; the parent folder must exist.
-        events: the events from Memory.update. Events that an interrupted run has already written are skipped.
+        events: the events from ScanState.update. Events that an interrupted run has already written are skipped.
         max_bytes: the log is rotated before it exceeds this size. Events from one call go to the same file.
         keep: number of rotated files to keep.
 
-    Returns the mark that `tampered` needs in the next run.
+    Returns the checkpoint that `detect_tampering` needs in the next run.
 
     Raises DetectionError if the log cannot be written or the folder is not safe. Retry with the same events.
     """
@@ -51,28 +51,32 @@ def append(path: str, events: Sequence[Mapping[str, Any]], max_bytes: int, keep:
         return _append(folder, path, b"".join(lines.values()), max_bytes, keep)
 
 
-def note(path: str, line: str, now: float, max_bytes: int, keep: int) -> None:
-    """Append a timestamped line of text. Rotate, create and raise as `append` does, but do not sync."""
-    text = f"{utc(now)} {one_line(line)}\n"
+def append_text(path: str, line: str, now: float, max_bytes: int, keep: int) -> None:
+    """Append a timestamped line of text. This works like `append`, but does not sync the file."""
+    text = f"{format_utc(now)} {one_line(line)}\n"
     with _translate_os_errors(path), _open_folder(path) as folder:
         _append(folder, path, text.encode(), max_bytes, keep, sync=False)
 
 
-def tampered(path: str, mark: Mapping[str, Any]) -> list[Finding]:
-    """Return a finding if the log was removed, replaced or truncated since `append` returned this mark.
+def detect_tampering(path: str, checkpoint: Mapping[str, Any]) -> list[Finding]:
+    """Return a finding if the log was removed, replaced or truncated since `append` returned this checkpoint.
 
     A log that was renamed in the same folder (alerts.log.1, alerts.log-20260101) was rotated, which is legitimate.
     Raises DetectionError if the folder exists but cannot be read.
     """
-    if mark.get("path") != path:
+    if checkpoint.get("path") != path:
         return []
-    size = _find_current_size(path, mark["inode"])
-    if size is not None and size >= mark["size"]:
+    size = _find_current_size(path, checkpoint["inode"])
+    if size is not None and size >= checkpoint["size"]:
         return []
     problem = "is missing" if size is None else f"was truncated to {size}"
-    summary = f"The alert log had {mark['size']} bytes after the last run, and {problem}. Events may be lost."
-    evidence = {"inode": mark["inode"], "size": mark["size"], "size_now": size}
-    return [found("log.tampered", path, summary, evidence, [path, str(mark["inode"]), str(mark["size"])])]
+    summary = f"The alert log had {checkpoint['size']} bytes after the last run, and {problem}. Events may be lost."
+    evidence = {"inode": checkpoint["inode"], "size": checkpoint["size"], "size_now": size}
+    return [
+        create_finding(
+            "log.tampered", path, summary, evidence, [path, str(checkpoint["inode"]), str(checkpoint["size"])]
+        )
+    ]
 
 
 def _find_current_size(path: str, inode: int) -> Optional[int]:

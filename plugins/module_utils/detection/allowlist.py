@@ -13,7 +13,7 @@ from typing import Any
 
 from ..errors import ConfigError
 from ..host import options
-from .findings import Finding, found
+from .findings import Finding, create_finding
 
 ENTRY: Mapping[str, tuple[options.Kind, Any]] = {"rule": (str, ...), "subject": (str, "*")}
 """Fields of an entry in the general allowlist: globs for a finding's rule and subject."""
@@ -22,13 +22,13 @@ _DATE = re.compile(r"[0-9]{4}-(0[1-9]|1[0-2])-(0[1-9]|[12][0-9]|3[01])")
 
 
 def read(
-    entries: Any, where: str, spec: Mapping[str, tuple[options.Kind, Any]], today: str
+    entries: Any, option_path: str, spec: Mapping[str, tuple[options.Kind, Any]], today: str
 ) -> tuple[list[dict[str, Any]], list[Finding]]:
     """Validate a list of entries.
 
     Args:
         entries: the list from the configuration; None means an empty list.
-        where: name of the list for messages, such as "listeners.allowed".
+        option_path: name of the list for messages, such as "listeners.allowed".
         spec: fields of an entry, in addition to `reason`, which is required, and `expires`, the last day on which the
             entry applies (YYYY-MM-DD).
         today: YYYY-MM-DD, in UTC.
@@ -36,10 +36,10 @@ def read(
     Returns the entries that apply today, and a finding for each expired entry. Raises ConfigError.
     """
     if not isinstance(entries, (list, type(None))):
-        raise ConfigError(f"The configuration's {where} must be a list, not {entries!r:.80}.")
+        raise ConfigError(f"The configuration's {option_path} must be a list, not {entries!r:.80}.")
     active_entries, expired = [], []
     for number, raw_entry in enumerate(entries or [], start=1):
-        name = f"{where}, entry {number}"
+        name = f"{option_path}, entry {number}"
         entry = options.read(raw_entry, name, {**spec, "reason": (str, ...), "expires": (str, None)})
         if not entry["reason"].strip():
             raise ConfigError(f"The configuration's {name} needs a reason.")
@@ -48,27 +48,27 @@ def read(
                 f"The configuration's {name} has an invalid date {entry['expires']!r:.80} in expires. Use YYYY-MM-DD."
             )
         if entry["expires"] is not None and entry["expires"] < today:
-            expired.append(_make_expired_finding(raw_entry, where))
+            expired.append(_make_expired_finding(raw_entry, option_path))
         else:
             active_entries.append(entry)
     return active_entries, expired
 
 
-def _make_expired_finding(raw_entry: Mapping[str, Any], where: str) -> Finding:
+def _make_expired_finding(raw_entry: Mapping[str, Any], option_path: str) -> Finding:
     criteria = {
         name: value for name, value in raw_entry.items() if name not in ("reason", "expires") and value is not None
     }
     text = ", ".join(f"{name} {value}" for name, value in criteria.items())
-    return found(
+    return create_finding(
         "allowlist.expired",
-        f"{where}: {text}",
-        f"An entry of {where} expired on {raw_entry['expires']} and has no effect: {raw_entry['reason']}",
+        f"{option_path}: {text}",
+        f"An entry of {option_path} expired on {raw_entry['expires']} and has no effect: {raw_entry['reason']}",
         dict(raw_entry),
-        [where, json.dumps(criteria, sort_keys=True)],
+        [option_path, json.dumps(criteria, sort_keys=True)],
     )
 
 
-def general(entries: Any, today: str) -> tuple[list[dict[str, Any]], list[Finding]]:
+def read_general(entries: Any, today: str) -> tuple[list[dict[str, Any]], list[Finding]]:
     """Validate the general allowlist, as `read` does. Reject an entry that would allow everything."""
     active_entries, expired = read(entries, "allow", ENTRY, today)
     for entry in active_entries:

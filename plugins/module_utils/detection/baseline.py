@@ -15,9 +15,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, Optional
 
 from ..host.files import Name, explain, new_file
-from .changes import Change, changes
+from .changes import Change, diff_items
 from .errors import DetectionError
-from .findings import Finding, found
+from .findings import Finding, create_finding
 from .inventory import Inventory, Item, Reader
 from .rules import RULES
 from .scanners import accounts
@@ -41,7 +41,7 @@ class BaselineDamaged(DetectionError):  # noqa: N818
 
 
 class Baseline(NamedTuple):
-    """Attributes: items by path; host, the hostname when the baseline was written; written, ISO 8601 in UTC."""
+    """The known good items by path, with the hostname and the time (ISO 8601, UTC) when they were recorded."""
 
     items: Mapping[str, Item]
     host: str
@@ -118,19 +118,19 @@ def _parse_item(fields: Sequence[Any]) -> Item:
     return Item._make(fields)
 
 
-def renewed(old: Optional[Baseline], inventory: Inventory) -> dict[str, Item]:
+def build_items(old: Optional[Baseline], inventory: Inventory) -> dict[str, Item]:
     """Return the items for a new baseline: all current items, plus old items from locations that are now unreadable."""
-    unreadable_items = {path: item for path, item in (old.items if old else {}).items() if inventory.is_unseen(path)}
+    unreadable_items = {path: item for path, item in (old.items if old else {}).items() if inventory.is_unscanned(path)}
     return {**unreadable_items, **inventory.items}
 
 
-def pending(old: Baseline, inventory: Inventory) -> list[Change]:
+def list_reportable_changes(old: Baseline, inventory: Inventory) -> list[Change]:
     """Return the changes to report.
 
     A missing at job or a missing file in /run is not reported: at jobs end on their own, and /run is empty after a
     restart. A folder is reported only if its owner or mode changed.
     """
-    return [change for change in changes(old.items, inventory.items) if _is_reportable(change, inventory)]
+    return [change for change in diff_items(old.items, inventory.items) if _is_reportable(change, inventory)]
 
 
 def _is_reportable(change: Change, inventory: Inventory) -> bool:
@@ -138,7 +138,7 @@ def _is_reportable(change: Change, inventory: Inventory) -> bool:
         return False
     if change.after is None:
         is_transient = change.item.rule == "schedule.at" or change.path.startswith("/run/")
-        return not is_transient and not inventory.is_unseen(change.path)
+        return not is_transient and not inventory.is_unscanned(change.path)
     return True
 
 
@@ -155,12 +155,12 @@ def compare(
         inventory: the merged inventory from all scanners. An item that is missing here counts as deleted.
         reader: the reader from the same scan, used for file excerpts.
     """
-    changed = pending(old, inventory) if old else []
+    changed = list_reportable_changes(old, inventory) if old else []
     package_by_path = {}
     if accept_package_changes and changed:
         from . import packages  # noqa: PLC0415 - most runs find no change
 
-        package_by_path = packages.explain(reader, changed)
+        package_by_path = packages.find_owning_packages(reader, changed)
     findings = [
         _make_package_finding(change, package_by_path[change.path])
         if change.path in package_by_path
@@ -181,11 +181,15 @@ def _is_always_reported(path: str, item: Item) -> bool:
     return item.rule == "persistence.ld_preload" and item.sha256 != _EMPTY_SHA256
 
 
-def sentence(change: Change, reader: Reader) -> str:
+def describe_change(change: Change, reader: Reader) -> str:
     """Describe a change in one line: "A cron job was added: /etc/cron.d/x (root, 0644)"."""
     item = change.item
     noun = "A folder" if item.kind == "folder" else RULES[item.rule].noun
-    action = change.what[0] if change.after is None or change.before is None else f"changed ({', '.join(change.what)})"
+    action = (
+        change.differences[0]
+        if change.after is None or change.before is None
+        else f"changed ({', '.join(change.differences)})"
+    )
     return f"{noun} was {action}: {_describe_item(change.path, item, reader)}"
 
 
@@ -198,21 +202,21 @@ def _describe_item(path: str, item: Item, reader: Reader) -> str:
 
 
 def _get_owner_name(item: Item, reader: Reader) -> str:
-    names = (account.name for account in reader.once(accounts.read).accounts if account.uid == item.uid)
+    names = (account.name for account in reader.run_once(accounts.read).accounts if account.uid == item.uid)
     return next(names, str(item.uid))
 
 
 def _make_change_finding(change: Change, reader: Reader) -> Finding:
     is_deleted = change.after is None
-    severity = RULES[change.item.rule].deleted if is_deleted else None
-    evidence: dict[str, Any] = {"what": list(change.what)}
+    severity = RULES[change.item.rule].deletion_severity if is_deleted else None
+    evidence: dict[str, Any] = {"differences": list(change.differences)}
     if change.before is not None:
         evidence["before"] = _collect_facts(change.before, reader)
     if change.after is not None:
         evidence["after"] = _collect_facts(change.after, reader)
         evidence.update(_read_excerpt(change.path, change.after, reader))
     key = _make_key(change.path, change.item, "deleted" if is_deleted else "")
-    return found(change.item.rule, change.path, sentence(change, reader), evidence, key, severity)
+    return create_finding(change.item.rule, change.path, describe_change(change, reader), evidence, key, severity)
 
 
 def _make_permanent_finding(path: str, item: Item, reader: Reader) -> Finding:
@@ -222,7 +226,7 @@ def _make_permanent_finding(path: str, item: Item, reader: Reader) -> Finding:
         else "An account besides root has the user ID 0"
     )
     evidence = {"after": _collect_facts(item, reader), **_read_excerpt(path, item, reader)}
-    return found(
+    return create_finding(
         item.rule, path, f"{summary}: {_describe_item(path, item, reader)}", evidence, _make_key(path, item, "")
     )
 
@@ -230,7 +234,7 @@ def _make_permanent_finding(path: str, item: Item, reader: Reader) -> Finding:
 def _make_package_finding(change: Change, package: str) -> Finding:
     summary = f"Package {package} has {'added' if change.before is None else 'changed'} {change.path}"
     evidence = {"package": package, "sha256": change.item.sha256, "rule": change.item.rule}
-    return found("package.changed", change.path, summary, evidence, _make_key(change.path, change.item, ""))
+    return create_finding("package.changed", change.path, summary, evidence, _make_key(change.path, change.item, ""))
 
 
 def _collect_facts(item: Item, reader: Reader) -> dict[str, Any]:
@@ -252,7 +256,7 @@ def _read_excerpt(path: str, item: Item, reader: Reader) -> dict[str, Any]:
     try:
         from . import excerpt  # noqa: PLC0415 - most runs find no change
 
-        lines = excerpt.lines(item.rule, os.fsdecode(reader.content(path)))
+        lines = excerpt.extract_lines(item.rule, os.fsdecode(reader.read_bytes(path)))
     except OSError:
         return {}
     return {"lines": lines} if lines else {}

@@ -15,15 +15,15 @@ class Change(NamedTuple):
     """One difference.
 
     Attributes:
-        path: as in an inventory.
+        path: the item's key in the inventory.
         before, after: None if the item did not exist; at least one of them is an item.
-        what: ("added",), ("deleted",), or the attributes that changed (content, target, owner, mode, kind).
+        differences: ("added",), ("deleted",), or the attributes that changed (content, target, owner, mode, kind).
     """
 
     path: str
     before: Optional[Item]
     after: Optional[Item]
-    what: tuple[str, ...]
+    differences: tuple[str, ...]
 
     @property
     def item(self) -> Item:
@@ -31,7 +31,7 @@ class Change(NamedTuple):
         return cast("Item", self.after or self.before)
 
 
-def changes(old: Mapping[str, Item], new: Mapping[str, Item]) -> list[Change]:
+def diff_items(old: Mapping[str, Item], new: Mapping[str, Item]) -> list[Change]:
     """Return all differences by path. Ignore the rule of an item: it changes when a timer starts to use a unit."""
     differences = []
     for path in sorted(old.keys() | new.keys()):

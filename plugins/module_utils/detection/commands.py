@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterator
 
 MASK = "***"
-READ = 2 * 1024 * 1024
+MAX_READ_BYTES = 2 * 1024 * 1024
 """Maximum bytes to read from a command line. This is the kernel's default limit for a program's arguments."""
 MAX_ARGUMENTS = 10_000
 """Maximum number of arguments to scan. This limits the time spent on a malicious command line."""
@@ -35,7 +35,7 @@ _URL_CREDENTIALS = r"(?i)\b([a-z][\w+.-]{0,30}://[^\s/@:]*):[^\s/@]+@"
 _URL_USER_ONLY = r"(?i)\b(https?://)[^\s/@:]+(?=@)"
 
 
-def arguments(command: bytes) -> Iterator[str]:
+def split_arguments(command: bytes) -> Iterator[str]:
     """Yield up to MAX_ARGUMENTS arguments of a command line. A process title (one string) is split on spaces."""
     text = command.rstrip(b"\0")
     for argument in (
@@ -46,14 +46,16 @@ def arguments(command: bytes) -> Iterator[str]:
         yield os.fsdecode(argument)
 
 
-def too_long(command: bytes) -> bool:
+def is_too_long(command: bytes) -> bool:
     """Return whether the command line is longer than the part that is scanned."""
     if len(command) <= MAX_ARGUMENTS:
         return False
-    return len(command) >= READ or max(command.rstrip(b"\0").count(b"\0"), command.count(b" ")) >= MAX_ARGUMENTS
+    return (
+        len(command) >= MAX_READ_BYTES or max(command.rstrip(b"\0").count(b"\0"), command.count(b" ")) >= MAX_ARGUMENTS
+    )
 
 
-def shown(command: bytes) -> str:
+def format_command(command: bytes) -> str:
     """Return the start of a command line for display, with ``***`` in place of passwords, tokens and keys."""
     parts: list[str] = []
     expects_secret, previous = False, ""
@@ -62,9 +64,9 @@ def shown(command: bytes) -> str:
         if expects_secret and not text.startswith("/"):
             parts.append(MASK)
         elif previous in _USER_OPTIONS:
-            parts.append(masked(f"{previous} {text}")[len(previous) + 1 :])
+            parts.append(mask_secrets(f"{previous} {text}")[len(previous) + 1 :])
         else:
-            parts.append(masked(text))
+            parts.append(mask_secrets(text))
         previous = text
         expects_secret = bool(re.fullmatch(_OPTION, text))
     if len(command) > MAX_DISPLAY_BYTES:
@@ -72,7 +74,7 @@ def shown(command: bytes) -> str:
     return " ".join(parts)
 
 
-def masked(argument: str) -> str:
+def mask_secrets(argument: str) -> str:
     """Replace passwords, tokens and credentials in URLs with ``***`` in one argument."""
     text = re.sub(_URL_CREDENTIALS, rf"\1:{MASK}@", argument)
     for pattern in (_URL_USER_ONLY, _SECRET_ASSIGNMENT, _SECRET_AFTER_OPTION, _USER, _ATTACHED_VALUE):

@@ -20,11 +20,11 @@ _AT_PREAMBLE = re.compile(r"^cd .*\|\| \{\n(?:.*\n){2}\}\n(?:\$\{SHELL:-/bin/sh\
 _KEY_TYPE = re.compile(r"(?:ssh|ecdsa|sk-ssh|sk-ecdsa)-[\w@.-]+\Z")
 
 
-def lines(rule: str, text: str) -> list[str]:
+def extract_lines(rule: str, text: str) -> list[str]:
     """Return at most MAX_LINES lines that show the purpose of the content, or [] if it may contain secrets."""
     excerpt = _EXTRACTORS.get(rule, _extract_nothing)(text)
     if rule in _COMMAND_RULES:
-        masked = [line if line.endswith("=…") else commands.masked(line) for line in excerpt[:MAX_LINES]]
+        masked = [line if line.endswith("=…") else commands.mask_secrets(line) for line in excerpt[:MAX_LINES]]
         excerpt = masked + excerpt[MAX_LINES:]
     return excerpt if len(excerpt) <= MAX_LINES else [*excerpt[:MAX_LINES], f"… {len(excerpt) - MAX_LINES} more lines"]
 
@@ -49,7 +49,7 @@ def _extract_unit(text: str) -> list[str]:
 
 
 def _extract_at_job(text: str) -> list[str]:
-    """Return the lines after at's preamble, which contains the complete environment of the user."""
+    """Return the lines after the `at` preamble, which contains the complete environment of the user."""
     start = _AT_PREAMBLE.search(text)
     return _extract_plain(text[start.end() :]) if start else []
 

@@ -44,7 +44,7 @@ class Finding(NamedTuple):
     @property
     def fingerprint(self) -> str:
         """16 hexadecimal digits that are the same for the same rule and key in every run and version."""
-        import hashlib  # noqa: PLC0415 - delays the start of the network checks
+        import hashlib  # noqa: PLC0415 - a top-level import would delay the network checks
 
         text = json.dumps([self.rule, *self.key], ensure_ascii=True)
         return hashlib.sha256(text.encode()).hexdigest()[:16]
@@ -55,21 +55,21 @@ class Scan(NamedTuple):
 
     Attributes:
         findings: the findings from the scanner's rules.
-        blind: a message for each unreadable location. As long as there are any, the scanner's earlier findings do
+        blind_spots: a message for each unreadable location. As long as there are any, the scanner's earlier findings do
             not count as resolved.
     """
 
     findings: list[Finding]
-    blind: list[str]
+    blind_spots: list[str]
 
     @classmethod
     def from_json(cls, value: Sequence[Any]) -> Scan:
         """Restore a scan from its JSON value."""
-        findings, blind = value
-        return cls([Finding(*fields)._replace(key=tuple(fields[-1])) for fields in findings], blind)
+        findings, blind_spots = value
+        return cls([Finding(*fields)._replace(key=tuple(fields[-1])) for fields in findings], blind_spots)
 
 
-def found(
+def create_finding(
     rule: str,
     subject: str,
     summary: str,
@@ -83,19 +83,19 @@ def found(
         severity or RULES[rule].severity,
         one_line(subject),
         one_line(summary),
-        safe(evidence),
-        tuple(one_line(part, longest=4096) for part in key),
+        sanitize(evidence),
+        tuple(one_line(part, max_length=4096) for part in key),
     )
 
 
-def one_line(text: str, longest: int = MAX_LENGTH) -> str:
+def one_line(text: str, max_length: int = MAX_LENGTH) -> str:
     """Escape every non-printable character, and truncate long text in the middle.
 
     Newlines, ANSI sequences, bidirectional overrides, and the surrogates that represent bytes outside UTF-8 become
     visible, so that terminals and logs show one harmless line.
     """
-    if len(text) > longest:
-        half = longest // 2
+    if len(text) > max_length:
+        half = max_length // 2
         text = f"{text[:half]}…({len(text) - 2 * half} more)…{text[-half:]}"
     if text.isprintable():
         return text
@@ -109,13 +109,13 @@ def _escape_char(char: str) -> str:
     return f"\\x{code:02x}" if code < 0x100 else f"\\u{code:04x}" if code < 0x10000 else f"\\U{code:08x}"
 
 
-def safe(value: Any) -> Any:
+def sanitize(value: Any) -> Any:
     """Return a JSON value with one_line() applied to every string and at most MAX_ITEMS items per list or mapping."""
     if isinstance(value, str):
         return one_line(value)
     if isinstance(value, Mapping):
-        return {one_line(str(name)): safe(item) for name, item in list(value.items())[:MAX_ITEMS]}
+        return {one_line(str(name)): sanitize(item) for name, item in list(value.items())[:MAX_ITEMS]}
     if isinstance(value, (list, tuple)):
-        items = [safe(item) for item in value[:MAX_ITEMS]]
+        items = [sanitize(item) for item in value[:MAX_ITEMS]]
         return items if len(value) <= MAX_ITEMS else [*items, f"… {len(value) - MAX_ITEMS} more"]
     return value

@@ -21,15 +21,15 @@ from typing import Any, NamedTuple, Optional, TypeVar
 
 from .findings import one_line
 
-HASHED = 4 * 2**20
+MAX_FILE_BYTES = 4 * 2**20
 """Maximum bytes of a file to hash. For a longer file the size is recorded as well."""
-MAX_HASHED = 256 * 2**20
+MAX_HASHED_BYTES = 256 * 2**20
 """Maximum bytes to hash in one run: a user can create thousands of links to a big file. Root has its own limit."""
 MAX_ENTRIES = 20_000
 """Maximum number of entries to read from one folder."""
-MAX_LISTED = 100_000
+MAX_ENTRIES_PER_RUN = 100_000
 """Maximum number of entries to read in one run. The limit is ten times higher for root-owned folders."""
-ROOT = 0
+ROOT_UID = 0
 MAX_SYMLINKS = 40
 """Maximum number of symbolic links in one path, as in Linux (path_resolution(7))."""
 
@@ -79,60 +79,60 @@ class Inventory(NamedTuple):
 
     Attributes:
         items: by path, or by path and name for files with several items ("/etc/passwd:toor").
-        blind: a message for each location that could not be read.
-        unseen: paths that could not be read. Baseline items at or below them do not count as deleted.
+        blind_spots: a message for each location that could not be read.
+        unscanned_paths: paths that could not be read. Baseline items at or below them do not count as deleted.
     """
 
     items: dict[str, Item]
-    blind: list[str]
-    unseen: set[str]
+    blind_spots: list[str]
+    unscanned_paths: set[str]
 
-    def add_blind(self, path: str, message: str) -> None:
+    def add_blind_spot(self, path: str, message: str) -> None:
         """Record that a path could not be read, and the reason, once."""
-        self.unseen.add(path)
+        self.unscanned_paths.add(path)
         message = one_line(message)
-        if message not in self.blind:
-            self.blind.append(message)
+        if message not in self.blind_spots:
+            self.blind_spots.append(message)
 
-    def is_unseen(self, path: str) -> bool:
+    def is_unscanned(self, path: str) -> bool:
         """Return whether the path is at or below a location that could not be read."""
-        while path and self.unseen:
-            if path in self.unseen:
+        while path and self.unscanned_paths:
+            if path in self.unscanned_paths:
                 return True
             path = path.rpartition("/")[0]
-        return "/" in self.unseen
+        return "/" in self.unscanned_paths
 
 
-def empty() -> Inventory:
+def empty_inventory() -> Inventory:
     """Return an empty inventory."""
     return Inventory({}, [], set())
 
 
 def merge(*parts: Inventory) -> Inventory:
     """Merge inventories. If a path appears in more than one, the first takes precedence."""
-    merged = empty()
+    merged = empty_inventory()
     for part in parts:
         for path, item in part.items.items():
             merged.items.setdefault(path, item)
-        merged.blind.extend(message for message in part.blind if message not in merged.blind)
-        merged.unseen.update(part.unseen)
+        merged.blind_spots.extend(message for message in part.blind_spots if message not in merged.blind_spots)
+        merged.unscanned_paths.update(part.unscanned_paths)
     return merged
 
 
 class _SkippedError(OSError):
-    """A path is in a skipped folder or on a network file system (`place`, `kind`)."""
+    """A path is in a skipped folder or on a network file system (`folder`, `kind`)."""
 
-    def __init__(self, place: str, kind: str) -> None:
-        super().__init__(f"{place} is skipped")
-        self.place, self.kind = place, kind
+    def __init__(self, folder: str, kind: str) -> None:
+        super().__init__(f"{folder} is skipped")
+        self.folder, self.kind = folder, kind
 
 
 class _LimitExceededError(OSError):
-    """A per-run limit was reached. `sentence` describes the limit."""
+    """A per-run limit was reached. `message` describes the limit."""
 
-    def __init__(self, sentence: str) -> None:
-        super().__init__(sentence)
-        self.sentence = sentence
+    def __init__(self, message: str) -> None:
+        super().__init__(message)
+        self.message = message
 
 
 class Reader:
@@ -145,26 +145,26 @@ class Reader:
 
     def __init__(self, root: str = "/", skip: Sequence[str] = ()) -> None:
         self.root = root.rstrip("/")
-        self._closed = {**_find_network_mounts(self.root), **dict.fromkeys((path.rstrip("/") for path in skip), "")}
-        self._targets: dict[str, str] = {}
-        self._real: dict[str, str] = {}
+        self._skipped_folders = {**_find_network_mounts(self.root), **{path.rstrip("/"): "" for path in skip}}
+        self._link_targets: dict[str, str] = {}
+        self._resolved_paths: dict[str, str] = {}
         # Separate budgets, so that users cannot prevent the scan of root's files.
-        self._budgets = {True: MAX_HASHED, False: MAX_HASHED}
-        self._listed = 0
+        self._budgets = {True: MAX_HASHED_BYTES, False: MAX_HASHED_BYTES}
+        self._listed_count = 0
         self._results: dict[Callable[[Reader], Any], Any] = {}
 
-    def once(self, work: Callable[[Reader], Result]) -> Result:
-        """Return the function's result for this reader. Call the function only once."""
+    def run_once(self, work: Callable[[Reader], Result]) -> Result:
+        """Call `work` with this reader on first use, and return the cached result afterward."""
         if work not in self._results:
             self._results[work] = work(self)
         result: Result = self._results[work]
         return result
 
-    def real(self, path: str) -> str:
+    def resolve_path(self, path: str) -> str:
         """Return the path with all symbolic links resolved. Raises OSError, with ELOOP for too many links."""
-        resolved = self._real.get(path)
+        resolved = self._resolved_paths.get(path)
         if resolved is None:
-            resolved = self._real[path] = self._resolve(path)
+            resolved = self._resolved_paths[path] = self._resolve(path)
         return resolved
 
     def _resolve(self, path: str) -> str:
@@ -179,9 +179,9 @@ class Reader:
                 resolved = resolved.rpartition("/")[0]
                 continue
             current_path = f"{resolved}/{name}"
-            target = self._targets.get(current_path)
+            target = self._link_targets.get(current_path)
             if target is None:
-                target = self._target(current_path)
+                target = self._read_link(current_path)
             if not target:
                 resolved = current_path
                 continue
@@ -193,9 +193,9 @@ class Reader:
             remaining_parts.extend(reversed(target.split("/")))
         return resolved or "/"
 
-    def _target(self, path: str) -> str:
+    def _read_link(self, path: str) -> str:
         """Return the target of a link, or "" if the path is not a link."""
-        kind = self._closed.get(path)
+        kind = self._skipped_folders.get(path)
         if kind is not None:
             raise _SkippedError(path, kind)
         try:
@@ -204,10 +204,10 @@ class Reader:
             if error.errno != errno.EINVAL:
                 raise
             target = ""
-        self._targets[path] = target
+        self._link_targets[path] = target
         return target
 
-    def file(self, inventory: Inventory, path: str, rule: str, *, follow: bool = True) -> None:
+    def add_file(self, inventory: Inventory, path: str, rule: str, *, follow: bool = True) -> None:
         """Add the item at a path, if it exists.
 
         Args:
@@ -215,37 +215,37 @@ class Reader:
         """
         folder, slash, name = path.rpartition("/")
         try:
-            path = f"{self.real(folder).rstrip('/')}{slash}{name}"
-            inventory.items[path] = self._item(path, rule, follow=follow)
+            path = f"{self.resolve_path(folder).rstrip('/')}{slash}{name}"
+            inventory.items[path] = self._read_item(path, rule, follow=follow)
         except OSError as error:
-            self.failed(inventory, path, error)
+            self.record_error(inventory, path, error)
 
-    def entry(
+    def add_entry(
         self, inventory: Inventory, path: str, entry: os.DirEntry[str], rule: str, *, follow: bool = True
     ) -> None:
-        """Add one of the `entries` of a folder. `path` is the folder's resolved path with the entry's name."""
+        """Add an entry from `list_folder`. `path` is the folder's resolved path with the entry's name."""
         try:
-            if entry.is_file(follow_symlinks=False) and path not in self._closed:
-                inventory.items[path] = self._file(path, rule)
+            if entry.is_file(follow_symlinks=False) and path not in self._skipped_folders:
+                inventory.items[path] = self._read_file_item(path, rule)
             else:
-                inventory.items[path] = self._item(path, rule, follow=follow)
+                inventory.items[path] = self._read_item(path, rule, follow=follow)
         except OSError as error:
-            self.failed(inventory, path, error)
+            self.record_error(inventory, path, error)
 
-    def folder(self, inventory: Inventory, path: str, rule: str, wanted: Callable[[str], bool] = bool) -> None:
+    def add_folder(self, inventory: Inventory, path: str, rule: str, name_filter: Callable[[str], bool] = bool) -> None:
         """Add a folder and its entries, except subfolders.
 
         Args:
-            wanted: returns whether to add the entry with this name.
+            name_filter: returns whether to add the entry with this name.
         """
-        real_path, entries = self.entries(inventory, path)
+        real_path, entries = self.list_folder(inventory, path)
         if real_path:
-            self.file(inventory, real_path, rule)
+            self.add_file(inventory, real_path, rule)
         for entry in entries:
-            if wanted(entry.name) and not entry.is_dir(follow_symlinks=False):
-                self.entry(inventory, f"{real_path}/{entry.name}", entry, rule)
+            if name_filter(entry.name) and not entry.is_dir(follow_symlinks=False):
+                self.add_entry(inventory, f"{real_path}/{entry.name}", entry, rule)
 
-    def entries(
+    def list_folder(
         self, inventory: Inventory, path: str, visited: Optional[set[str]] = None
     ) -> tuple[str, list[os.DirEntry[str]]]:
         """Return the resolved path of a folder, "" if it does not exist, and at most MAX_ENTRIES entries, unsorted.
@@ -254,30 +254,32 @@ class Reader:
             visited: resolved paths of folders to skip; this folder is added.
         """
         try:
-            real_path = self.real(path)
+            real_path = self.resolve_path(path)
             if visited is not None:
                 if real_path in visited:
                     return "", []
                 visited.add(real_path)
             with os.scandir(self.root + real_path) as listing:
-                if self._listed > MAX_LISTED and (
-                    os.stat(self.root + real_path).st_uid != ROOT or self._listed > 10 * MAX_LISTED
+                if self._listed_count > MAX_ENTRIES_PER_RUN and (
+                    os.stat(self.root + real_path).st_uid != ROOT_UID or self._listed_count > 10 * MAX_ENTRIES_PER_RUN
                 ):
-                    raise _LimitExceededError(f"There are more than {MAX_LISTED} entries; the rest was not scanned.")
+                    raise _LimitExceededError(
+                        f"There are more than {MAX_ENTRIES_PER_RUN} entries; the rest was not scanned."
+                    )
                 entries = list(islice(listing, MAX_ENTRIES + 1))
-                self._listed += len(entries)
+                self._listed_count += len(entries)
         except OSError as error:
-            self.failed(inventory, path, error)
+            self.record_error(inventory, path, error)
             return "", []
         if len(entries) > MAX_ENTRIES:
-            inventory.add_blind(
+            inventory.add_blind_spot(
                 real_path, f"{real_path} contains more than {MAX_ENTRIES} entries; the rest was not scanned."
             )
         return real_path, entries[:MAX_ENTRIES]
 
-    def content(self, path: str, limit: int = HASHED) -> bytes:
+    def read_bytes(self, path: str, limit: int = MAX_FILE_BYTES) -> bytes:
         """Return at most `limit` bytes from the start of a regular file. Follow links. Raises OSError."""
-        full_path = self.root + self.real(path)
+        full_path = self.root + self.resolve_path(path)
         # Opening a device can have side effects, so only regular files are opened.
         if not stat.S_ISREG(os.lstat(full_path).st_mode):
             raise OSError(errno.ENOENT, "is not a regular file", path)
@@ -291,68 +293,71 @@ class Reader:
         finally:
             os.close(handle)
 
-    def text(self, inventory: Inventory, path: str, limit: int = HASHED) -> str:
+    def read_text(self, inventory: Inventory, path: str, limit: int = MAX_FILE_BYTES) -> str:
         """Return the start of a file as text, or "" if it does not exist or cannot be read."""
         try:
-            return os.fsdecode(self.content(path, limit))
+            return os.fsdecode(self.read_bytes(path, limit))
         except OSError as error:
-            self.failed(inventory, path, error)
+            self.record_error(inventory, path, error)
             return ""
 
-    def failed(self, inventory: Inventory, path: str, error: OSError) -> None:
+    def record_error(self, inventory: Inventory, path: str, error: OSError) -> None:
         """Record why a path could not be read, unless nothing exists there."""
         if isinstance(error, _SkippedError):
             if error.kind:
-                message = f"{error.place} was not scanned: it is a network or FUSE file system ({error.kind})."
-                inventory.add_blind(error.place, message)
-            inventory.unseen.update((error.place, path))
+                message = f"{error.folder} was not scanned: it is a network or FUSE file system ({error.kind})."
+                inventory.add_blind_spot(error.folder, message)
+            inventory.unscanned_paths.update((error.folder, path))
         elif isinstance(error, _LimitExceededError):
-            inventory.add_blind(path, error.sentence)
+            inventory.add_blind_spot(path, error.message)
         elif error.errno not in _NOT_FOUND_ERRNOS:
-            inventory.add_blind(path, f"{path} cannot be read: {error.strerror or error}.")
+            inventory.add_blind_spot(path, f"{path} cannot be read: {error.strerror or error}.")
 
-    def _item(self, path: str, rule: str, *, follow: bool, asked: Optional[int] = None) -> Item:
+    def _read_item(self, path: str, rule: str, *, follow: bool, link_owner_uid: Optional[int] = None) -> Item:
         """Return the item at a path whose folder is resolved. Raises OSError."""
-        mount_type = self._closed.get(path)
+        mount_type = self._skipped_folders.get(path)
         if mount_type is not None:
             raise _SkippedError(path, mount_type)
         full_path = self.root + path
         status = os.lstat(full_path)
         kind = _KINDS.get(stat.S_IFMT(status.st_mode), "device")
         if kind == "file":
-            return self._file(path, rule, asked)
+            return self._read_file_item(path, rule, link_owner_uid)
         if kind == "link":
-            return self._link(path, rule, status, follow=follow)
+            return self._read_link_item(path, rule, status, follow=follow)
         return _make_unhashed_item(rule, kind, status)
 
-    def _link(self, path: str, rule: str, status: os.stat_result, *, follow: bool) -> Item:
+    def _read_link_item(self, path: str, rule: str, status: os.stat_result, *, follow: bool) -> Item:
         target = os.readlink(self.root + path)
         if follow:
             try:
                 # The hashed bytes count against the link owner's budget, not the file owner's.
-                return self._item(self.real(path), rule, follow=False, asked=status.st_uid)._replace(
-                    kind="link", note=target
-                )
+                return self._read_item(
+                    self.resolve_path(path), rule, follow=False, link_owner_uid=status.st_uid
+                )._replace(kind="link", note=target)
             except OSError as error:
                 if error.errno not in _NOT_FOUND_ERRNOS:
                     raise
         return _make_unhashed_item(rule, "link", status)._replace(note=target)
 
-    def _file(self, path: str, rule: str, asked: Optional[int] = None) -> Item:
+    def _read_file_item(self, path: str, rule: str, link_owner_uid: Optional[int] = None) -> Item:
         handle = os.open(self.root + path, _FLAGS)
         try:
             status = os.fstat(handle)
             # The file may have been replaced since it was checked.
             if not stat.S_ISREG(status.st_mode):
                 return _make_unhashed_item(rule, _KINDS.get(stat.S_IFMT(status.st_mode), "device"), status)
-            owned_by_root = (status.st_uid if asked is None else asked) == ROOT
-            digest, length = _hash_file(handle, status.st_size, min(HASHED, self._budgets[owned_by_root]))
+            owned_by_root = (status.st_uid if link_owner_uid is None else link_owner_uid) == ROOT_UID
+            digest, length = _hash_file(handle, status.st_size, min(MAX_FILE_BYTES, self._budgets[owned_by_root]))
         finally:
             os.close(handle)
         self._budgets[owned_by_root] -= length
         if self._budgets[owned_by_root] <= 0:
-            raise _LimitExceededError(f"There are more than {MAX_HASHED} bytes to hash; the rest was not scanned.")
-        note = f"{status.st_size} bytes, the first {HASHED} hashed" if length == HASHED < status.st_size else ""
+            raise _LimitExceededError(
+                f"There are more than {MAX_HASHED_BYTES} bytes to hash; the rest was not scanned."
+            )
+        is_partial = length == MAX_FILE_BYTES < status.st_size
+        note = f"{status.st_size} bytes, the first {MAX_FILE_BYTES} hashed" if is_partial else ""
         return Item(rule, "file", digest, status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode), note)
 
 
@@ -379,7 +384,7 @@ def _find_network_mounts(root: str) -> dict[str, str]:
     """
     try:
         with open(f"{root}/proc/self/mountinfo", "rb") as file:
-            lines = os.fsdecode(file.read(HASHED)).split("\n")
+            lines = os.fsdecode(file.read(MAX_FILE_BYTES)).split("\n")
     except OSError:
         return {}
     mounts: dict[str, str] = {}

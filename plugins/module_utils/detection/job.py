@@ -18,13 +18,13 @@ from ..notify import delivery, spool
 from . import alert_log as alerts
 from . import allowlist, baseline, programs
 from .baseline import Baseline, BaselineDamaged, BaselineMissing
-from .changes import Change, changes
+from .changes import Change, diff_items
 from .errors import DetectionError
-from .findings import Finding, Scan, found
-from .inventory import Inventory, Reader, empty, merge
-from .memory import Memory, utc
-from .programs import guarded
+from .findings import Finding, Scan, create_finding
+from .inventory import Inventory, Reader, empty_inventory, merge
+from .programs import run_guarded
 from .rules import SEVERITIES
+from .scan_state import ScanState, format_utc
 from .scanners import infrastructure, persistence, schedules
 from .settings import Settings
 
@@ -50,13 +50,13 @@ class ScanResult(NamedTuple):
 class Background(NamedTuple):
     """Scans that run in child processes. The code that starts them must stop them."""
 
-    probes: infrastructure.Running
-    programs: programs.Running
+    probes: infrastructure.BackgroundScan
+    programs: programs.BackgroundScan
 
 
 def scan_host(
     settings: Settings,
-    memory: Memory,
+    scan_state: ScanState,
     now: float,
     *,
     record: bool,
@@ -73,9 +73,9 @@ def scan_host(
             background = Background(probes, stack.enter_context(programs.start(settings, root)))
         reader = Reader(root, settings.persistence.skip_folders)
         inventory = _collect_inventory(reader, settings)
-        old, baseline_findings, report = _load_baseline(settings, memory, inventory, now, record=record)
+        old, baseline_findings, report = _load_baseline(settings, scan_state, inventory, now, record=record)
         accept = settings.accept_package_changes
-        changed = guarded(
+        changed = run_guarded(
             "files", lambda: Scan(baseline.compare(old, inventory, reader, accept_package_changes=accept), [])
         )
         scans = {
@@ -84,10 +84,12 @@ def scan_host(
             "baseline": Scan(baseline_findings, []),
         }
         # Without a baseline it is unknown whether earlier changes still exist, so their findings stay open.
-        scans["files" if old else "standing"] = Scan(changed.findings, [*inventory.blind, *changed.blind])
+        scans["files" if old else "files_without_baseline"] = Scan(
+            changed.findings, [*inventory.blind_spots, *changed.blind_spots]
+        )
         scans["infrastructure"], store_state = background.probes.finish()
     filtered_scans = {
-        name: Scan(allowlist.apply(scan.findings, settings.allow), scan.blind) for name, scan in scans.items()
+        name: Scan(allowlist.apply(scan.findings, settings.allow), scan.blind_spots) for name, scan in scans.items()
     }
     return ScanResult(filtered_scans, inventory, reader, store_state, report)
 
@@ -96,30 +98,30 @@ def _collect_inventory(reader: Reader, settings: Settings) -> Inventory:
     try:
         return merge(schedules.scan(reader), persistence.scan(reader, settings.persistence))
     except Exception as error:  # noqa: BLE001 - a bug must not stop the other scanners
-        inventory = empty()
-        inventory.add_blind("/", f"The file scanner failed because of a bug: {type(error).__name__}: {error}")
+        inventory = empty_inventory()
+        inventory.add_blind_spot("/", f"The file scanner failed because of a bug: {type(error).__name__}: {error}")
         return inventory
 
 
 def _load_baseline(
-    settings: Settings, memory: Memory, inventory: Inventory, now: float, *, record: bool
+    settings: Settings, scan_state: ScanState, inventory: Inventory, now: float, *, record: bool
 ) -> tuple[Optional[Baseline], list[Finding], dict[str, Any]]:
     """Return the baseline, findings about the baseline itself, and its part of the report."""
-    path = settings.baseline
+    path = settings.baseline_file
     state = "compared"
     try:
         old = baseline.load(path)
     except BaselineDamaged as error:
-        return None, [found("baseline.damaged", path, str(error), {}, [])], {"state": "damaged"}
+        return None, [create_finding("baseline.damaged", path, str(error), {}, [])], {"state": "damaged"}
     except BaselineMissing as error:
         # If the recorded findings were damaged, there may have been a baseline.
-        if memory.scans or memory.damage:
-            return None, [found("baseline.missing", path, str(error), {}, [])], {"state": "missing"}
+        if scan_state.scan_count or scan_state.load_error:
+            return None, [create_finding("baseline.missing", path, str(error), {}, [])], {"state": "missing"}
         if not record:
             return None, [], {"state": "none"}
         old, state = baseline.write(path, inventory.items, now), "written"
     summary = f"A baseline was written at {old.written}. It treats everything on the host at that time as legitimate."
-    finding = found("baseline.written", path, summary, {"items": len(old.items)}, [old.written])
+    finding = create_finding("baseline.written", path, summary, {"items": len(old.items)}, [old.written])
     return old, [finding], {"state": state, "written": old.written, "items": len(old.items)}
 
 
@@ -132,23 +134,23 @@ def preview(
 ) -> dict[str, Any]:
     """Scan now and return the report without recording or sending anything. For `background` see scan_host()."""
     start_time, now = time.monotonic(), clock()
-    memory = Memory.load(settings.memory)
-    result = scan_host(settings, memory, now, record=False, root=root, background=background)
-    memory.update(result.scans, now, os.uname().nodename, settings.reminder)
-    report = _build_report(result, memory, version, now)
+    scan_state = ScanState.load(settings.state_file)
+    result = scan_host(settings, scan_state, now, record=False, root=root, background=background)
+    scan_state.update(result.scans, now, os.uname().nodename, settings.reminder_seconds)
+    report = _build_report(result, scan_state, version, now)
     report["duration"] = time.monotonic() - start_time
-    return {**report, "findings": memory.active()}
+    return {**report, "findings": scan_state.list_open_findings()}
 
 
-def last(settings: Settings) -> dict[str, Any]:
+def load_last_report(settings: Settings) -> dict[str, Any]:
     """Return the report of the last recorded run (empty if there was none). Raises DetectionError."""
-    memory = Memory.load(settings.memory)
-    if memory.damage:
+    scan_state = ScanState.load(settings.state_file)
+    if scan_state.load_error:
         raise DetectionError(
-            f"The report of the last run in {settings.memory} is damaged: {memory.damage}. The next run keeps a copy "
-            "and reports it. To scan now, run: custodes detect"
+            f"The report of the last run in {settings.state_file} is damaged: {scan_state.load_error}. "
+            "The next run keeps a copy and reports it. To scan now, run: custodes detect"
         )
-    return {**memory.last_run, "findings": memory.active()} if memory.last_run else {}
+    return {**scan_state.last_run, "findings": scan_state.list_open_findings()} if scan_state.last_run else {}
 
 
 def run(
@@ -185,32 +187,34 @@ def _run(
 ) -> dict[str, Any]:
     start_time, now = time.monotonic(), clock()
     with locked(settings.state_directory, "scan"):
-        memory = Memory.load(settings.memory)
-        result = scan_host(settings, memory, now, record=True, root=root, background=background)
+        scan_state = ScanState.load(settings.state_file)
+        result = scan_host(settings, scan_state, now, record=True, root=root, background=background)
         log = os.path.join(settings.log_directory, "alerts.log")
         problems: list[str] = []
-        result.scans["log"] = guarded("log", lambda: Scan(alerts.tampered(log, memory.log), []))
+        result.scans["log"] = run_guarded(
+            "log", lambda: Scan(alerts.detect_tampering(log, scan_state.log_checkpoint), [])
+        )
         if settings.delivery.destinations:
             result.scans["delivery"] = Scan(
-                [found(*problem, (problem.subject,)) for problem in spool.problems(memory.delivery)], []
+                [create_finding(*problem, (problem.subject,)) for problem in spool.problems(scan_state.delivery)], []
             )
-        memory.update(result.scans, now, os.uname().nodename, settings.reminder)
-        report = _build_report(result, memory, version, now)
+        scan_state.update(result.scans, now, os.uname().nodename, settings.reminder_seconds)
+        report = _build_report(result, scan_state, version, now)
         # Without events, one save at the end is sufficient, and the scan does not wait for the disk.
-        has_events = bool(memory.pending or memory.delivery.get("queue"))
+        has_events = bool(scan_state.pending or scan_state.delivery.get("queue"))
 
         def save() -> None:
             if has_events:
-                memory.save(settings.memory)
+                scan_state.save(settings.state_file)
 
         is_saved = _try_save(save, problems)
-        _notify(settings, memory, log if is_saved else None, result.log_store, report, problems, save)
+        _notify(settings, scan_state, log if is_saved else None, result.log_store, report, problems, save)
         report["problem"] = " ".join(problems) or None
         report["duration"] = time.monotonic() - start_time
-        memory.last_run = report
-        if not _try_save(lambda: memory.save(settings.memory, sync=has_events), problems):
+        scan_state.last_run = report
+        if not _try_save(lambda: scan_state.save(settings.state_file, sync=has_events), problems):
             report["problem"] = " ".join(problems)
-        report = {**report, "findings": memory.active()}
+        report = {**report, "findings": scan_state.list_open_findings()}
         _write_metrics(settings, report, clock())
         return report
 
@@ -227,7 +231,7 @@ def _try_save(save: Callable[[], None], problems: list[str]) -> bool:
 
 def _notify(
     settings: Settings,
-    memory: Memory,
+    scan_state: ScanState,
     log: Optional[str],
     store_state: str,
     report: dict[str, Any],
@@ -235,23 +239,23 @@ def _notify(
     save: Callable[[], None],
 ) -> None:
     """Write the events to the log, if any, then send them to the webhooks, even if the log cannot be written."""
-    events = memory.pending
+    events = scan_state.pending
     if events and log:
         try:
-            memory.log = alerts.append(log, events, settings.log_max_bytes, settings.log_keep)
+            scan_state.log_checkpoint = alerts.append(log, events, settings.log_max_bytes, settings.log_keep)
             # Save this only after the events are in the spool. After a crash, the log and the spool
             # receive the events again with the same IDs.
-            memory.pending = []
+            scan_state.pending = []
         except DetectionError as error:
             problems.append(str(error))
     if settings.delivery.destinations:
         try:
-            report["delivery"] = delivery.deliver(events, store_state, memory.delivery, settings.delivery, save)
+            report["delivery"] = delivery.deliver(events, store_state, scan_state.delivery, settings.delivery, save)
         except FileError as error:
             if str(error) not in problems:
                 problems.append(str(error))
     try:
-        alerts.note(
+        alerts.append_text(
             os.path.join(settings.log_directory, "degraded-mode.log"),
             _format_log_line(report, problems),
             time.time(),
@@ -269,23 +273,23 @@ def _format_log_line(report: dict[str, Any], problems: list[str]) -> str:
         f"; webhooks: {delivery_report['sent']} sent, {delivery_report['waiting']} waiting" if delivery_report else ""
     )
     failed = f"; FAILED: {' '.join(problems)}" if problems else ""
-    blind = f"; blind: {len(report['blind'])}" if report["blind"] else ""
+    blind_spots = f"; blind spots: {len(report['blind_spots'])}" if report["blind_spots"] else ""
     state = report["baseline"]["state"]
-    return f"{counts}{blind}; baseline {state}; log store {report['log_store']}{webhooks}{failed}"
+    return f"{counts}{blind_spots}; baseline {state}; log store {report['log_store']}{webhooks}{failed}"
 
 
-def _build_report(result: ScanResult, memory: Memory, version: str, now: float) -> dict[str, Any]:
+def _build_report(result: ScanResult, scan_state: ScanState, version: str, now: float) -> dict[str, Any]:
     counts = dict.fromkeys(reversed(SEVERITIES), 0)
-    for episode in memory.known.values():
+    for episode in scan_state.episodes.values():
         counts[episode.finding.severity] += 1
     return {
         "version": version,
         "host": os.uname().nodename,
-        "started": utc(now),
+        "started": format_utc(now),
         "duration": None,
         "baseline": result.baseline,
         "counts": counts,
-        "blind": [message for scan in result.scans.values() for message in scan.blind],
+        "blind_spots": [message for scan in result.scans.values() for message in scan.blind_spots],
         "log_store": result.log_store,
         "delivery": {},
         "problem": None,
@@ -313,16 +317,18 @@ def rebaseline(
         inventory = _collect_inventory(reader, settings)
         old = None
         with suppress(BaselineMissing, BaselineDamaged):
-            old = baseline.load(settings.baseline)
-        changed = changes(old.items, inventory.items) if old else []
-        lines = [baseline.sentence(change, reader) for change in changed if not _is_unreadable(change, inventory)]
-        lines += [f"Not scanned, the old baseline applies: {message}" for message in inventory.blind]
+            old = baseline.load(settings.baseline_file)
+        changed = diff_items(old.items, inventory.items) if old else []
+        lines = [
+            baseline.describe_change(change, reader) for change in changed if not _is_unreadable(change, inventory)
+        ]
+        lines += [f"Not scanned, the old baseline applies: {message}" for message in inventory.blind_spots]
     # Release the lock while waiting for the operator's answer, so that scheduled scans can run.
     if not confirm(lines):
         return None
     with locked(settings.state_directory, "scan"):
-        return baseline.write(settings.baseline, baseline.renewed(old, inventory), now)
+        return baseline.write(settings.baseline_file, baseline.build_items(old, inventory), now)
 
 
 def _is_unreadable(change: Change, inventory: Inventory) -> bool:
-    return change.after is None and inventory.is_unseen(change.path)
+    return change.after is None and inventory.is_unscanned(change.path)

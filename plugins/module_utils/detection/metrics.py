@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any
 
-from ..host.textfile import Family, gauges
+from ..host.textfile import Family, render_gauges
 from .rules import SEVERITIES
 
 PREFIX = "host_detection_"
@@ -35,7 +35,11 @@ def render(report: Mapping[str, Any], ended: float) -> str:
         ("last_run_duration_seconds", "Duration of the last run.", [({}, report.get("duration"))]),
         ("last_run_success", "1 if the last run succeeded, else 0.", [({}, _get_success_value(report))]),
         ("findings", "Number of open findings.", _count_findings(report)),
-        ("blind", "Number of locations that the last run could not scan.", [({}, _count_items(report.get("blind")))]),
+        (
+            "blind_spots",
+            "Number of locations that the last run could not scan.",
+            [({}, _count_items(report.get("blind_spots")))],
+        ),
         (
             "baseline_timestamp_seconds",
             "Time at which the baseline was written.",
@@ -49,7 +53,7 @@ def render(report: Mapping[str, Any], ended: float) -> str:
         *((f"delivery_{name}", text, [({}, delivery.get(name))]) for name, text in _DELIVERY.items()),
         ("agent_info", "Version of the agent.", [({"version": str(report.get("version"))}, 1)]),
     ]
-    return gauges(PREFIX, families)
+    return render_gauges(PREFIX, families)
 
 
 def _count_findings(report: Mapping[str, Any]) -> list[tuple[Mapping[str, str], Any]]:

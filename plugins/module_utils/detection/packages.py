@@ -21,7 +21,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple, Optional
 
-from .inventory import HASHED, Item, Reader
+from .inventory import MAX_FILE_BYTES, Item, Reader
 
 if TYPE_CHECKING:
     from .changes import Change
@@ -42,7 +42,7 @@ _MERGED_USR_PREFIXES = ("/usr/bin/", "/usr/sbin/", "/usr/lib")
 
 
 class _Candidate(NamedTuple):
-    """Attributes: path and MD5 of the file to find in a package; link, the link that leads to it, or ""."""
+    """A file to look up in the package lists. `link` is the symbolic link that points to the file, or ""."""
 
     path: str
     md5: bytes
@@ -53,7 +53,7 @@ _Lookups = dict[str, list[tuple[str, _Candidate]]]
 """Maps each file name to the changed path and the file to find."""
 
 
-def explain(reader: Reader, changes: Sequence[Change]) -> dict[str, str]:
+def find_owning_packages(reader: Reader, changes: Sequence[Change]) -> dict[str, str]:
     """Return the changes that packages made, as a mapping from path to package name.
 
     This takes 50 ms on a host with 700 packages, and 5 ms if only files in /etc have changed.
@@ -83,7 +83,7 @@ def _find_candidate(reader: Reader, change: Change) -> Optional[_Candidate]:
         return None
     if added and (after.uid or after.gid or after.mode & 0o7022):
         return None
-    if not added and change.what != ("content",):
+    if not added and change.differences != ("content",):
         return None
     return _hash_candidate(reader, change.path, after)
 
@@ -91,8 +91,8 @@ def _find_candidate(reader: Reader, change: Change) -> Optional[_Candidate]:
 def _hash_candidate(reader: Reader, path: str, item: Optional[Item]) -> Optional[_Candidate]:
     """Return the file's MD5 for dpkg's lists. With an item, return it only if the content still matches the item."""
     try:
-        real_path = reader.real(path)
-        content = reader.content(real_path, HASHED)
+        real_path = reader.resolve_path(path)
+        content = reader.read_bytes(real_path, MAX_FILE_BYTES)
     except OSError:
         return None
     if item is not None and hashlib.sha256(content).hexdigest() != item.sha256:
@@ -163,6 +163,6 @@ def _is_package_link(reader: Reader, link: str, package: str) -> bool:
 
 def _read(reader: Reader, path: str) -> bytes:
     try:
-        return reader.content(path, MAX_DPKG_FILE_BYTES)
+        return reader.read_bytes(path, MAX_DPKG_FILE_BYTES)
     except OSError:
         return b""

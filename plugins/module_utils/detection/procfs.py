@@ -17,10 +17,10 @@ from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple, Union
 
 from . import commands
-from .sockets import Socket, tcp, udp
+from .sockets import Socket, parse_tcp, parse_udp
 
 _FIRST_READ_BYTES = 64 * 1024
-LINKS_MOST = 500_000
+MAX_OPEN_FILES = 500_000
 """Maximum number of open files to check when searching for the processes that own sockets."""
 _KERNEL_THREAD = 0x00200000
 """PF_KTHREAD of include/linux/sched.h."""
@@ -38,14 +38,14 @@ class Owners(NamedTuple):
     """Processes that own sockets.
 
     Attributes:
-        found: inode → lowest ID among the processes that have the socket open.
-        denied: the open files of some processes cannot be listed.
-        cut: more than LINKS_MOST files were open; the rest was not checked.
+        pid_by_inode: inode → lowest ID among the processes that have the socket open.
+        permission_denied: the open files of some processes cannot be listed.
+        truncated: more than MAX_OPEN_FILES files were open; the rest was not checked.
     """
 
-    found: dict[int, str]
-    denied: bool
-    cut: bool
+    pid_by_inode: dict[int, str]
+    permission_denied: bool
+    truncated: bool
 
 
 class Proc:
@@ -58,10 +58,10 @@ class Proc:
     def __init__(self, root: str = "/proc", users: str = "/etc/passwd") -> None:
         """Set up lazy reads. User names come from the passwd file `users`, because NSS could query the network."""
         self.root = root
-        self._users = users
-        self._names: dict[int, str] | None = None
-        self._booted: float | None = None
-        self._own_container: str | None = None
+        self._passwd_file = users
+        self._user_names: dict[int, str] | None = None
+        self._boot_time: float | None = None
+        self._scanner_container: str | None = None
         self._listeners: dict[str, list[Socket]] = {}
 
     def pids(self) -> list[str]:
@@ -76,34 +76,34 @@ class Proc:
         finally:
             os.close(fd)
 
-    def link(self, name: str) -> str:
+    def read_link(self, name: str) -> str:
         """Return the target of a symbolic link in /proc, such as "1/exe" or "1/ns/net"."""
         return os.readlink(f"{self.root}/{name}")
 
-    def command(self, pid: str) -> bytes:
-        """Return a process's arguments, each terminated by NUL, up to commands.READ bytes."""
+    def read_command(self, pid: str) -> bytes:
+        """Return a process's arguments, each terminated by NUL, up to commands.MAX_READ_BYTES bytes."""
         fd = os.open(f"{self.root}/{pid}/cmdline", os.O_RDONLY | os.O_CLOEXEC)
         try:
             text = os.read(fd, _FIRST_READ_BYTES)
             if len(text) < _FIRST_READ_BYTES:
                 return text
             parts, size = [text], len(text)
-            while size < commands.READ and (chunk := os.read(fd, commands.READ - size)):
+            while size < commands.MAX_READ_BYTES and (chunk := os.read(fd, commands.MAX_READ_BYTES - size)):
                 parts.append(chunk)
                 size += len(chunk)
             return b"".join(parts)
         finally:
             os.close(fd)
 
-    def stat(self, pid: str) -> list[bytes]:
+    def read_stat(self, pid: str) -> list[bytes]:
         """Return the fields of /proc/PID/stat after the name: [0] state (field 3), [1] parent, [19] start time."""
         return self.read(f"{pid}/stat", 2048).rpartition(b")")[2].split()
 
-    def kernel_thread(self, pid: str) -> bool:
+    def is_kernel_thread(self, pid: str) -> bool:
         """Return whether the kernel marks the process as a kernel thread. No program can set this flag."""
-        return bool(int(self.stat(pid)[6]) & _KERNEL_THREAD)
+        return bool(int(self.read_stat(pid)[6]) & _KERNEL_THREAD)
 
-    def live_thread(self, pid: str) -> str | None:
+    def find_live_thread(self, pid: str) -> str | None:
         """Return a thread that still runs a program in a process whose first thread has ended, or None."""
         task = f"{self.root}/{pid}/task"
         # The folder has one link per thread plus 2. This check is cheap, and there are hundreds of kernel threads.
@@ -111,7 +111,7 @@ class Proc:
             return None
         for thread in sorted(os.listdir(task), key=int)[1:9]:
             try:
-                self.link(f"{pid}/task/{thread}/exe")
+                self.read_link(f"{pid}/task/{thread}/exe")
             except OSError:
                 continue
             return f"{pid}/task/{thread}"
@@ -121,85 +121,85 @@ class Proc:
         """Return the IDs of this process and its ancestors."""
         chain: list[str] = []
         try:
-            pid = self.link("self")
+            pid = self.read_link("self")
             while pid != "0" and pid not in chain:
                 chain.append(pid)
-                pid = os.fsdecode(self.stat(pid)[1])
+                pid = os.fsdecode(self.read_stat(pid)[1])
         except (OSError, IndexError):
             pass
         return frozenset(chain)
 
     def has_file_named(self, pid: str, exe: str) -> bool:
-        """Return whether the program's file exists and its name just ends in " (deleted)"."""
+        """Return whether " (deleted)" is part of the executable's real file name, so the file still exists."""
         try:
             running, on_disk = os.stat(f"{self.root}/{pid}/exe"), os.lstat(f"{self.root}/{pid}/root{exe}")
         except OSError:
             return False
         return os.path.samestat(running, on_disk)
 
-    def uid(self, pid: str) -> int:
+    def read_uid(self, pid: str) -> int:
         """Return the effective user ID."""
-        return int(self._status(pid)[b"Uid"].split()[1])
+        return int(self._read_status(pid)[b"Uid"].split()[1])
 
-    def container(self, pid: str) -> str:
+    def find_container(self, pid: str) -> str:
         """Return a process's container, such as "docker 0123456789ab"; "" on the host or in the scan's container."""
-        if self._own_container is None:
+        if self._scanner_container is None:
             try:
-                self._own_container = container_of(os.fsdecode(self.read("self/cgroup")))
+                self._scanner_container = parse_container(os.fsdecode(self.read("self/cgroup")))
             except OSError:
-                self._own_container = ""
+                self._scanner_container = ""
         try:
-            name = container_of(os.fsdecode(self.read(f"{pid}/cgroup")))
+            name = parse_container(os.fsdecode(self.read(f"{pid}/cgroup")))
         except OSError:
             return ""
-        return "" if name == self._own_container else name
+        return "" if name == self._scanner_container else name
 
-    def place(self, pid: str) -> str:
+    def get_path_scope(self, pid: str) -> str:
         """Return which file system a program's path refers to: "" for the host's, "container" or "user namespace".
 
         In their own user namespace, users can mount any file system at any path.
         """
-        if self.container(pid):
+        if self.find_container(pid):
             return "container"
         try:
-            foreign = self.link(f"{pid}/ns/user") != self.link("self/ns/user")
+            in_other_namespace = self.read_link(f"{pid}/ns/user") != self.read_link("self/ns/user")
         except OSError:
             return ""
-        return "user namespace" if foreign else ""
+        return "user namespace" if in_other_namespace else ""
 
-    def user(self, uid: int) -> str:
+    def get_user_name(self, uid: int) -> str:
         """Return a user's name from the passwd file, or the user ID."""
-        if self._names is None:
-            self._names = _read_users(self._users)
-        return self._names.get(uid, str(uid))
+        if self._user_names is None:
+            self._user_names = _read_users(self._passwd_file)
+        return self._user_names.get(uid, str(uid))
 
     def describe(self, pid: str) -> dict[str, Any]:
         """Return the readable facts about a process as evidence for a finding."""
         facts: dict[str, Any] = {}
-        for read_facts in (self._origin, self._program, self._surroundings):
+        for read_facts in (self._describe_start, self._describe_program, self._describe_user_and_container):
             try:
                 facts.update(read_facts(pid))
             except (OSError, KeyError, IndexError):
                 continue
         return facts
 
-    def _origin(self, pid: str) -> dict[str, Any]:
-        fields = self.stat(pid)
-        if self._booted is None:
+    def _describe_start(self, pid: str) -> dict[str, Any]:
+        fields = self.read_stat(pid)
+        if self._boot_time is None:
             match = re.search(rb"^btime (\d+)", self.read("stat", 4 * 1024 * 1024), re.MULTILINE)
-            self._booted = float(match.group(1)) if match else 0.0
-        started = self._booted + int(fields[19]) / os.sysconf("SC_CLK_TCK")
+            self._boot_time = float(match.group(1)) if match else 0.0
+        started = self._boot_time + int(fields[19]) / os.sysconf("SC_CLK_TCK")
         return {"ppid": int(fields[1]), "started": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(started))}
 
-    def _program(self, pid: str) -> dict[str, Any]:
+    def _describe_program(self, pid: str) -> dict[str, Any]:
         name = os.fsdecode(self.read(f"{pid}/comm", 64)).rstrip("\n")
-        return {"name": name, "command": commands.shown(self.command(pid))}
+        return {"name": name, "command": commands.format_command(self.read_command(pid))}
 
-    def _surroundings(self, pid: str) -> dict[str, Any]:
-        status, container = self._status(pid), self.container(pid)
+    def _describe_user_and_container(self, pid: str) -> dict[str, Any]:
+        status, container = self._read_status(pid), self.find_container(pid)
         uid = int(status[b"Uid"].split()[1])
         if not container:
-            return {"user": self.user(uid)}
+            return {"user": self.get_user_name(uid)}
         inner_pids = status.get(b"NSpid", b"").split()[-1:]
         return {
             "user": str(uid),
@@ -207,11 +207,11 @@ class Proc:
             **({"pid_in_container": int(inner_pids[0])} if inner_pids else {}),
         }
 
-    def _status(self, pid: str) -> dict[bytes, bytes]:
+    def _read_status(self, pid: str) -> dict[bytes, bytes]:
         lines = self.read(f"{pid}/status", 8192).splitlines()
         return {name: value for name, colon, value in (line.partition(b":") for line in lines) if colon}
 
-    def hidden(self) -> list[tuple[str, str]]:
+    def list_pid_mounts(self) -> list[tuple[str, str]]:
         """Return the mounts over processes' folders: mount point, and the mounted path within its file system."""
         pattern = re.compile(rb"^\S+ \S+ \S+ (\S+) (/proc/\d+)(?:/\S*)? ", re.MULTILINE)
         mountinfo = b"".join(_read_chunks(f"{self.root}/self/mountinfo"))
@@ -225,8 +225,8 @@ class Proc:
         except (OSError, ValueError):
             return _EPHEMERAL
 
-    def listening(self) -> tuple[list[Socket], list[str]]:
-        """Return the listening TCP and UDP sockets of this network namespace, and why some cannot be read."""
+    def list_listeners(self) -> tuple[list[Socket], list[str]]:
+        """Return the listening TCP and UDP sockets of this network namespace, and any read errors."""
         sockets, problems = [], []
         for protocol in ("tcp", "tcp6", "udp", "udp6"):
             try:
@@ -234,10 +234,10 @@ class Proc:
                     self._listeners[protocol] = self._read_table(protocol, frozenset(), "net")[0]
                 sockets += self._listeners[protocol]
             except (OSError, ValueError) as error:
-                problems.append(self._problem(f"net/{protocol}", error))
+                problems.append(self._format_read_error(f"net/{protocol}", error))
         return sockets, problems
 
-    def connections(self, ports: frozenset[int], folder: str = "net") -> tuple[list[Socket], list[str]]:
+    def list_connections(self, ports: frozenset[int], folder: str = "net") -> tuple[list[Socket], list[str]]:
         """Return established or pending TCP connections to the remote `ports`, and any read errors.
 
         `folder` is "net" for this network namespace, whose listeners are then cached, or "ID/net" for that of a
@@ -248,14 +248,14 @@ class Proc:
             try:
                 listeners, connections = self._read_table(protocol, ports, folder)
             except (OSError, ValueError) as error:
-                problems.append(self._problem(f"{folder}/{protocol}", error))
+                problems.append(self._format_read_error(f"{folder}/{protocol}", error))
                 continue
             sockets += connections
             if folder == "net":
                 self._listeners[protocol] = listeners
         return sockets, problems
 
-    def established(self, folder: str) -> bool:
+    def may_have_connections(self, folder: str) -> bool:
         """Return whether a network namespace may have TCP connections. Reads only its counter CurrEstab (RFC 4022)."""
         try:
             match = re.search(rb"^Tcp:(?: -?\d+){8} (\d+)", self.read(f"{folder}/snmp"), re.MULTILINE)
@@ -266,18 +266,18 @@ class Proc:
     def _read_table(self, protocol: str, ports: frozenset[int], folder: str) -> tuple[list[Socket], list[Socket]]:
         # To read a table, the kernel walks the connections of all namespaces.
         # This takes milliseconds even if the table is empty.
-        if self._unused(protocol, folder):
+        if self._is_table_empty(protocol, folder):
             return [], []
         try:
             chunks = _read_chunks(f"{self.root}/{folder}/{protocol}")
-            return (udp(chunks), []) if protocol.startswith("udp") else tcp(chunks, ports)
+            return (parse_udp(chunks), []) if protocol.startswith("udp") else parse_tcp(chunks, ports)
         except FileNotFoundError:
             # A kernel without IPv6 has no such table.
             if protocol.endswith("6"):
                 return [], []
             raise
 
-    def _unused(self, protocol: str, folder: str) -> bool:
+    def _is_table_empty(self, protocol: str, folder: str) -> bool:
         suffix = "6" if protocol.endswith("6") else ""
         try:
             counts = self.read(f"{folder}/sockstat{suffix}")
@@ -285,21 +285,21 @@ class Proc:
             return False
         return bool(re.search(rb"^%s: inuse 0\b" % protocol.upper().encode(), counts, re.MULTILINE))
 
-    def _problem(self, name: str, error: Union[OSError, ValueError]) -> str:
+    def _format_read_error(self, name: str, error: Union[OSError, ValueError]) -> str:
         reason = error.strerror if isinstance(error, OSError) else "it is not in the expected format"
         return f"{self.root}/{name} cannot be read: {reason}."
 
-    def owners(self, inodes: Iterable[int]) -> Owners:
+    def find_socket_owners(self, inodes: Iterable[int]) -> Owners:
         """Find the processes that have sockets open. Sockets without a process belong to the kernel."""
         inode_by_link = {f"socket:[{inode}]": inode for inode in inodes if inode}
         pid_by_inode: dict[int, str] = {}
-        denied, budget = False, LINKS_MOST
+        permission_denied, budget = False, MAX_OPEN_FILES
         for pid in self.pids() if inode_by_link else ():
             folder = f"{self.root}/{pid}/fd"
             try:
                 names = os.listdir(folder)
             except PermissionError:
-                denied = True
+                permission_denied = True
                 continue
             except OSError:
                 continue
@@ -313,10 +313,10 @@ class Proc:
             budget -= len(names)
             if not inode_by_link or budget <= 0:
                 break
-        return Owners(pid_by_inode, denied, bool(inode_by_link) and budget <= 0)
+        return Owners(pid_by_inode, permission_denied, bool(inode_by_link) and budget <= 0)
 
 
-def container_of(cgroup: str) -> str:
+def parse_container(cgroup: str) -> str:
     """Return the container in the text of /proc/PID/cgroup, as runtime and short ID or name, or "".
 
     It recognizes Docker, Podman, containerd and CRI-O (with and without Kubernetes), LXC, systemd-nspawn, and other

@@ -23,17 +23,17 @@ MAX_SECONDS = 60.0
 """Maximum duration of the child process in seconds."""
 
 
-class Running:
+class BackgroundScan:
     """The running process and listener scans. Use it as a context manager to stop the child process on exit."""
 
     def __init__(self, work: Callable[[], dict[str, Scan]]) -> None:
         self._work = work
-        self._late = time.monotonic() + MAX_SECONDS
+        self._deadline = time.monotonic() + MAX_SECONDS
         self._child: Optional[Child] = None
         with suppress(OSError):
             self._child = Child(work, MAX_SECONDS)
 
-    def __enter__(self) -> Running:
+    def __enter__(self) -> BackgroundScan:
         return self
 
     def __exit__(self, *_exception: object) -> None:
@@ -49,26 +49,26 @@ class Running:
         result = None if self._child is None else self._child.result()
         if result is not None:
             return {name: Scan.from_json(scan) for name, scan in result.items()}
-        if self._child is not None and time.monotonic() >= self._late:
+        if self._child is not None and time.monotonic() >= self._deadline:
             message = f"The scan of {{}} did not finish within {MAX_SECONDS:.0f} seconds: reading a process may block."
             return {name: Scan([], [message.format(name)]) for name in ("processes", "listeners")}
         return self._work()
 
 
-def start(settings: Settings, root: str = "/") -> Running:
+def start(settings: Settings, root: str = "/") -> BackgroundScan:
     """Start the scans in a child process. This process must have no other thread."""
 
     def work() -> dict[str, Scan]:
         proc = Proc(os.path.join(root, "proc"))
         return {
-            "processes": guarded("processes", lambda: processes.scan(proc, settings.processes)),
-            "listeners": guarded("listeners", lambda: listeners.scan(proc, settings.listeners)),
+            "processes": run_guarded("processes", lambda: processes.scan(proc, settings.processes)),
+            "listeners": run_guarded("listeners", lambda: listeners.scan(proc, settings.listeners)),
         }
 
-    return Running(work)
+    return BackgroundScan(work)
 
 
-def guarded(name: str, work: Callable[[], Scan]) -> Scan:
+def run_guarded(name: str, work: Callable[[], Scan]) -> Scan:
     """Return the scan, or a blind spot if it fails, so that a bug in one scanner does not stop the others."""
     try:
         return work()

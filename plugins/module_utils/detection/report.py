@@ -20,14 +20,14 @@ MAX_TEXT_LENGTH = 160
 """Maximum length of a subject or summary in characters."""
 
 
-def text(report: Mapping[str, Any]) -> str:
+def format_report(report: Mapping[str, Any]) -> str:
     """Format the report as abridged text. For the complete JSON format, see docs/guides/host-detection.md."""
     findings = report.get("findings") or []
     lines = [
         *_format_heading(report, findings),
         *_format_findings(findings),
-        *_format_blind_spots(report.get("blind") or []),
-        *_state(report),
+        *_format_blind_spots(report.get("blind_spots") or []),
+        *_format_status(report),
     ]
     return "".join(f"{one_line(line)}\n" for line in lines)
 
@@ -38,8 +38,8 @@ def _format_heading(report: Mapping[str, Any], findings: Sequence[Mapping[str, A
     for finding in findings:
         counts[finding["severity"]] += 1
     summary = ", ".join(f"{count} {severity}" for severity, count in counts.items() if count) or "nothing found"
-    blind = len(report.get("blind") or [])
-    blind_note = f", {blind} place{'s' if blind > 1 else ''} not scanned" if blind else ""
+    blind_spots = len(report.get("blind_spots") or [])
+    blind_note = f", {blind_spots} place{'s' if blind_spots > 1 else ''} not scanned" if blind_spots else ""
     duration = f" in {report['duration']:.2f} s" if report.get("duration") is not None else ""
     headline = f"{report.get('host')}: {summary}{blind_note}. Scanned {_format_time(report.get('started'))}{duration}."
     return [headline, *([f"THE RUN FAILED: {problem}"] if problem else [])]
@@ -86,7 +86,7 @@ def _format_blind_spots(messages: Sequence[str]) -> list[str]:
     ]
 
 
-def _state(report: Mapping[str, Any]) -> list[str]:
+def _format_status(report: Mapping[str, Any]) -> list[str]:
     baseline, delivery, store = report.get("baseline"), report.get("delivery"), report.get("log_store")
     lines = []
     if baseline:
@@ -106,7 +106,7 @@ def _state(report: Mapping[str, Any]) -> list[str]:
 
 
 def _truncate(value: str) -> str:
-    return one_line(value, longest=MAX_TEXT_LENGTH)
+    return one_line(value, max_length=MAX_TEXT_LENGTH)
 
 
 def _format_time(time: Any) -> str:

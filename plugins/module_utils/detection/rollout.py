@@ -15,30 +15,30 @@ from ..host.files import FileError, explain, new_file, read_json, write_json
 from ..notify.events import SEVERITIES
 
 SUMMARY, UNFINISHED = "summary.json", "unfinished"
-ROWS = 40
+MAX_ROWS = 40
 """Maximum number of hosts in the table, failed ones first. The JSON file contains all hosts."""
 _SEVERITY_ORDER = SEVERITIES[::-1]
 
 _FAILURE_STATES = ("failed", "unreachable")
-_HEADERS = ("HOST", "STATE", "VERSION", "BASELINE", *(name.upper() for name in _SEVERITY_ORDER), "BLIND")
+_HEADERS = ("HOST", "STATE", "VERSION", "BASELINE", *(name.upper() for name in _SEVERITY_ORDER), "BLIND SPOTS")
 
 Hosts = dict[str, dict[str, Any]]
 
 
 class Batch(NamedTuple):
-    """Attributes: hosts (in this batch), every (all play hosts, in order), results (for this batch, by host)."""
+    """Attributes: hosts (in this batch), all_hosts (in play order), results (for this batch, by host)."""
 
     hosts: Sequence[str]
-    every: Sequence[str]
+    all_hosts: Sequence[str]
     results: Mapping[str, Optional[Mapping[str, Any]]]
 
     @property
-    def first(self) -> bool:
+    def is_first(self) -> bool:
         """Whether this is the first batch. If so, any existing summary is from an earlier rollout."""
-        return bool(set(self.every[:1]) & set(self.hosts))
+        return bool(set(self.all_hosts[:1]) & set(self.hosts))
 
 
-def outcome(result: Optional[Mapping[str, Any]]) -> dict[str, Any]:
+def summarize_host(result: Optional[Mapping[str, Any]]) -> dict[str, Any]:
     """Return the summary of a host: `state` is changed, unchanged, or failed or unreachable with a `reason`."""
     if result is None:
         return {"state": "failed", "reason": "The task did not run."}
@@ -46,26 +46,26 @@ def outcome(result: Optional[Mapping[str, Any]]) -> dict[str, Any]:
         return {"state": "unreachable", "reason": _first_line(result.get("msg"))}
     if result.get("failed"):
         return {"state": "failed", "reason": _first_line(result.get("msg"))}
-    fields = ("version", "baseline", "counts", "findings", "blind", "log_store", "changes")
+    fields = ("version", "baseline", "counts", "findings", "blind_spots", "log_store", "changes")
     return {
         "state": "changed" if result.get("changed") else "unchanged",
         **{name: result.get(name) for name in fields},
     }
 
 
-def add(folder: Path, batch: Batch, now: datetime, *, write: bool = True) -> dict[str, Any]:
-    """Add a batch to the saved summary. Return the `table` lines and the batch's failure `reasons` by host.
+def add_batch(folder: Path, batch: Batch, now: datetime, *, write: bool = True) -> dict[str, Any]:
+    """Add a batch to the saved summary. Return the `format_table` lines and the batch's failure `reasons` by host.
 
     If the folder cannot be written, the table includes a warning and the rollout continues.
     """
-    batch_outcomes = {host: outcome(batch.results.get(host)) for host in batch.hosts}
+    batch_outcomes = {host: summarize_host(batch.results.get(host)) for host in batch.hosts}
     hosts: Hosts = {}
-    if not batch.first:
+    if not batch.is_first:
         with suppress(FileNotFoundError, FileError):
             hosts = dict(read_json(folder / SUMMARY).get("hosts") or {})
     hosts.update(batch_outcomes)
-    unfinished = [host for host in batch.every if hosts.get(host, {}).get("state", "failed") in _FAILURE_STATES]
-    lines = table(hosts, [host for host in batch.every if host not in hosts])
+    unfinished = [host for host in batch.all_hosts if hosts.get(host, {}).get("state", "failed") in _FAILURE_STATES]
+    lines = format_table(hosts, [host for host in batch.all_hosts if host not in hosts])
     if write:
         try:
             _write(folder, hosts, unfinished, now)
@@ -77,14 +77,14 @@ def add(folder: Path, batch: Batch, now: datetime, *, write: bool = True) -> dic
     return {"table": lines, "reasons": failed}
 
 
-def table(hosts: Mapping[str, Mapping[str, Any]], waiting: Sequence[str]) -> list[str]:
+def format_table(hosts: Mapping[str, Mapping[str, Any]], waiting: Sequence[str]) -> list[str]:
     """Return the lines of the table and a line of totals. `waiting` contains the hosts of later batches."""
     sorted_hosts = sorted(hosts, key=lambda host: (_rank(hosts[host]), host))
-    rows = [_build_row(host, hosts[host]) for host in sorted_hosts[:ROWS]]
+    rows = [_build_row(host, hosts[host]) for host in sorted_hosts[:MAX_ROWS]]
     widths = [max(len(row[column]) for row in [_HEADERS, *rows]) for column in range(len(_HEADERS))]
     lines = [_format_row(_HEADERS, widths), *(_format_row(row, widths) + _format_reason(hosts[row[0]]) for row in rows)]
-    if len(sorted_hosts) > ROWS:
-        lines.append(f"and {len(sorted_hosts) - ROWS} more hosts, none in a worse state")
+    if len(sorted_hosts) > MAX_ROWS:
+        lines.append(f"and {len(sorted_hosts) - MAX_ROWS} more hosts, none in a worse state")
     states = [entry["state"] for entry in hosts.values()]
     done_count = len(states) - sum(states.count(state) for state in _FAILURE_STATES)
     totals = {
@@ -114,15 +114,15 @@ def _write(folder: Path, hosts: Hosts, unfinished: Iterable[str], now: datetime)
 def _rank(entry: Mapping[str, Any]) -> tuple[int, ...]:
     counts = entry.get("counts") or {}
     state_rank = _FAILURE_STATES.index(entry["state"]) if entry["state"] in _FAILURE_STATES else len(_FAILURE_STATES)
-    return (state_rank, *(-counts.get(name, 0) for name in _SEVERITY_ORDER[:-1]), -len(entry.get("blind") or []))
+    return (state_rank, *(-counts.get(name, 0) for name in _SEVERITY_ORDER[:-1]), -len(entry.get("blind_spots") or []))
 
 
 def _build_row(host: str, entry: Mapping[str, Any]) -> tuple[str, ...]:
     counts, baseline = entry.get("counts") or {}, entry.get("baseline") or {}
     scanned = entry.get("version") is not None
     numbers = [str(counts.get(name, 0)) if scanned else "-" for name in _SEVERITY_ORDER]
-    blind = str(len(entry.get("blind") or [])) if scanned else "-"
-    return (host, entry["state"], entry.get("version") or "-", baseline.get("state") or "-", *numbers, blind)
+    blind_spots = str(len(entry.get("blind_spots") or [])) if scanned else "-"
+    return (host, entry["state"], entry.get("version") or "-", baseline.get("state") or "-", *numbers, blind_spots)
 
 
 def _format_row(row: Sequence[str], widths: Sequence[int]) -> str:

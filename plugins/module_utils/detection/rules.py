@@ -25,8 +25,8 @@ class Rule(NamedTuple):
         false_positives: legitimate activity that also triggers the rule, or "" if none is known.
         advice: the next step for the person who receives the alert.
         noun: for a rule about files, the kind of file, as the subject of a sentence such as "A cron job was added".
-        deleted: for a rule about files, the severity when the file was deleted.
-        past: whether the finding reports a past event. Such a finding is not resolved just because it does not recur.
+        deletion_severity: for a rule about files, the severity when the file was deleted.
+        is_past_event: whether the finding reports a past event. Its absence in a later scan does not resolve it.
     """
 
     severity: str
@@ -35,8 +35,8 @@ class Rule(NamedTuple):
     false_positives: str
     advice: str
     noun: str = ""
-    deleted: str = ""
-    past: bool = False
+    deletion_severity: str = ""
+    is_past_event: bool = False
 
 
 _PROCESS_ADVICE = (
@@ -115,7 +115,7 @@ RULES = {
     "listener.unexpected_loopback": Rule(
         severity="low",
         technique="T1571",
-        detects="the same, reachable only from the host itself",
+        detects="an open loopback port that is not in the allowlist",
         false_positives="tools that developers start",
         advice="Add it to the allowlist with a reason, or find out who opened it.",
     ),
@@ -126,7 +126,7 @@ RULES = {
         false_positives="configuration management that changes cron jobs",
         advice=_CHANGE_ADVICE,
         noun="A cron job",
-        deleted="medium",
+        deletion_severity="medium",
     ),
     "schedule.at": Rule(
         severity="high",
@@ -135,7 +135,7 @@ RULES = {
         false_positives="an administrator who uses `at`",
         advice=_CHANGE_ADVICE,
         noun="An at job",
-        deleted="medium",
+        deletion_severity="medium",
     ),
     "schedule.timer": Rule(
         severity="high",
@@ -144,7 +144,7 @@ RULES = {
         false_positives="software that was installed without a package",
         advice=_CHANGE_ADVICE,
         noun="A timer or the service that it starts",
-        deleted="medium",
+        deletion_severity="medium",
     ),
     "persistence.authorized_keys": Rule(
         severity="high",
@@ -153,7 +153,7 @@ RULES = {
         false_positives="new colleagues",
         advice=_CHANGE_ADVICE,
         noun="An SSH key or configuration file",
-        deleted="medium",
+        deletion_severity="medium",
     ),
     "persistence.ld_preload": Rule(
         severity="critical",
@@ -162,7 +162,7 @@ RULES = {
         false_positives="memory allocators and profilers that are preloaded for every program",
         advice=_CHANGE_ADVICE,
         noun="The list of preloaded libraries",
-        deleted="low",
+        deletion_severity="low",
     ),
     "persistence.sudoers": Rule(
         severity="high",
@@ -171,7 +171,7 @@ RULES = {
         false_positives="configuration management that changes sudo rules",
         advice=_CHANGE_ADVICE,
         noun="A sudoers file",
-        deleted="medium",
+        deletion_severity="medium",
     ),
     "persistence.setuid": Rule(
         severity="high",
@@ -180,7 +180,7 @@ RULES = {
         false_positives="software that was installed without a package",
         advice=_CHANGE_ADVICE,
         noun="A setuid or setgid file",
-        deleted="low",
+        deletion_severity="low",
     ),
     "persistence.unit": Rule(
         severity="medium",
@@ -189,7 +189,7 @@ RULES = {
         false_positives="software that was installed without a package; snapd mounts",
         advice=_CHANGE_ADVICE,
         noun="A systemd unit or init script",
-        deleted="medium",
+        deletion_severity="medium",
     ),
     "persistence.profile": Rule(
         severity="medium",
@@ -198,7 +198,7 @@ RULES = {
         false_positives="users who customize their shell",
         advice=_CHANGE_ADVICE,
         noun="A shell startup file",
-        deleted="low",
+        deletion_severity="low",
     ),
     "persistence.uid0": Rule(
         severity="critical",
@@ -207,7 +207,7 @@ RULES = {
         false_positives="",
         advice=_CHANGE_ADVICE,
         noun="An account with the user ID 0",
-        deleted="low",
+        deletion_severity="low",
     ),
     "package.changed": Rule(
         severity="info",
@@ -272,7 +272,7 @@ RULES = {
         false_positives="",
         advice="Renew the entry with its reason, or remove it.",
     ),
-    "scan.blind": Rule(
+    "scan.blind_spot": Rule(
         severity="medium",
         technique="T1562.001",
         detects="a location that could not be scanned",
@@ -299,7 +299,7 @@ RULES = {
         detects="the record of earlier scans was damaged",
         false_positives="",
         advice="Known findings are reported again. Find out what damaged the file.",
-        past=True,
+        is_past_event=True,
     ),
     "state.full": Rule(
         severity="high",
@@ -314,6 +314,6 @@ RULES = {
         detects="`alerts.log` was removed, replaced or truncated since the last scan",
         false_positives="",
         advice="If no administrator did it, rely on the copy in the log store, not on this file.",
-        past=True,
+        is_past_event=True,
     ),
 }

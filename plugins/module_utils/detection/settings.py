@@ -41,7 +41,7 @@ class Settings(NamedTuple):
         state_directory: directory for the baseline, the state between runs, and the lock.
         log_directory: directory for alerts.log and degraded-mode.log.
         metrics_file: output file for node_exporter's textfile collector; None disables it.
-        reminder: seconds after which an open finding is reported again.
+        reminder_seconds: seconds after which an open finding is reported again.
         log_max_bytes, log_keep: size at which a log is rotated, and number of rotated files to keep.
         accept_package_changes: whether to accept changes that match an installed Debian package.
         allow: entries of the general allowlist that apply today.
@@ -51,7 +51,7 @@ class Settings(NamedTuple):
     state_directory: str
     log_directory: str
     metrics_file: Optional[str]
-    reminder: float
+    reminder_seconds: float
     log_max_bytes: int
     log_keep: int
     accept_package_changes: bool
@@ -64,12 +64,12 @@ class Settings(NamedTuple):
     delivery: delivery.Options
 
     @property
-    def baseline(self) -> str:
+    def baseline_file(self) -> str:
         """Path of the baseline."""
         return os.path.join(self.state_directory, "baseline.json")
 
     @property
-    def memory(self) -> str:
+    def state_file(self) -> str:
         """Path of the state that is kept between runs."""
         return os.path.join(self.state_directory, "state.json")
 
@@ -83,7 +83,7 @@ class Settings(NamedTuple):
             if values[name] is not None and not values[name].startswith("/"):
                 raise ConfigError(f"The configuration's {name} must be an absolute path, not {values[name]!r:.80}.")
         today = time.strftime("%Y-%m-%d", time.gmtime(now))
-        allow, expired = allowlist.general(values["allow"], today)
+        allow, expired = allowlist.read_general(values["allow"], today)
         listener_options = listeners.Options.from_config(values["listeners"], today)
         return cls(
             values["state_directory"],

@@ -43,7 +43,7 @@ class Socket(NamedTuple):
         return is_loopback(self.address)
 
 
-def tcp(chunks: Iterable[bytes], ports: frozenset[int]) -> tuple[list[Socket], list[Socket]]:
+def parse_tcp(chunks: Iterable[bytes], ports: frozenset[int]) -> tuple[list[Socket], list[Socket]]:
     """Return a table's listeners and its established or pending outgoing connections to any of the ports.
 
     Incoming connections are ignored. Without ports, reading stops after the listeners.
@@ -64,7 +64,7 @@ def tcp(chunks: Iterable[bytes], ports: frozenset[int]) -> tuple[list[Socket], l
     return [listener for group in listeners.values() for listener in group], connections
 
 
-def udp(chunks: Iterable[bytes]) -> list[Socket]:
+def parse_udp(chunks: Iterable[bytes]) -> list[Socket]:
     """Return the bound sockets that accept packets from any sender."""
     return [socket for chunk in chunks for socket in _parse_matching_lines(chunk, _UNCONNECTED, "udp")]
 
@@ -78,22 +78,28 @@ def _parse_matching_lines(chunk: bytes, pattern: re.Pattern[bytes], protocol: st
             continue
         (address, port), (peer, peer_port) = (field.split(b":") for field in fields[1:3])
         yield Socket(
-            protocol, packed(address), int(port, 16), packed(peer), int(peer_port, 16), int(fields[7]), int(fields[9])
+            protocol,
+            parse_address(address),
+            int(port, 16),
+            parse_address(peer),
+            int(peer_port, 16),
+            int(fields[7]),
+            int(fields[9]),
         )
 
 
-def packed(text: bytes, little: bool = sys.byteorder == "little") -> bytes:
+def parse_address(text: bytes, little_endian: bool = sys.byteorder == "little") -> bytes:
     """Convert an address from the kernel's format, 32-bit words in the machine's byte order, to 4 or 16 bytes.
 
     Raises ValueError if the text is not an address.
     """
     raw = bytes.fromhex(text.decode("ascii"))
-    if little:
+    if little_endian:
         raw = b"".join(raw[offset : offset + 4][::-1] for offset in range(0, len(raw), 4))
     return raw[12:] if raw.startswith(_IPV4_MAPPED_PREFIX) else raw
 
 
-def text_of(address: bytes) -> str:
+def format_address(address: bytes) -> str:
     """Format an address for display."""
     if len(address) == 4:
         return "{}.{}.{}.{}".format(*address)
@@ -102,9 +108,9 @@ def text_of(address: bytes) -> str:
     return str(ipaddress.IPv6Address(address))
 
 
-def with_port(address: bytes, port: int) -> str:
+def format_endpoint(address: bytes, port: int) -> str:
     """Format an address and port for display."""
-    return f"{text_of(address)}:{port}" if len(address) == 4 else f"[{text_of(address)}]:{port}"
+    return f"{format_address(address)}:{port}" if len(address) == 4 else f"[{format_address(address)}]:{port}"
 
 
 def is_loopback(address: bytes) -> bool:

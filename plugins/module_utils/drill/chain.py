@@ -18,19 +18,19 @@ from typing import Any, Optional
 from ..host.files import FileError, read_json
 from .errors import DrillError
 
-NOT_HASHED = ("sha256", "signature")
+UNHASHED_FIELDS = ("sha256", "signature")
 """Fields that the hash does not cover."""
 
 Record = Mapping[str, Any]
 
 
-def canonical(record: Record) -> bytes:
-    """Return the bytes that are hashed: JSON with sorted keys and without spaces, in UTF-8, without NOT_HASHED.
+def canonical_json(record: Record) -> bytes:
+    """Return the bytes that are hashed: JSON with sorted keys and without spaces, in UTF-8, without UNHASHED_FIELDS.
 
     Raises:
         DrillError: the record has a value that is not valid JSON.
     """
-    hashed_fields = {name: value for name, value in record.items() if name not in NOT_HASHED}
+    hashed_fields = {name: value for name, value in record.items() if name not in UNHASHED_FIELDS}
     try:
         text = json.dumps(hashed_fields, sort_keys=True, separators=(",", ":"), ensure_ascii=False, allow_nan=False)
         return text.encode()
@@ -42,7 +42,7 @@ def canonical(record: Record) -> bytes:
 
 def digest(record: Record) -> str:
     """Return the SHA-256 of a record in hexadecimal. Raises DrillError."""
-    return hashlib.sha256(canonical(record)).hexdigest()
+    return hashlib.sha256(canonical_json(record)).hexdigest()
 
 
 def link(record: Record, newest: Optional[tuple[str, Record]]) -> dict[str, Any]:
@@ -59,8 +59,8 @@ def link(record: Record, newest: Optional[tuple[str, Record]]) -> dict[str, Any]
     return {**linked, "sha256": digest(linked)}
 
 
-def problems(records: Sequence[tuple[str, Record]], known_sha256: Optional[str] = None) -> list[str]:
-    """Return a sentence for each record that was modified, removed, added or reordered.
+def find_problems(records: Sequence[tuple[str, Record]], known_sha256: Optional[str] = None) -> list[str]:
+    """Return an error message for each record that was modified, removed, added or reordered.
 
     Args:
         records: file name and content of each record, oldest first.
@@ -110,7 +110,7 @@ def _get_file_name(previous: Any) -> str:
     return str(previous.get("file")) if isinstance(previous, Mapping) else repr(previous)
 
 
-def read(folder: Path) -> list[tuple[str, dict[str, Any]]]:
+def read_records(folder: Path) -> list[tuple[str, dict[str, Any]]]:
     """Return the file name and content of each finished record in a folder, oldest first.
 
     Raises:

@@ -23,7 +23,7 @@ from typing import Any, Optional
 
 from ..host.files import FileError, explain, read_json, write_json
 from .errors import DrillError
-from .times import stamp
+from .times import format_timestamp
 
 FOLDER = Path("/run/custodes-drill")
 SYSTEMD = Path("/run/systemd/system")
@@ -33,11 +33,11 @@ _POLL_SECONDS = 0.2
 _TIMEOUT = 120.0
 
 # Run the rollback command, up to 10 times, and write the time of the rollback to a file.
-_ROLLBACK = (
+_ROLLBACK_SCRIPT = (
     'file=$1; shift; for attempt in 1 2 3 4 5 6 7 8 9 10; do if "$@"; then '
     'date -u +%Y-%m-%dT%H:%M:%S.000Z >"$file.new" && mv "$file.new" "$file"; exit; fi; sleep 5; done; exit 1'
 )
-_DELAYED_ROLLBACK = f'sleep "$1"; shift; {_ROLLBACK}'
+_DELAYED_ROLLBACK_SCRIPT = f'sleep "$1"; shift; {_ROLLBACK_SCRIPT}'
 _ENVIRONMENT = ("HOME", "PATH", "KUBECONFIG")
 """Environment variables that the rollback command needs. A transient systemd service does not inherit them."""
 
@@ -133,7 +133,7 @@ def run_command(argv: Sequence[str]) -> tuple[int, str]:
     return process.returncode, process.stdout.decode(errors="replace")
 
 
-class Injector:
+class FaultInjector:
     """Inject and roll back the faults of one host.
 
     Args:
@@ -161,7 +161,7 @@ class Injector:
 
         Args:
             rollback_after: seconds until the rollback timer rolls the fault back.
-            wait: seconds until the fault must be in effect. After that it is rolled back immediately.
+            wait: seconds to wait for the fault to take effect. On timeout, the fault is rolled back immediately.
 
         Returns:
             ``changed`` and ``fault``, the fault in the format of a drill record.
@@ -178,18 +178,18 @@ class Injector:
                     f"Nothing was injected: another fault named {fault.name} is active on this host: "
                     f"{saved_state['description']}. Roll it back first, with state: rolled_back."
                 )
-            if self.in_force(fault) and not self._timer_file(fault.name).exists():
+            if self.is_active(fault) and not self._timer_file(fault.name).exists():
                 return {"changed": False, "fault": _build_result(saved_state)}
             self.roll_back(fault, wait)
         self.check(fault)
         state: dict[str, Any] = {"description": fault.description, "rollback": list(fault.rollback)}
         self._delete_state(fault.name)
-        self._write(fault.name, state)
+        self._write_state(fault.name, state)
         self._start_timer(fault, rollback_after, state)
-        state["injected_at"] = stamp(self._now())
-        self._write(fault.name, state)
+        state["injected_at"] = format_timestamp(self._now())
+        self._write_state(fault.name, state)
         status, output = self._run(fault.inject)
-        if status != 0 or not self._wait(lambda: self.in_force(fault), wait):
+        if status != 0 or not self._wait(lambda: self.is_active(fault), wait):
             reason = (
                 _describe_failure(fault.inject, status, output)
                 if status != 0
@@ -197,8 +197,8 @@ class Injector:
             )
             self.roll_back(fault, wait)
             raise DrillError(f"The fault had no effect and was rolled back: {reason}")
-        state["confirmed_at"] = stamp(self._now())
-        self._write(fault.name, state)
+        state["confirmed_at"] = format_timestamp(self._now())
+        self._write_state(fault.name, state)
         return {"changed": True, "fault": _build_result(state)}
 
     def check(self, fault: Fault) -> None:
@@ -230,12 +230,12 @@ class Injector:
         if state is None:
             return {"changed": False, "fault": None}
         timer_file = self._timer_file(fault.name)
-        was_active = timer_file.exists() or self.in_force(fault)
+        was_active = timer_file.exists() or self.is_active(fault)
         # Run the rollback command of the injected fault, even if the options have changed since. After the timer has
         # run, a second rollback does no harm.
         status, output = self._run(state["rollback"])
         # Many rollback commands fail if there is nothing to roll back.
-        if status != 0 and self.in_force(fault):
+        if status != 0 and self.is_active(fault):
             raise DrillError(
                 f"Cannot roll back the fault: {_describe_failure(state['rollback'], status, output)} It is still "
                 "active. The rollback timer on this host tries again. To roll back manually: "
@@ -244,17 +244,19 @@ class Injector:
         if timer_file.exists():
             state.update(rolled_back_at=timer_file.read_text().strip(), rolled_back_by="timer")
         else:
-            state.update(rolled_back_at=stamp(self._now()), rolled_back_by="drill" if was_active else "other")
+            state.update(
+                rolled_back_at=format_timestamp(self._now()), rolled_back_by="drill" if was_active else "other"
+            )
         if not self._wait(lambda: self._run(fault.check)[0] == 0, wait):
             raise DrillError(
                 f"The service is not healthy after the rollback: '{' '.join(state['rollback'])}' was run, and "
-                f"'{' '.join(fault.check)}' still fails after {wait:g} s. Check the log of the service."
+                f"'{' '.join(fault.check)}' still fails after {wait:g} s. Check the service log."
             )
         self._stop_timer(fault.name, state)
         self._delete_state(fault.name)
         return {"changed": True, "fault": _build_result(state)}
 
-    def in_force(self, fault: Fault) -> bool:
+    def is_active(self, fault: Fault) -> bool:
         """Return whether the check command of the fault fails."""
         return self._run(fault.check)[0] != 0
 
@@ -274,7 +276,14 @@ class Injector:
             argv += ["--timer-property=AccuracySec=1s", "--collect"]
             argv += [f"--setenv={name}={os.environ[name]}" for name in _ENVIRONMENT if name in os.environ]
             # systemd expands $, and takes $$ as a literal $.
-            argv += ["/bin/sh", "-c", _ROLLBACK, "sh", file, *(word.replace("$", "$$") for word in fault.rollback)]
+            argv += [
+                "/bin/sh",
+                "-c",
+                _ROLLBACK_SCRIPT,
+                "sh",
+                file,
+                *(word.replace("$", "$$") for word in fault.rollback),
+            ]
             status, output = self._run(argv)
             if status != 0:
                 self._delete_state(fault.name)
@@ -285,7 +294,7 @@ class Injector:
             return
         try:
             process = subprocess.Popen(
-                ["/bin/sh", "-c", _DELAYED_ROLLBACK, "sh", f"{seconds:g}", file, *fault.rollback],
+                ["/bin/sh", "-c", _DELAYED_ROLLBACK_SCRIPT, "sh", f"{seconds:g}", file, *fault.rollback],
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.DEVNULL,
                 stderr=subprocess.DEVNULL,
@@ -305,7 +314,7 @@ class Injector:
             # The shell has its own session, so the signal also terminates its sleep command.
             os.killpg(pid, signal.SIGTERM)
 
-    def _file(self, name: str) -> Path:
+    def _state_file(self, name: str) -> Path:
         return self._folder / f"{name}.json"
 
     def _timer_file(self, name: str) -> Path:
@@ -314,19 +323,19 @@ class Injector:
     def state(self, name: str) -> Optional[dict[str, Any]]:
         """Return the state of an injected fault, or None if no fault of this name is injected. Raises FileError."""
         try:
-            return read_json(self._file(name))
+            return read_json(self._state_file(name))
         except FileNotFoundError:
             return None
 
-    def _write(self, name: str, state: dict[str, Any]) -> None:
+    def _write_state(self, name: str, state: dict[str, Any]) -> None:
         try:
             self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         except OSError as error:
             raise FileError(f"Cannot create {self._folder}: {explain(error)}. Use become.") from error
-        write_json(self._file(name), state)
+        write_json(self._state_file(name), state)
 
     def _delete_state(self, name: str) -> None:
-        self._file(name).unlink(missing_ok=True)
+        self._state_file(name).unlink(missing_ok=True)
         self._timer_file(name).unlink(missing_ok=True)
 
 

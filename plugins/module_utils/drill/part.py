@@ -9,12 +9,12 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Optional
 
-from .times import stamp
+from .times import format_timestamp
 
 Result = dict[str, Any]
 """The result of a part so far, in the format that `Drill.finish_part` expects."""
 
-_EARLY_ROLLBACK = {
+_EARLY_ROLLBACK_MESSAGES = {
     "timer": "The rollback timer rolled the fault back before the part was finished. The measured value is invalid.",
     "other": (
         "The service was healthy again before the drill rolled the fault back. Another tool may have started it. The "
@@ -33,7 +33,7 @@ def skip_reason(window_end: Optional[str], firing: Mapping[str, Any], now: datet
     if window_end is None:
         return ""
     prefix_length = len("2026-11-27T22:00")
-    if stamp(now)[:prefix_length] >= window_end[:prefix_length]:
+    if format_timestamp(now)[:prefix_length] >= window_end[:prefix_length]:
         return f"the maintenance window ended at {window_end}"
     if "alerts" not in firing:
         return str(firing.get("msg") or "Alertmanager was not queried")
@@ -57,7 +57,7 @@ def merge(result: Result, updates: Mapping[str, Any]) -> Result:
     return merged
 
 
-def of_failure(task: Mapping[str, Any]) -> Result:
+def result_from_failure(task: Mapping[str, Any]) -> Result:
     """Return the reason for a failure from the result of the failed task, with or without a loop."""
     failed_items = [item for item in task.get("results", [task]) if item.get("failed")]
     texts = dict.fromkeys(
@@ -66,7 +66,7 @@ def of_failure(task: Mapping[str, Any]) -> Result:
     return {"failure_reason": " ".join(texts) or "The part failed without an error message."}
 
 
-def of_fault(task: Mapping[str, Any], recorded_fault: Optional[Mapping[str, Any]]) -> Result:
+def result_from_fault(task: Mapping[str, Any], recorded_fault: Optional[Mapping[str, Any]]) -> Result:
     """Return the fault and any rollback problems.
 
     Args:
@@ -81,7 +81,7 @@ def of_fault(task: Mapping[str, Any], recorded_fault: Optional[Mapping[str, Any]
     if not fault or task["state"] == "injected":
         return {"fault": fault}
     if fault["rolled_back_at"]:
-        return {"fault": fault, "failure_reason": _EARLY_ROLLBACK.get(fault["rolled_back_by"])}
+        return {"fault": fault, "failure_reason": _EARLY_ROLLBACK_MESSAGES.get(fault["rolled_back_by"])}
     lost_message = (
         "The host has lost the state of the fault, for example after a reboot. Check that this fault is rolled back"
     )

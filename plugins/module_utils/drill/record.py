@@ -19,19 +19,19 @@ from ..host import playbook_lock, textfile
 from ..host.files import FileError, explain, read_json, write_json
 from . import chain
 from .errors import DrillError
-from .times import seconds, stamp
+from .times import format_timestamp, parse_timestamp
 
 SCHEMA_VERSION = 1
 JOURNAL = "open.json"
 """Journal of the drill that is running, or of a drill that was killed."""
-PENDING = "pending_result"
+PENDING_RESULT_KEY = "pending_result"
 """Key in the journal for the result of the running part."""
 LOCK = "drill"
 
 PASSED, FAILED, SKIPPED, ABORTED = "passed", "failed", "skipped", "aborted"
-DUE_DAYS = 30
+DEFAULT_DUE_DAYS = 30
 """Default number of days until a finding is due."""
-RETIRED_DAYS = 200
+METRIC_RETENTION_DAYS = 200
 """Days without a drill or rehearsal after which a part is considered retired and its metric is dropped."""
 
 # Text that differs in each drill: log markers, recovery folders and recovery records.
@@ -45,12 +45,12 @@ class Drill:
 
     Args:
         folder: created with mode 0700 if it does not exist.
-        writes: False in check mode, which writes nothing.
+        check_mode: if True, no files are written.
     """
 
-    def __init__(self, folder: Path, writes: bool = True) -> None:
+    def __init__(self, folder: Path, check_mode: bool = False) -> None:
         self.folder = folder
-        self.writes = writes
+        self.check_mode = check_mode
 
     def start(self, details: Mapping[str, Any], closed: Sequence[Mapping[str, Any]], now: datetime) -> Json:
         """Take the lock and create the journal. First write the record of a drill that was killed.
@@ -67,19 +67,19 @@ class Drill:
             DrillError: a record cannot be read, the chain of records is broken, or a finding to close does not exist.
         """
         killed_record = None
-        if self.writes:
+        if not self.check_mode:
             try:
                 self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
             except OSError as error:
                 raise FileError(f"Cannot create {self.folder}: {explain(error)}. Use another folder.") from error
             playbook_lock.acquire(self.folder, playbook_lock.current_holder(), LOCK)
-            killed_drill = self._journal()
+            killed_drill = self._read_journal()
             if killed_drill is not None:
-                killed_record = self._write(
+                killed_record = self._write_record(
                     killed_drill, ABORTED, "The drill was killed, or its controller was lost.", now
                 )
-        records = chain.read(self.folder)
-        problems = chain.problems(records)
+        records = chain.read_records(self.folder)
+        problems = chain.find_problems(records)
         if problems:
             raise DrillError(
                 f"Cannot start a drill: the records in {self.folder} were tampered with. {' '.join(problems)} Keep the "
@@ -88,7 +88,7 @@ class Drill:
         findings = _carry_over_findings(records, closed, now)
         if records and f"drill-{now.astimezone(timezone.utc):%Y%m%dT%H%M%SZ}.json" <= records[-1][0]:
             raise DrillError(
-                f"Cannot start a drill: this machine's clock reads {stamp(now)}, but the newest record, "
+                f"Cannot start a drill: this machine's clock reads {format_timestamp(now)}, but the newest record, "
                 f"{records[-1][0]}, is not older. Correct the clock."
             )
         drill = {
@@ -101,11 +101,11 @@ class Drill:
             "versions": dict(details.get("versions") or {}),
             "environment": details.get("environment") or "",
             "window": details.get("window") or "",
-            "started_at": stamp(now),
+            "started_at": format_timestamp(now),
             "parts": [],
             "findings": findings,
         }
-        self._save(drill)
+        self._save_journal(drill)
         return {"changed": True, "drill": drill, "killed_record": killed_record}
 
     def start_part(self, name: str, title: str, objective: Mapping[str, Any], now: datetime) -> Json:
@@ -113,13 +113,13 @@ class Drill:
 
         Raises FileError, DrillError.
         """
-        drill = self._drill()
+        drill = self._current_drill()
         drill["parts"].append(
             {
                 "name": name,
                 "title": title,
                 "objective": dict(objective),
-                "started_at": stamp(now),
+                "started_at": format_timestamp(now),
                 "finished_at": None,
                 "measured": None,
                 "measurements": {},
@@ -129,14 +129,14 @@ class Drill:
                 "deviations": [],
             }
         )
-        self._save(drill)
+        self._save_journal(drill)
         return {"changed": True, "drill": drill}
 
     def update_part(self, change: Callable[[Json], Json]) -> Json:
         """Apply `change` to the result of the running part, and return it. Raises FileError, DrillError."""
-        drill = self._drill()
-        result = drill[PENDING] = change(drill.get(PENDING, {}))
-        self._save(drill)
+        drill = self._current_drill()
+        result = drill[PENDING_RESULT_KEY] = change(drill.get(PENDING_RESULT_KEY, {}))
+        self._save_journal(drill)
         return result
 
     def finish_part(self, name: str, result: Mapping[str, Any], now: datetime) -> Json:
@@ -150,18 +150,18 @@ class Drill:
             FileError: the journal cannot be read or written.
             DrillError: the part was not started.
         """
-        drill = self._drill()
+        drill = self._current_drill()
         part = next((entry for entry in drill["parts"] if entry["name"] == name and entry["finished_at"] is None), None)
-        if part is None and not self.writes:
+        if part is None and self.check_mode:
             return {"changed": True, "drill": drill}
         if part is None:
             raise DrillError(
                 f"Cannot finish the part {name}: it was not started in {self.folder / JOURNAL}. Start it first, with "
                 "state: started."
             )
-        drill.pop(PENDING, None)
+        drill.pop(PENDING_RESULT_KEY, None)
         part.update(
-            finished_at=stamp(now),
+            finished_at=format_timestamp(now),
             measured=result.get("measured"),
             measurements=dict(result.get("measurements") or {}),
             fault=result.get("fault") or None,
@@ -172,11 +172,11 @@ class Drill:
         part["verdict"] = SKIPPED if result.get("skip_reason") else FAILED if failure else PASSED
         if result.get("skip_reason"):
             part["deviations"].append(f"Skipped: {result['skip_reason']}")
-        owner, days = result.get("owner") or drill["operator"], result.get("due_days") or DUE_DAYS
+        owner, days = result.get("owner") or drill["operator"], result.get("due_days") or DEFAULT_DUE_DAYS
         for text in [failure, *(result.get("findings") or [])]:
             if text:
                 _add_finding(drill, name, text, owner, (now + timedelta(days=days)).date().isoformat())
-        self._save(drill)
+        self._save_journal(drill)
         return {"changed": True, "drill": drill, "part": part}
 
     def finish(self, abort_reason: Optional[str], now: datetime) -> Json:
@@ -187,51 +187,51 @@ class Drill:
 
         Raises FileError, DrillError.
         """
-        drill = self._drill()
-        name = self._write(drill, ABORTED if abort_reason else "completed", abort_reason, now)
-        record = read_json(self.folder / name) if self.writes else drill
-        if self.writes:
+        drill = self._current_drill()
+        name = self._write_record(drill, ABORTED if abort_reason else "completed", abort_reason, now)
+        record = drill if self.check_mode else read_json(self.folder / name)
+        if not self.check_mode:
             playbook_lock.release(self.folder, playbook_lock.current_holder(), LOCK)
         return {"changed": True, "record": record, "record_file": str(self.folder / name)}
 
-    def _write(self, drill: Mapping[str, Any], outcome: str, abort_reason: Optional[str], now: datetime) -> str:
-        parts = [{**part, "finished_at": part["finished_at"] or stamp(now)} for part in drill["parts"]]
-        whole_scope = {part["name"] for part in parts} == set(drill["scope"])
-        passed = outcome == "completed" and whole_scope and all(part["verdict"] == PASSED for part in parts)
+    def _write_record(self, drill: Mapping[str, Any], outcome: str, abort_reason: Optional[str], now: datetime) -> str:
+        parts = [{**part, "finished_at": part["finished_at"] or format_timestamp(now)} for part in drill["parts"]]
+        all_parts_ran = {part["name"] for part in parts} == set(drill["scope"])
+        passed = outcome == "completed" and all_parts_ran and all(part["verdict"] == PASSED for part in parts)
         record = {
-            **{name: value for name, value in drill.items() if name != PENDING},
+            **{name: value for name, value in drill.items() if name != PENDING_RESULT_KEY},
             "parts": parts,
-            "finished_at": stamp(now),
+            "finished_at": format_timestamp(now),
             "outcome": outcome,
             "abort_reason": abort_reason,
             "verdict": PASSED if passed else FAILED,
         }
         name = f"drill-{drill['id']}.json"
-        if not self.writes:
+        if self.check_mode:
             return name
         # If the drill is killed between the next two steps, both its record and its journal exist.
         if not (self.folder / name).exists():
-            records = chain.read(self.folder)
+            records = chain.read_records(self.folder)
             write_json(self.folder / name, {**chain.link(record, records[-1] if records else None), "signature": None})
         (self.folder / JOURNAL).unlink(missing_ok=True)
         return name
 
-    def _journal(self) -> Optional[Json]:
+    def _read_journal(self) -> Optional[Json]:
         try:
             return read_json(self.folder / JOURNAL)
         except FileNotFoundError:
             return None
 
-    def _drill(self) -> Json:
-        drill = self._journal()
-        if drill is None and not self.writes:
+    def _current_drill(self) -> Json:
+        drill = self._read_journal()
+        if drill is None and self.check_mode:
             return {"id": "check", "mode": "rehearsal", "operator": "", "scope": [], "parts": [], "findings": []}
         if drill is None:
             raise DrillError(f"No drill was started in {self.folder}. Start one first, with state: started.")
         return drill
 
-    def _save(self, drill: Json) -> None:
-        if self.writes:
+    def _save_journal(self, drill: Json) -> None:
+        if not self.check_mode:
             write_json(self.folder / JOURNAL, drill)
 
 
@@ -304,7 +304,9 @@ def _carry_over_findings(
                 continue
             open_ids = ", ".join(by_id) or "none"
             raise DrillError(f"Cannot close the finding {closure['id']}: it does not exist. Open findings: {open_ids}.")
-        finding.update(status="closed", closed={"by": closure["by"], "text": closure["text"], "at": stamp(now)})
+        finding.update(
+            status="closed", closed={"by": closure["by"], "text": closure["text"], "at": format_timestamp(now)}
+        )
     return findings
 
 
@@ -312,18 +314,18 @@ def _get_closure_key(closed: Mapping[str, Any]) -> tuple[str, str]:
     return closed["by"], closed["text"]
 
 
-def metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
+def render_metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
     """Return the metrics of all drills in the Prometheus text format.
 
-    Only a drill sets the time at which a part last passed. A rehearsal does not, but its parts get a metric, too.
+    Only real drills update a part's last-passed timestamp. A part that has only been rehearsed reports 0.
     """
-    by_time = [(seconds(record["finished_at"]), record) for _name, record in records]
+    by_time = [(parse_timestamp(record["finished_at"]), record) for _name, record in records]
     drills = [(finished_at, record) for finished_at, record in by_time if record["mode"] == "drill"]
     newest = max((finished_at for finished_at, _record in by_time), default=0.0)
     parts = {
         name
         for finished_at, record in by_time
-        if finished_at > newest - RETIRED_DAYS * 86400
+        if finished_at > newest - METRIC_RETENTION_DAYS * 86400
         for name in record["scope"]
     }
     last_passed = dict.fromkeys(sorted(parts), 0.0)
@@ -332,7 +334,7 @@ def metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
             if part["verdict"] == PASSED and part["name"] in last_passed:
                 last_passed[part["name"]] = max(last_passed[part["name"]], finished_at)
     findings = [finding for finding in (drills[-1][1]["findings"] if drills else []) if finding["status"] == "open"]
-    return textfile.gauges(
+    return textfile.render_gauges(
         "custodes_drill_",
         [
             (

@@ -14,10 +14,10 @@ from typing import Any, Optional
 
 from ..report import charts
 from ..report.charts import Bar, duration
-from ..report.page import Page, drawing
-from .times import seconds
+from ..report.page import Page, svg_markup
+from .times import parse_timestamp
 
-PARTS = {
+PART_LABELS = {
     "vault": "Vault",
     "logs": "Logs",
     "certificates": "Certificates",
@@ -25,18 +25,18 @@ PARTS = {
     "host_detection": "Host detection",
     "monitoring": "Monitoring",
 }
-TRENDS = {"rto_seconds": "Recovery time of Vault (RTO)", "rpo_seconds": "Age of the Vault snapshot (RPO)"}
+TREND_TITLES = {"rto_seconds": "Recovery time of Vault (RTO)", "rpo_seconds": "Age of the Vault snapshot (RPO)"}
 
 Record = Mapping[str, Any]
 Records = Sequence[tuple[str, Record]]
 
 
-def html(records: Records, problems: Sequence[str], today: str) -> str:
+def render_html(records: Records, problems: Sequence[str], today: str) -> str:
     """Return the report as an HTML page.
 
     Args:
         records: file name and content of each record, oldest first.
-        problems: signs of tampering, from `chain.problems`.
+        problems: signs of tampering, from `chain.find_problems`.
         today: date such as 2026-11-27. Findings that were due before it are overdue.
     """
     drills = [record for _name, record in records if record["mode"] == "drill"]
@@ -51,23 +51,23 @@ def html(records: Records, problems: Sequence[str], today: str) -> str:
         open_findings=_get_open_findings(drill),
         problems=problems,
         rehearsals=[record for _name, record in records if record["mode"] != "drill"],
-        timeline=drawing(timeline(drill)) if drill else None,
+        timeline=svg_markup(timeline(drill)) if drill else None,
         today=today,
-        took=seconds(drill["finished_at"]) - seconds(drill["started_at"]) if drill else None,
-        trends=[(title, drawing(chart)) for title, chart in _draw_trends(drills)],
+        elapsed_seconds=parse_timestamp(drill["finished_at"]) - parse_timestamp(drill["started_at"]) if drill else None,
+        trends=[(title, svg_markup(chart)) for title, chart in _draw_trends(drills)],
     )
 
 
 def timeline(record: Record) -> str:
     """Draw each part of a drill as a bar, with the time during which its fault was in effect."""
-    started = seconds(record["started_at"])
+    started = parse_timestamp(record["started_at"])
     bars = []
     for part in record["parts"]:
-        begin, end = seconds(part["started_at"]) - started, seconds(part["finished_at"]) - started
+        begin, end = parse_timestamp(part["started_at"]) - started, parse_timestamp(part["finished_at"]) - started
         label = _get_part_label(part["name"])
-        tip = f"{label}: {duration(end - begin)}, {part['verdict']}"
-        bars.append(Bar(label, begin, end, part["verdict"], tip, _get_fault_span(part, started)))
-    total_seconds = seconds(record["finished_at"]) - started
+        tooltip = f"{label}: {duration(end - begin)}, {part['verdict']}"
+        bars.append(Bar(label, begin, end, part["verdict"], tooltip, _get_fault_span(part, started)))
+    total_seconds = parse_timestamp(record["finished_at"]) - started
     return charts.timeline(bars, total_seconds, f"Timeline of {len(bars)} parts over {duration(total_seconds)}")
 
 
@@ -75,12 +75,12 @@ def _get_fault_span(part: Record, started: float) -> Optional[tuple[float, float
     fault = part.get("fault")
     if not fault or not fault.get("injected_at"):
         return None
-    begin, end = seconds(fault["injected_at"]), seconds(fault["rolled_back_at"] or part["finished_at"])
+    begin, end = parse_timestamp(fault["injected_at"]), parse_timestamp(fault["rolled_back_at"] or part["finished_at"])
     return begin - started, end - started, f"{fault['description']}: active for {duration(end - begin)}"
 
 
-def markdown(records: Records, problems: Sequence[str], today: str) -> str:
-    """Return the report as Markdown, without the charts. Takes the same arguments as `html`."""
+def render_markdown(records: Records, problems: Sequence[str], today: str) -> str:
+    """Return the report as Markdown, without the charts. Takes the same arguments as `render_html`."""
     drills = [record for _name, record in records if record["mode"] == "drill"]
     lines = ["# Disaster recovery drills", ""]
     lines += [f"**The records were tampered with.** {_escape_markdown(problem)}" for problem in problems]
@@ -127,7 +127,7 @@ def _render_newest_drill(drill: Record, today: str) -> list[str]:
 
 def _draw_trends(drills: Sequence[Record]) -> list[tuple[str, str]]:
     trends = []
-    for name, title in TRENDS.items():
+    for name, title in TREND_TITLES.items():
         parts = [
             (drill["started_at"][:10], part) for drill in drills for part in drill["parts"] if part["name"] == "vault"
         ]
@@ -144,7 +144,7 @@ def _get_open_findings(drill: Optional[Record]) -> list[Record]:
 
 
 def _get_part_label(name: str) -> str:
-    return PARTS.get(name, name)
+    return PART_LABELS.get(name, name)
 
 
 def _format_start_time(record: Record) -> str:
@@ -191,5 +191,5 @@ PAGE = Page(
     not_passed=_format_unpassed_parts,
     part=_get_part_label,
     value=_format_value,
-    when=_format_start_time,
+    start_time=_format_start_time,
 )

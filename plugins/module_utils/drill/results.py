@@ -16,13 +16,13 @@ Result = dict[str, Any]
 """Measured value, measurements, evidence and findings of a part."""
 
 
-def vault(record: Mapping[str, Any], file: str, tries: int) -> Result:
+def vault_result(record: Mapping[str, Any], file: str, attempts: int) -> Result:
     """Return the result of a Vault recovery.
 
     Args:
         record: record of the recovery.
         file: path to the record.
-        tries: number of failed attempts to connect from the DR cluster to production.
+        attempts: number of failed attempts to connect from the DR cluster to production.
     """
     snapshot, canaries = record["snapshot"], record["secrets"]
     readable = sum(bool(canary["readable"]) for canary in canaries)
@@ -33,7 +33,7 @@ def vault(record: Mapping[str, Any], file: str, tries: int) -> Result:
         "evidence": [
             f"snapshot {os.path.basename(snapshot['path'])} of {snapshot['taken_at']}, SHA-256 {snapshot['sha256']}",
             f"{readable} of {len(canaries)} canary reads succeeded",
-            f"{tries} connection attempts from the DR cluster to production, all failed as required",
+            f"{attempts} connection attempts from the DR cluster to production, all failed as required",
             f"recovery record {os.path.basename(file)}",
         ],
         "findings": [
@@ -43,15 +43,15 @@ def vault(record: Mapping[str, Any], file: str, tries: int) -> Result:
     }
 
 
-def logs(markers: Sequence[Mapping[str, Any]], found: Sequence[Mapping[str, Any]], backend: str) -> Result:
+def logs_result(markers: Sequence[Mapping[str, Any]], searches: Sequence[Mapping[str, Any]], backend: str) -> Result:
     """Return the result of the log delivery check.
 
     Args:
         markers: the marker line logged on each host.
-        found: the search results for these lines, in the same order.
+        searches: the search results for these lines, in the same order.
         backend: name of the log backend that was searched.
     """
-    ages = [result["backends"][backend]["age"] for result in found]
+    ages = [result["backends"][backend]["age"] for result in searches]
     return {
         "measured": max(ages),
         "evidence": [
@@ -60,7 +60,7 @@ def logs(markers: Sequence[Mapping[str, Any]], found: Sequence[Mapping[str, Any]
     }
 
 
-def certificates(
+def certificates_result(
     before: Sequence[Mapping[str, Any]],
     failed_renewal: Mapping[str, Any],
     after: Sequence[Mapping[str, Any]],
@@ -84,23 +84,23 @@ def certificates(
     }
 
 
-def alert(since: float, arrived: Mapping[str, Any], description: str) -> Result:
+def alert_result(since: float, delivery: Mapping[str, Any], description: str) -> Result:
     """Return the result of an alert that arrived at its receiver.
 
     Args:
         since: time when the alert condition began, in seconds since the Unix epoch.
-        arrived: result of the alert_receiver_info module.
+        delivery: result of the alert_receiver_info module.
         description: name of the alert for the evidence.
     """
     return {
-        "measured": round(arrived["arrived_at"] - since, 3),
-        "evidence": [f"{description}: {arrived['alert_id']}"],
+        "measured": round(delivery["arrived_at"] - since, 3),
+        "evidence": [f"{description}: {delivery['alert_id']}"],
     }
 
 
-PARTS: dict[str, Callable[..., Result]] = {
-    "vault": vault,
-    "logs": logs,
-    "certificates": certificates,
-    "alert": alert,
+RESULT_BUILDERS: dict[str, Callable[..., Result]] = {
+    "vault": vault_result,
+    "logs": logs_result,
+    "certificates": certificates_result,
+    "alert": alert_result,
 }

@@ -21,7 +21,7 @@ from . import chain
 from .errors import DrillError
 
 NAMESPACE = "custodes-drill"
-"""Namespace of the SSH signatures. A signature that the same key made for another purpose is invalid."""
+"""Namespace of the SSH signatures. It prevents the reuse of signatures that were made for another purpose."""
 
 Run = Callable[[Sequence[str], bytes], tuple[int, str, str]]
 """Run a command with this input and return its exit status, its output and its error output."""
@@ -38,7 +38,7 @@ def run_command(argv: Sequence[str], stdin: bytes) -> tuple[int, str, str]:
     return process.returncode, process.stdout.decode(errors="replace"), process.stderr.decode(errors="replace")
 
 
-class Ssh:
+class SshSigner:
     """Sign and verify with SSH keys.
 
     Args:
@@ -81,7 +81,7 @@ class Ssh:
         return status == 0
 
 
-class Transit:
+class TransitSigner:
     """Sign and verify with a key of Vault's transit engine. The key never leaves Vault.
 
     Args:
@@ -125,8 +125,8 @@ def _encode_input(digest: str) -> str:
     return base64.b64encode(digest.encode()).decode()
 
 
-def sign(file: Path, signer: Any, writes: bool = True) -> bool:
-    """Sign a record that has no signature. Return whether it was signed, or would be if `writes` is False.
+def sign(file: Path, signer: Any, check_mode: bool = False) -> bool:
+    """Sign a record that has no signature. Return whether it was signed, or would be in check mode.
 
     Raises:
         DrillError: the record is missing or was modified, or it cannot be signed.
@@ -141,14 +141,14 @@ def sign(file: Path, signer: Any, writes: bool = True) -> bool:
         raise DrillError(f"Cannot sign {file}: it was modified after it was written. Nothing was signed.")
     if record.get("signature"):
         return False
-    if writes:
+    if not check_mode:
         value = signer.sign(record["sha256"])
         write_json(file, {**record, "signature": {"method": signer.method, "key": signer.key, "value": value}})
     return True
 
 
-def check(records: Sequence[tuple[str, Mapping[str, Any]]], signer: Any) -> tuple[list[str], list[str]]:
-    """Return the names of the records with an invalid signature, and of those without a signature of this method.
+def verify_records(records: Sequence[tuple[str, Mapping[str, Any]]], signer: Any) -> tuple[list[str], list[str]]:
+    """Return two lists of record names: those with an invalid signature, and those not signed with this method.
 
     Raises DrillError, VaultError.
     """

@@ -14,13 +14,13 @@ import socket
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from ..host.ports import accepting
+from ..host.ports import probe_ports
 from .errors import EscrowError
 
 _TARGET = re.compile(r"\[?([^\[\]]+?)\]?:([0-9]{1,5})")
 
 
-def refuse_when_reachable(
+def check_isolation(
     targets: Sequence[str], timeout: float, connect: Callable[..., Any] = socket.create_connection
 ) -> None:
     """Open a TCP connection to all targets in parallel, and fail if one succeeds.
@@ -41,7 +41,7 @@ def refuse_when_reachable(
         addresses.append((match.group(1), int(match.group(2))))
 
     reachable_targets = [
-        target for target, reachable in zip(targets, accepting(addresses, timeout, connect)) if reachable
+        target for target, reachable in zip(targets, probe_ports(addresses, timeout, connect)) if reachable
     ]
     if reachable_targets:
         raise EscrowError(
@@ -51,7 +51,7 @@ def refuse_when_reachable(
         )
 
 
-def not_checked(targets: Sequence[str], key_counts: dict[str, int]) -> str:
+def format_isolation_warning(targets: Sequence[str], key_counts: dict[str, int]) -> str:
     """Return a warning about the systems whose isolation was not checked."""
     leases = sum(number for prefix, number in key_counts.items() if prefix.startswith("sys/expire"))
     summary = f"The snapshot has {leases} leases, and only the isolation from {', '.join(targets)} was checked"

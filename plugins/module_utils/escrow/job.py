@@ -13,15 +13,15 @@ from typing import Any, Optional
 
 from ..errors import CustodesError
 from ..host.files import FileError, new_file
-from ..snapshot.backup import prove
+from ..snapshot.backup import verify_copy
 from ..snapshot.description import describe
 from ..snapshot.download import file_name
 from ..snapshot.errors import SnapshotError
 from ..snapshot.manifest import Origin, known_seal_type
-from ..snapshot.stores.base import Store, Stored
+from ..snapshot.stores.base import Store, StoredSnapshot
 from . import isolation
 from .errors import EscrowError
-from .node import ScratchNode, scratch_folder
+from .node import EphemeralNode, temporary_folder
 from .snapshot import Seal, Steps, migrate, verify_escrow
 
 CHUNK = 1024 * 1024
@@ -55,13 +55,13 @@ class Request:
     timeout: float
 
 
-def node_environment(environ: Mapping[str, str]) -> dict[str, str]:
-    """Return the environment of a node with the KMS, without Vault's own variables, which would configure it."""
+def kms_node_environment(environ: Mapping[str, str]) -> dict[str, str]:
+    """Return the environment for the node that uses the KMS. Omit VAULT_* variables that would reconfigure it."""
     return {name: value for name, value in environ.items() if not name.startswith("VAULT_") or "LICENSE" in name}
 
 
-def bare_environment(environ: Mapping[str, str]) -> dict[str, str]:
-    """Return the environment of a node without the KMS. It contains no credentials."""
+def shamir_node_environment(environ: Mapping[str, str]) -> dict[str, str]:
+    """Return the environment for the node that has no KMS access. It contains no credentials."""
     return {name: value for name, value in environ.items() if name == "PATH" or name.startswith("VAULT_LICENSE")}
 
 
@@ -95,8 +95,10 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
             f"{request.source} was sealed with '{seal_type}', but seal_type is '{next(iter(request.seal))}'. Nothing "
             "was started. Set seal_type to the seal type of the origin cluster."
         )
-    isolation.refuse_when_reachable(request.must_not_reach, 3.0)
-    result: dict[str, Any] = {"not_checked": isolation.not_checked(request.must_not_reach, source["key_counts"])}
+    isolation.check_isolation(request.must_not_reach, 3.0)
+    result: dict[str, Any] = {
+        "isolation_warning": isolation.format_isolation_warning(request.must_not_reach, source["key_counts"])
+    }
     existing_manifests = {store.label: _find_existing(store, source["sha256"]) for store in request.stores}
     missing = [store for store in request.stores if existing_manifests[store.label] is None]
     result["stores"] = list(existing_manifests)
@@ -117,13 +119,15 @@ def _create(
     request: Request, environ: Mapping[str, str], source: Mapping[str, Any], stores: Sequence[Store]
 ) -> dict[str, Any]:
     steps = Steps()
-    with scratch_folder(request.work_directory) as folder:
+    with temporary_folder(request.work_directory) as folder:
         escrow_file = folder / "escrow.snap"
-        with ScratchNode(folder / "kms", request.binary, node_environment(environ), request.timeout) as node:
+        with EphemeralNode(folder / "kms", request.binary, kms_node_environment(environ), request.timeout) as node:
             _unused, manifest = migrate(
                 node, request.seal, request.source, request.shares, escrow_file, request.timeout, steps
             )
-        with ScratchNode(folder / "shamir", request.binary, bare_environment(environ), request.timeout) as node:
+        with EphemeralNode(
+            folder / "shamir", request.binary, shamir_node_environment(environ), request.timeout
+        ) as node:
             secrets = verify_escrow(node, escrow_file, request.shares, request.canaries, request.timeout, steps)
         with steps.step("Store the escrow snapshot and verify every copy"):
             # The name and taken_at come from the source snapshot: a recovery loses all writes since that time.
@@ -138,7 +142,7 @@ def _create(
             }
             for store in stores:
                 _store(escrow_file, store, manifest)
-    return {"name": manifest["name"], "manifest": manifest, "canaries": secrets, "steps": steps.done}
+    return {"name": manifest["name"], "manifest": manifest, "canaries": secrets, "steps": steps.completed}
 
 
 def _verify_existing(
@@ -146,13 +150,15 @@ def _verify_existing(
 ) -> dict[str, Any]:
     """Verify an existing escrow snapshot in full, because its manifest alone is not proof. Raise EscrowError."""
     steps, name = Steps(), manifest["name"]
-    with scratch_folder(request.work_directory) as folder:
+    with temporary_folder(request.work_directory) as folder:
         copy = folder / "escrow.snap"
         with store.reader(name) as chunks, new_file(copy, sync=False) as file:
             for chunk in chunks:
                 file.write(chunk)
         try:
-            with ScratchNode(folder / "shamir", request.binary, bare_environment(environ), request.timeout) as node:
+            with EphemeralNode(
+                folder / "shamir", request.binary, shamir_node_environment(environ), request.timeout
+            ) as node:
                 secrets = verify_escrow(node, copy, request.shares, request.canaries, request.timeout, steps)
         except CustodesError as error:
             raise EscrowError(
@@ -161,30 +167,30 @@ def _verify_existing(
                 "host. Only if the escrow snapshot itself is the cause, move it and its manifest aside, and run this "
                 "again to create a new one."
             ) from error
-    return {"canaries": secrets, "steps": steps.done}
+    return {"canaries": secrets, "steps": steps.completed}
 
 
 def _store(escrow_file: Path, store: Store, manifest: Mapping[str, Any]) -> None:
     """Write the escrow snapshot to the store, read it back, and only then write its manifest."""
     name = str(manifest["name"])
-    if any(entry.name == name and not entry.has_manifest for entry in store.listing()):
+    if any(entry.name == name and not entry.has_manifest for entry in store.list_snapshots()):
         # A killed run left this unverified file behind.
         store.delete(name)
     with escrow_file.open("rb") as file, store.writer(name) as writer:
         while chunk := file.read(CHUNK):
             writer.write(chunk)
-    prove(store, name, manifest["sha256"], read_back=True)
+    verify_copy(store, name, manifest["sha256"], read_back=True)
     store.write_manifest(name, manifest)
 
 
 def _find_existing(store: Store, sha256: str) -> Optional[dict[str, Any]]:
     """Return the manifest of an intact escrow snapshot of the source with this SHA-256, or None if there is none."""
 
-    def escrow_manifest(entry: Stored) -> Optional[dict[str, Any]]:
+    def escrow_manifest(entry: StoredSnapshot) -> Optional[dict[str, Any]]:
         manifest = store.read_manifest(entry.name) if entry.has_manifest else None
         return manifest if ((manifest or {}).get("escrow_of") or {}).get("sha256") == sha256 else None
 
-    for manifest in filter(None, map(escrow_manifest, store.listing())):
+    for manifest in filter(None, map(escrow_manifest, store.list_snapshots())):
         if manifest["sha256"] == sha256:
             raise FileError(
                 f"{manifest['name']} in {store.label} is not an escrow snapshot, but a copy of the snapshot that its "
@@ -192,7 +198,7 @@ def _find_existing(store: Store, sha256: str) -> Optional[dict[str, Any]]:
                 "manifest, move both files aside, and run this again."
             )
         try:
-            prove(store, manifest["name"], manifest["sha256"], read_back=True)
+            verify_copy(store, manifest["name"], manifest["sha256"], read_back=True)
         except FileError as error:
             raise FileError(
                 f"Cannot verify the existing escrow snapshot {manifest['name']} in {store.label}: {error} If the store "

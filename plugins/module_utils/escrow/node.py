@@ -31,7 +31,7 @@ from .certificate import LOOPBACK, loopback_certificate
 from .errors import EscrowError
 
 PREFIX = "custodes-escrow-"
-STOP_GRACE = 30.0
+STOP_GRACE_SECONDS = 30.0
 """Seconds to wait for Vault to stop after SIGTERM."""
 
 _PR_SET_PDEATHSIG = 1
@@ -39,7 +39,7 @@ _PR_SET_PDEATHSIG = 1
 
 
 @contextlib.contextmanager
-def scratch_folder(parent: Path) -> Iterator[Path]:
+def temporary_folder(parent: Path) -> Iterator[Path]:
     """Create a folder of mode 0700, and remove it when the block ends. After a SIGKILL, the next run removes it.
 
     During the block, SIGTERM and SIGHUP raise an exception, as Ctrl-C does.
@@ -81,15 +81,15 @@ def _exit_on_signal(number: int, _frame: Optional[FrameType]) -> None:
 
 
 def _remove_unless_in_use(parent: Folder, name: str) -> None:
-    """Remove the folder of a killed run. It may also belong to another user, who controls its content."""
-    with contextlib.suppress(OSError), parent.below(name) as leftover:
+    """Remove the folder of a killed run. Skip a folder of another user, who controls its content."""
+    with contextlib.suppress(OSError), parent.open_subfolder(name) as leftover:
         if leftover.status.st_uid == os.geteuid():
             with leftover.read("lock") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
                 parent.remove(name)
 
 
-class ScratchNode:
+class EphemeralNode:
     """A single Vault node on 127.0.0.1, with TLS.
 
     Args:
@@ -119,7 +119,7 @@ class ScratchNode:
         self._write("key.pem", key)
         self._ports = _find_free_ports(2)
 
-    def __enter__(self) -> ScratchNode:
+    def __enter__(self) -> EphemeralNode:
         return self
 
     def __exit__(self, *_unused: object) -> None:
@@ -165,22 +165,22 @@ class ScratchNode:
                     f"Cannot run {self._binary}: {explain(error)}. Install Vault on this host, or set vault_binary to "
                     "the path of the program."
                 ) from error
-        self.wait("answer", lambda: read_health(self.client()).reachable)
+        self.wait("respond", lambda: read_health(self.client()).reachable)
 
     def wait_active(self) -> None:
         """Wait until the node is active. Raise EscrowError after the timeout."""
         self.wait("become active", lambda: read_health(self.client()).http_status == 200)
 
-    def wait(self, what: str, condition: Callable[[], bool]) -> None:
+    def wait(self, expected_action: str, condition: Callable[[], bool]) -> None:
         """Wait until the condition is true. Raise EscrowError with the end of Vault's log after the timeout."""
         deadline = self._monotonic() + self.timeout
         while True:
-            ended = self._process is None or self._process.poll() is not None
+            exited = self._process is None or self._process.poll() is not None
             with contextlib.suppress(VaultUnreachableError):
-                if not ended and condition():
+                if not exited and condition():
                     return
-            if ended or self._monotonic() >= deadline:
-                reason = "exited" if ended else f"did not {what} within {self.timeout:g} s"
+            if exited or self._monotonic() >= deadline:
+                reason = "exited" if exited else f"did not {expected_action} within {self.timeout:g} s"
                 raise EscrowError(f"The ephemeral Vault node {reason}. Its log ends with: {self.log_tail()}")
             self._sleep(0.1)
 
@@ -189,7 +189,7 @@ class ScratchNode:
         if self._process is not None:
             self._process.terminate()
             try:
-                self._process.wait(STOP_GRACE)
+                self._process.wait(STOP_GRACE_SECONDS)
             except subprocess.TimeoutExpired:
                 self.kill()
 

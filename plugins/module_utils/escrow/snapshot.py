@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Create an escrow snapshot, which key shares unseal without the KMS, from a snapshot that needs the KMS.
+"""Convert a KMS-sealed snapshot to an escrow snapshot, which key shares can unseal without the KMS.
 
 Recovery keys do not unseal a Vault with a KMS seal. While the KMS is available, Vault can migrate a copy of its data
 to a Shamir seal. The recovery keys then become the unseal keys (Vault's documentation, "Seal migration").
@@ -17,15 +17,15 @@ from pathlib import Path
 from typing import Any
 
 from ..snapshot.archive import SnapshotInfo
-from ..snapshot.download import take
+from ..snapshot.download import take_snapshot
 from ..snapshot.restore import restore
 from ..vault import operator
 from ..vault.client import VaultClient
 from ..vault.generate_root import generate_root
 from ..vault.products import seal_type
-from ..vault.secrets import prove
+from ..vault.secrets import check_secret
 from .errors import EscrowError
-from .node import ScratchNode
+from .node import EphemeralNode
 
 TOKEN_TTL = "1h"  # noqa: S105
 """Lifetime of the token that takes the snapshot. The snapshot inevitably contains this token."""
@@ -37,7 +37,7 @@ Seal = Mapping[str, Mapping[str, Any]]
 class Steps:
     """The completed steps and their durations in seconds."""
 
-    done: list[dict[str, Any]] = field(default_factory=list)
+    completed: list[dict[str, Any]] = field(default_factory=list)
     monotonic: Callable[[], float] = time.monotonic
 
     @contextmanager
@@ -49,11 +49,11 @@ class Steps:
         except EscrowError as error:
             error.args = (f"{name}: {error}",)
             raise
-        self.done.append({"name": name, "seconds": round(self.monotonic() - start_time, 1)})
+        self.completed.append({"name": name, "seconds": round(self.monotonic() - start_time, 1)})
 
 
 def migrate(
-    node: ScratchNode, seal: Seal, source: Path, shares: Sequence[str], dest: Path, wait: float, steps: Steps
+    node: EphemeralNode, seal: Seal, source: Path, shares: Sequence[str], dest: Path, timeout: float, steps: Steps
 ) -> tuple[SnapshotInfo, dict[str, Any]]:
     """Restore `source` on the node, migrate the seal to Shamir, and write a new snapshot to `dest`.
 
@@ -63,7 +63,7 @@ def migrate(
         source: Snapshot to restore.
         shares: Recovery key shares of the origin.
         dest: File for the new snapshot.
-        wait: Timeout for a restore or a snapshot, in seconds.
+        timeout: Timeout for a restore or a snapshot, in seconds.
         steps: Completed steps. This function appends its own.
 
     Returns:
@@ -76,12 +76,12 @@ def migrate(
         node.start(seal)
         token = str(operator.initialize(node.client(), 1, 1)["root_token"])
         node.wait_active()
-        restore(node.client(token), source, True, wait, wait)
+        restore(node.client(token), source, True, timeout, timeout)
         node.wait_active()
         node.stop()
     with steps.step("Migrate the seal to Shamir"):
         node.start({name: {**stanza, "disabled": "true"} for name, stanza in seal.items()})
-        _unseal(node, shares, migrates=True)
+        _unseal(node, shares, migrate_seal=True)
         kind = seal_type(operator.seal_status(node.client()))
         if kind != "shamir":
             raise EscrowError(
@@ -91,7 +91,7 @@ def migrate(
     with steps.step("Take the escrow snapshot"):
         client = node.client(generate_root(node.client(), shares))
         client = node.client(_create_short_lived_token(client))
-        snapshot = take(client, dest, wait)
+        snapshot = take_snapshot(client, dest, timeout)
     return snapshot.info, snapshot.manifest
 
 
@@ -103,7 +103,7 @@ def _create_short_lived_token(root: VaultClient) -> str:
 
 
 def verify_escrow(
-    node: ScratchNode, snapshot: Path, shares: Sequence[str], canaries: Sequence[str], wait: float, steps: Steps
+    node: EphemeralNode, snapshot: Path, shares: Sequence[str], canaries: Sequence[str], timeout: float, steps: Steps
 ) -> list[dict[str, Any]]:
     """Restore the escrow snapshot on a node without a seal stanza, unseal the node, and read the canaries.
 
@@ -112,7 +112,7 @@ def verify_escrow(
         snapshot: The escrow snapshot.
         shares: Recovery key shares of the origin.
         canaries: KV paths to read.
-        wait: Timeout for the restore, in seconds.
+        timeout: Timeout for the restore, in seconds.
         steps: Completed steps. This function appends its own.
 
     Returns:
@@ -127,23 +127,23 @@ def verify_escrow(
         init = operator.initialize(node.client(), 1, 1)
         operator.unseal(node.client(), init["unseal_keys_b64"])
         node.wait_active()
-        restore(node.client(str(init["root_token"])), snapshot, True, wait, wait)
+        restore(node.client(str(init["root_token"])), snapshot, True, timeout, timeout)
         # After a restart, the node has only data from the snapshot, as after a recovery.
         node.stop()
         node.start({})
-        _unseal(node, shares, migrates=False)
+        _unseal(node, shares, migrate_seal=False)
     with steps.step("Read the canaries of the escrow snapshot"):
         client = node.client(generate_root(node.client(), shares))
-        proofs = [prove(client, path) for path in canaries]
+        results = [check_secret(client, path) for path in canaries]
         operator.revoke(client)
-    unreadable = [str(proof.problem) for proof in proofs if not proof.readable]
+    unreadable = [str(result.problem) for result in results if not result.readable]
     if unreadable:
         raise EscrowError(f"The escrow snapshot unseals, but not every canary is readable: {' '.join(unreadable)}")
-    return [{name: asdict(proof)[name] for name in ("path", "readable", "fields")} for proof in proofs]
+    return [{name: asdict(result)[name] for name in ("path", "readable", "fields")} for result in results]
 
 
-def _unseal(node: ScratchNode, shares: Sequence[str], migrates: bool) -> None:
-    status = operator.unseal(node.client(), shares, migrate=migrates)
+def _unseal(node: EphemeralNode, shares: Sequence[str], migrate_seal: bool) -> None:
+    status = operator.unseal(node.client(), shares, migrate=migrate_seal)
     if status.get("sealed") and status.get("progress"):
         raise EscrowError(
             f"{len(shares)} key shares were given, but {status.get('t')} are needed. Provide enough of the origin "

@@ -21,9 +21,9 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 Name = Union[str, "os.PathLike[str]"]
-"""A path. Code that a host scan imports avoids pathlib, because importing it takes 3 ms."""
+"""A path. Host scans avoid pathlib, because importing it takes 3 ms."""
 
-RESERVED = 64 * 1024
+RESERVED_BYTES = 64 * 1024
 """Bytes to reserve for a key file. Five shares encrypted with 4096-bit PGP keys use a fifth of this space."""
 
 MAX_JSON_BYTES = 64 * 1024 * 1024
@@ -132,7 +132,7 @@ def _exists_error(dest: Path) -> FileError:
 
 @contextmanager
 def reserved_json(dest: Path) -> Iterator[Callable[[Mapping[str, Any]], None]]:
-    """Reserve disk space for data that must not be lost, before the data is fetched. Yield the function that writes it.
+    """Reserve disk space before the caller fetches irreplaceable data. Yield a function that writes the data.
 
     SIGINT, SIGTERM and SIGHUP are blocked inside the block. A file with content is never overwritten, and a file that
     another user may have created is never used.
@@ -153,7 +153,7 @@ def reserved_json(dest: Path) -> Iterator[Callable[[Mapping[str, Any]], None]]:
         try:
             os.fchmod(file.fileno(), 0o600)
             file.seek(0)
-            file.write(b" " * RESERVED)
+            file.write(b" " * RESERVED_BYTES)
             file.flush()
             os.fsync(file.fileno())
         except OSError as error:
@@ -234,18 +234,18 @@ def read_json(path: Name, max_bytes: int = MAX_JSON_BYTES) -> dict[str, Any]:
 
 
 def parse_json(data: bytes, source: Name) -> dict[str, Any]:
-    """Parse a JSON object. Raises FileError with `source` as the source in the message."""
+    """Parse a JSON object. Raises FileError with a message that names `source`."""
     try:
         value = json.loads(data.decode())
     except ValueError as error:
-        raise damaged(source, str(error)) from error
+        raise damaged_file_error(source, str(error)) from error
     except RecursionError:
-        raise damaged(source, "it is nested too deeply") from None
+        raise damaged_file_error(source, "it is nested too deeply") from None
     if not isinstance(value, dict):
-        raise damaged(source, "it does not contain a JSON object")
+        raise damaged_file_error(source, "it does not contain a JSON object")
     return value
 
 
-def damaged(source: Name, reason: str) -> FileError:
+def damaged_file_error(source: Name, reason: str) -> FileError:
     """Return the error for invalid content."""
     return FileError(f"{source} is damaged: {reason}. Rename it if it is not needed.")

@@ -43,7 +43,7 @@ class Folder:
         return os.stat(name, dir_fd=self.handle, follow_symlinks=False).st_mode
 
     @contextmanager
-    def below(self, name: str) -> Iterator[Folder]:
+    def open_subfolder(self, name: str) -> Iterator[Folder]:
         """Open a subfolder. Its owner must be the current user or the owner of this folder."""
         with self._enter(name) as folder:
             if folder.status.st_uid not in (os.geteuid(), self.status.st_uid):
@@ -54,7 +54,7 @@ class Folder:
     def create(self, name: str) -> Iterator[Folder]:
         """Create a subfolder that only the current user can open, and open it."""
         os.mkdir(name, 0o700, dir_fd=self.handle)
-        with self.below(name) as subfolder:
+        with self.open_subfolder(name) as subfolder:
             if subfolder.status.st_uid != os.geteuid():
                 raise _make_permission_error(subfolder.path, "was replaced by another folder")
             yield subfolder
@@ -157,8 +157,8 @@ def open_folder(path: Name) -> Iterator[Folder]:
         os.close(current.handle)
 
 
-def like(status: os.stat_result, handle: int) -> None:
-    """Set the owner and permissions of an open file or folder to those in the status."""
+def copy_owner_and_mode(status: os.stat_result, handle: int) -> None:
+    """Copy the owner and permissions from `status` to an open file or folder."""
     os.fchown(handle, status.st_uid, status.st_gid)
     os.fchmod(handle, stat.S_IMODE(status.st_mode) & 0o777)
 

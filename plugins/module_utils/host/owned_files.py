@@ -14,7 +14,7 @@ from .files import FileError, explain, new_file, read_regular
 
 
 class Content(NamedTuple):
-    """Content of a file. Attributes: data; mode, the permissions; uid and gid, the owner."""
+    """The data, permissions and owner of a file."""
 
     data: bytes
     mode: int
@@ -23,7 +23,7 @@ class Content(NamedTuple):
 
 
 class Change(NamedTuple):
-    """A change to one file. Attributes: path; before and after, or None if the file does not exist."""
+    """A change to one file. `before` is None for a new file, and `after` is None for a deleted file."""
 
     path: str
     before: Optional[Content]

@@ -28,12 +28,12 @@ from .user import user_name
 
 _KEEPER_SCRIPT = """
 import os, select, sys, time
-lock, pid, watched = map(int, sys.argv[1:])
+lock, pid, pidfd = map(int, sys.argv[1:])
 poll = select.poll()
-if watched >= 0:
-    poll.register(watched, select.POLLIN)
-def runs():
-    if watched >= 0:
+if pidfd >= 0:
+    poll.register(pidfd, select.POLLIN)
+def is_running():
+    if pidfd >= 0:
         return not poll.poll(200)
     time.sleep(0.2)
     try:
@@ -43,7 +43,7 @@ def runs():
     except PermissionError:
         pass
     return True
-while os.fstat(lock).st_size and runs():
+while os.fstat(lock).st_size and is_running():
     pass
 """
 """Keeper script. It exits and releases the lock when ansible-playbook exits or the lock file is emptied."""
@@ -52,7 +52,7 @@ _SETTLE_SECONDS = 2.0
 """Seconds to wait for a lock without a recorded holder: its keeper is about to end, or another run is starting."""
 
 
-class HeldError(FileError):
+class LockHeldError(FileError):
     """Another ansible-playbook holds the lock."""
 
 
@@ -75,10 +75,10 @@ class Holder:
 def current_holder() -> Holder:
     """Return the ansible-playbook run that is the parent of this process."""
     pid = os.getppid()
-    return Holder(pid, _process(pid), platform.node(), user_name())
+    return Holder(pid, _read_process_identity(pid), platform.node(), user_name())
 
 
-def _process(pid: int) -> str:
+def _read_process_identity(pid: int) -> str:
     """Return the PID namespace and start time of a process, or "" on systems without /proc, such as macOS."""
     with suppress(OSError):
         namespace = os.stat("/proc/self/ns/pid").st_ino
@@ -98,7 +98,7 @@ def acquire(directory: Path, holder: Holder, run_kind: str) -> None:
         run_kind: kind of run that must be unique, such as ``recovery``. It is part of the file name.
 
     Raises:
-        HeldError: another run holds the lock.
+        LockHeldError: another run holds the lock.
         FileError: the lock cannot be acquired.
     """
     path, deadline = lock_file(directory, run_kind), time.monotonic() + _SETTLE_SECONDS
@@ -109,7 +109,7 @@ def acquire(directory: Path, holder: Holder, run_kind: str) -> None:
             if _is_held_by(lock_data, asdict(holder)):
                 return
             if lock_data or time.monotonic() >= deadline:
-                raise HeldError(
+                raise LockHeldError(
                     f"Another {run_kind} is running: ansible-playbook with process id {other['pid']} of "
                     f"{other['user']} on {other['host']}, since {other['since']} ({path}). Two simultaneous runs would "
                     "damage each other's work. Nothing was changed. Wait until that process has ended, then run this "

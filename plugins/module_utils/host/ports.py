@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 
-def accepting(
+def probe_ports(
     addresses: Sequence[tuple[str, int]], timeout: float, connect: Callable[..., Any] = socket.create_connection
 ) -> list[bool]:
     """Return whether each (host, port) pair accepts a connection. The connections are opened simultaneously.

@@ -48,7 +48,7 @@ def locked(directory: Name, run_kind: str) -> Iterator[None]:
                 f"Another {run_kind} is in progress, process id {pid} ({path}). Wait until it ends, or stop it if it "
                 "hangs: the next run cleans up after it."
             ) from None
-        # The process ID is only for the message; the kernel's lock is what counts.
+        # The process ID appears only in the error message. The kernel enforces the lock.
         with suppress(OSError):
             file.truncate()
             # Unbuffered: otherwise a full disk would cause a second write and an error when the file is closed.

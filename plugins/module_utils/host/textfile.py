@@ -18,7 +18,7 @@ Family = tuple[str, str, Sequence[tuple[Mapping[str, str], Any]]]
 """Name without prefix, help text, and labels and value of each sample. Samples with the value None are omitted."""
 
 
-def gauges(prefix: str, families: Iterable[Family]) -> str:
+def render_gauges(prefix: str, families: Iterable[Family]) -> str:
     """Return the content of the file. Omit families without a value."""
     lines: list[str] = []
     for name, text, samples in families:

@@ -60,7 +60,7 @@ class Backend(NamedTuple):
 
 
 class Result(NamedTuple):
-    """Attributes: found; seconds until the line was found or the search ended; problem, the last error or ""."""
+    """A search result. `seconds` is the duration of the search. `problem` is the last error message, or ""."""
 
     found: bool
     seconds: float
@@ -81,10 +81,10 @@ def check(backends: Sequence[Backend], marker: str) -> None:
         if names.count(name) > 1:
             raise LogsError(f"Two backends have the name {name}. Give each backend its own name.")
     for backend in backends:
-        _check(backend)
+        _validate_backend(backend)
 
 
-def _check(backend: Backend) -> None:
+def _validate_backend(backend: Backend) -> None:
     name = backend.name
     if backend.timeout <= 0:
         raise LogsError(f"{name}: timeout is {backend.timeout:g}. Set a number of seconds above 0.")
@@ -98,7 +98,7 @@ def _check(backend: Backend) -> None:
                 "was read from a file, remove the trailing line break."
             )
     if backend.type == "http" and backend.query:
-        _body(backend, "marker", 0)
+        _build_body(backend, "marker", 0)
     if backend.type == "http" and not re.search(r"\{(marker|pattern)\}", backend.url + backend.query):
         raise LogsError(f"{name}: neither url nor query contains {{marker}}, so the query cannot find the line.")
     _create_tls_context(backend)
@@ -130,7 +130,7 @@ def _create_tls_context(backend: Backend) -> ssl.SSLContext:
         raise LogsError(f"{backend.name}: cannot use {backend.ca_cert} as CA certificates: {reason}.") from error
 
 
-def holds(backend: Backend, marker: str, since: float) -> bool:
+def contains_marker(backend: Backend, marker: str, since: float) -> bool:
     """Return whether the backend contains a line with the marker.
 
     Args:
@@ -147,7 +147,7 @@ def wait(
     marker: str,
     since: float,
     timeout: float,
-    search: Search = holds,
+    search: Search = contains_marker,
     sleep: Callable[[float], None] = time.sleep,
     monotonic: Callable[[], float] = time.monotonic,
 ) -> dict[str, Result]:
@@ -158,7 +158,7 @@ def wait(
     """
     start_time = monotonic()
 
-    def until_found(backend: Backend) -> Result:
+    def poll_backend(backend: Backend) -> Result:
         while True:
             elapsed = monotonic() - start_time
             request_timeout = min(backend.timeout, max(timeout - elapsed, 1.0)) if timeout > 0 else backend.timeout
@@ -172,7 +172,7 @@ def wait(
             sleep(min(timeout - elapsed, max(MIN_POLL_SECONDS, min(MAX_POLL_SECONDS, elapsed / 10))))
 
     with ThreadPoolExecutor(max_workers=max(1, len(backends))) as pool:
-        return dict(zip((backend.name for backend in backends), pool.map(until_found, backends)))
+        return dict(zip((backend.name for backend in backends), pool.map(poll_backend, backends)))
 
 
 def pattern(marker: str) -> str:
@@ -196,10 +196,12 @@ def _search_loki(backend: Backend, marker: str, since: float) -> bool:
     raise LogsError(f"{_describe_backend(backend)} does not respond like Loki. Check url.")
 
 
-def _search(backend: Backend, marker: str, _since: float) -> bool:
+def _search_elasticsearch(backend: Backend, marker: str, _since: float) -> bool:
     index = backend.query or "_all"
     body = {"size": 0, "terminate_after": 1, "query": {"query_string": {"query": f'"{marker}"'}}}
-    response = _fetch_json(backend, f"{backend.url.rstrip('/')}/{urllib.parse.quote(index, safe='*,-_')}/_search", body)
+    response = _fetch_json(
+        backend, f"{backend.url.rstrip('/')}/{urllib.parse.quote(index, safe='*,-_')}/_search_elasticsearch", body
+    )
     with suppress(KeyError, TypeError, ValueError):
         total = response["hits"]["total"]
         return int(total["value"] if isinstance(total, dict) else total) > 0
@@ -218,9 +220,9 @@ def _search_http(backend: Backend, marker: str, since: float) -> bool:
 
 
 def _response_contains(backend: Backend, marker: str, since: float) -> bool:
-    body = _body(backend, marker, since) if backend.query else None
+    body = _build_body(backend, marker, since) if backend.query else None
     address = _substitute(backend.url, {**_placeholders(marker, since), "pattern": urllib.parse.quote(pattern(marker))})
-    return marker.encode() in _answer(backend, address, body)
+    return marker.encode() in _fetch(backend, address, body)
 
 
 def _placeholders(marker: str, since: float) -> dict[str, str]:
@@ -233,7 +235,7 @@ def _substitute(text: str, values: Mapping[str, str]) -> str:
     return text
 
 
-def _body(backend: Backend, marker: str, since: float) -> Any:
+def _build_body(backend: Backend, marker: str, since: float) -> Any:
     try:
         return json.loads(_substitute(backend.query, _placeholders(marker, since)))
     except ValueError as error:
@@ -254,8 +256,8 @@ def _search_file(backend: Backend, marker: str, _since: float) -> bool:
 
 TYPES: Mapping[str, Callable[[Backend, str, float], bool]] = {
     "loki": _search_loki,
-    "elasticsearch": _search,
-    "opensearch": _search,
+    "elasticsearch": _search_elasticsearch,
+    "opensearch": _search_elasticsearch,
     "http": _search_http,
     "file": _search_file,
 }
@@ -270,12 +272,12 @@ TYPES: Mapping[str, Callable[[Backend, str, float], bool]] = {
 
 def _fetch_json(backend: Backend, address: str, body: Any = None) -> Any:
     try:
-        return json.loads(_answer(backend, address, body))
+        return json.loads(_fetch(backend, address, body))
     except ValueError as error:
         raise LogsError(f"{_describe_backend(backend)} did not return JSON. Check url.") from error
 
 
-def _answer(backend: Backend, address: str, body: Any = None) -> bytes:
+def _fetch(backend: Backend, address: str, body: Any = None) -> bytes:
     headers = {"Accept": "application/json"}
     if backend.token:
         headers["Authorization"] = f"Bearer {backend.token}"

@@ -9,4 +9,4 @@ from ..errors import CustodesError
 
 
 class LogsError(CustodesError):
-    """The message gives the invalid option, its consequence and the next step."""
+    """A log pipeline operation failed. The message gives the invalid option, its consequence and the next step."""

@@ -70,13 +70,13 @@ _LABEL_VALUE = re.compile(r"[^,\"]+")
 Section = dict[str, Any]
 
 
-def model(options: Mapping[str, Any]) -> dict[str, Any]:
+def build_sections(options: Mapping[str, Any]) -> dict[str, Any]:
     """Return the sections with Fluent Bit's own option names. Values are strings and integers.
 
     Args:
         options:
             inputs: a list with `type` (one of INPUTS), `path`, `exclude`, and for the journal `read_from_tail`, a bool.
-            outputs: the backends by PRIMARY and SECONDARY, as output() takes them.
+            outputs: the backends by PRIMARY and SECONDARY, as build_output() takes them.
             local_file: `path` of the directory, `max_bytes` of one file, and `keep`, the number of rotated files.
             queue_max_bytes: size limit of each output's queue.
             outage_seconds, bytes_per_second: the outage duration and log rate that the queues must cover.
@@ -117,12 +117,12 @@ def model(options: Mapping[str, Any]) -> dict[str, Any]:
 def flush_seconds(options: Mapping[str, Any]) -> int:
     """Return the shortest flush interval (up to MAX_FLUSH) that keeps the outage backlog below MAX_WAITING_CHUNKS."""
     for seconds in range(1, MAX_FLUSH):
-        if waiting_chunks(options, seconds) < MAX_WAITING_CHUNKS:
+        if estimate_backlog_chunks(options, seconds) < MAX_WAITING_CHUNKS:
             return seconds
     return MAX_FLUSH
 
 
-def waiting_chunks(options: Mapping[str, Any], flush: int) -> int:
+def estimate_backlog_chunks(options: Mapping[str, Any], flush: int) -> int:
     """Return the number of waiting chunks after an outage of outage_seconds."""
     outage = float(options.get("outage_seconds") or 0)
     volume = float(options.get("bytes_per_second") or 0) / CHUNK_BYTES
@@ -139,7 +139,7 @@ def _build_backend(alias: str, options: Mapping[str, Any]) -> Section:
     if any(source.get("type") == "containers" for source in options["inputs"]):
         labels = {name: f"${name}" for name in ("namespace", "pod", "container")}
     limit = int(spec.get("queue_max_bytes") or options["queue_max_bytes"])
-    return {**output(alias, spec, labels), **_build_queue(alias, limit)}
+    return {**build_output(alias, spec, labels), **_build_queue(alias, limit)}
 
 
 def _build_queue(alias: str, limit: int) -> Section:
@@ -206,7 +206,7 @@ def _build_local_file(spec: Mapping[str, Any], limit: int) -> Section:
     }  # fmt: skip
 
 
-def resolved(alias: str, spec: Mapping[str, Any]) -> dict[str, Any]:
+def apply_preset(alias: str, spec: Mapping[str, Any]) -> dict[str, Any]:
     """Return an output's options, with defaults from its preset. Raises LogsError."""
     options = {name: value for name, value in spec.items() if value is not None}
     preset = options.get("preset")
@@ -226,7 +226,7 @@ def resolved(alias: str, spec: Mapping[str, Any]) -> dict[str, Any]:
     return merged
 
 
-def output(alias: str, spec: Mapping[str, Any], labels: Mapping[str, str] | None = None) -> Section:
+def build_output(alias: str, spec: Mapping[str, Any], labels: Mapping[str, str] | None = None) -> Section:
     """Return the section for one backend, without its queue options.
 
     Args:
@@ -238,7 +238,7 @@ def output(alias: str, spec: Mapping[str, Any], labels: Mapping[str, str] | None
 
     Raises LogsError.
     """
-    spec = resolved(alias, spec)
+    spec = apply_preset(alias, spec)
     kind = spec.get("type")
     if kind not in _KINDS:
         raise LogsError(f"The {alias} output has the unknown type {kind!r:.40}. Valid types: {', '.join(_KINDS)}.")
@@ -333,12 +333,12 @@ def render(options: Mapping[str, Any], config_format: str) -> str:
     """Return the configuration as text. Both formats behave the same.
 
     Args:
-        options: as for model().
+        options: as for build_sections().
         config_format: yaml or classic.
 
     Raises LogsError.
     """
-    sections = model(options)
+    sections = build_sections(options)
     if config_format == "yaml":
         return _render_yaml(sections)
     if config_format == "classic":
@@ -346,9 +346,9 @@ def render(options: Mapping[str, Any], config_format: str) -> str:
     raise LogsError(f"Unknown configuration format {config_format!r:.40}. Valid formats: yaml, classic.")
 
 
-def parsers(options: Mapping[str, Any]) -> str:
+def render_parsers(options: Mapping[str, Any]) -> str:
     """Return the content of PARSERS_FILE for the classic format (empty if no parser is needed)."""
-    return "\n".join(_render_block("PARSER", parser) for parser in model(options)["parsers"])
+    return "\n".join(_render_block("PARSER", parser) for parser in build_sections(options)["parsers"])
 
 
 def _format_scalar(value: Any) -> str:

@@ -23,15 +23,15 @@ from ..host.files import FileError, explain, new_file
 from .errors import LogsError
 from .fluent_bit import PRIMARY, SECONDARY
 
-Run = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str]]
+CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str]]
 """Runs a program with additional environment variables; returns exit code and output."""
-Ready = Callable[[], bool]
+ReadinessProbe = Callable[[], bool]
 
 UNITS_FOLDER = "/etc/systemd/system"
 MASK = "(hidden)"
-PATIENCE = 30.0
+STARTUP_TIMEOUT = 30.0
 """Seconds to wait for Fluent Bit to start."""
-PAUSE = 0.5
+POLL_SECONDS = 0.5
 
 _ESCAPED = re.compile(r'["\\$`]')
 _MESSAGE = re.compile(r"\[ *(?:warn|error)\] *(.*)")
@@ -49,21 +49,21 @@ class File(NamedTuple):
 class Change(NamedTuple):
     """A file to change. `before` is its current content, or None if it does not exist."""
 
-    wanted: File
+    desired: File
     before: Optional[str]
 
     @property
     def diff(self) -> dict[str, str]:
-        before, after = self.before or "", self.wanted.content or ""
-        if self.wanted.secret:
-            before, after = (masked(text) for text in (before, after))
+        before, after = self.before or "", self.desired.content or ""
+        if self.desired.secret:
+            before, after = (mask_values(text) for text in (before, after))
             # Show that a value has changed without showing the value.
             after += "# A value has changed.\n" if before == after else ""
-        header = {"before_header": self.wanted.path, "after_header": self.wanted.path}
+        header = {"before_header": self.desired.path, "after_header": self.desired.path}
         return {**header, "before": before, "after": after}
 
 
-def masked(environment: str) -> str:
+def mask_values(environment: str) -> str:
     """Return the environment file with all values masked, including multiline values."""
     value = r'"(?:\\.|[^"\\])*"|[^\n]*'
     return re.sub(rf"^([^#=\n]+)=(?:{value})$", rf"\1={MASK}", environment, flags=re.MULTILINE | re.DOTALL)
@@ -92,7 +92,7 @@ class Installation:
 
     Args:
         files: the desired files.
-        checked: the files to validate with Fluent Bit and systemd, starting with the configuration.
+        files_to_validate: the files to validate with Fluent Bit and systemd, starting with the configuration.
         binary: path of Fluent Bit, which validates the configuration.
         secrets: the environment variables of the service.
         service: name of the unit; None if the service is managed elsewhere.
@@ -104,41 +104,43 @@ class Installation:
     def __init__(
         self,
         files: Sequence[File],
-        checked: Sequence[File],
+        files_to_validate: Sequence[File],
         binary: str,
         secrets: Mapping[str, str],
         service: Optional[str],
-        run: Run,
-        ready: Ready,
+        run: CommandRunner,
+        ready: ReadinessProbe,
         root: str = "/",
         sleep: Callable[[float], None] = time.sleep,
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._files, self._checked = files, checked
+        self._files, self._files_to_validate = files, files_to_validate
         self._binary, self._secrets, self._service = binary, secrets, service
         self._run, self._ready, self._root = run, ready, root
         self._sleep, self._monotonic = sleep, monotonic
 
-    def changes(self) -> list[Change]:
+    def plan_changes(self) -> list[Change]:
         """Return the files whose content or mode differs. Raises LogsError."""
         candidates = [Change(file, self._read(file)) for file in self._files]
         return [
-            change for change in candidates if change.before != change.wanted.content or not self._mode_is_right(change)
+            change
+            for change in candidates
+            if change.before != change.desired.content or not self._has_desired_mode(change)
         ]
 
-    def validate(self, check: bool = False) -> bool:
+    def validate(self, check_mode: bool = False) -> bool:
         """Validate configuration and unit in a temporary directory; return False if Fluent Bit is not installed.
 
         A warning counts as an error: Fluent Bit then uses a default, such as giving up after one retry.
 
         Args:
-            check: whether this is check mode, in which the package may not be installed yet.
+            check_mode: whether this is check mode, in which the package may not be installed yet.
 
         Raises LogsError.
         """
         if not os.path.isfile(self._binary):
             # systemd would reject the unit as well, because its program does not exist.
-            if self._service and not check:
+            if self._service and not check_mode:
                 raise LogsError(
                     f"{self._binary} does not exist, but the unit starts it. Install Fluent Bit 5.1 or newer, set "
                     "fluent_bit_install so that the role installs it, or set its path as fluent_bit_binary. Nothing "
@@ -147,12 +149,14 @@ class Installation:
             return False
         folder = tempfile.mkdtemp(prefix="custodes-fluent-bit-")
         try:
-            temp_paths = {file.path: os.path.join(folder, os.path.basename(file.path)) for file in self._checked}
-            for file in self._checked:
+            temp_paths = {
+                file.path: os.path.join(folder, os.path.basename(file.path)) for file in self._files_to_validate
+            }
+            for file in self._files_to_validate:
                 with open(temp_paths[file.path], "w", encoding="utf-8", opener=_open_private) as stream:
                     stream.write(file.content or "")
             self._validate_units(temp_paths)
-            return self._dry_run(temp_paths[self._checked[0].path], folder)
+            return self._dry_run(temp_paths[self._files_to_validate[0].path], folder)
         finally:
             shutil.rmtree(folder, ignore_errors=True)
 
@@ -164,10 +168,14 @@ class Installation:
         if any("unknown configuration property 'rotate" in message for message in messages):
             messages.append("Rotation of the local file needs Fluent Bit 5.1 or newer. Upgrade Fluent Bit.")
         reason = " ".join(messages)[-1500:] or output.strip()[-500:]
-        raise LogsError(f"{self._binary} --dry-run rejects {self._checked[0].path}: {reason} Nothing was changed.")
+        raise LogsError(
+            f"{self._binary} --dry-run rejects {self._files_to_validate[0].path}: {reason} Nothing was changed."
+        )
 
     def _validate_units(self, temp_paths: Mapping[str, str]) -> None:
-        units = [temp_paths[file.path] for file in self._checked if file.path.endswith(".service") and file.content]
+        units = [
+            temp_paths[file.path] for file in self._files_to_validate if file.path.endswith(".service") and file.content
+        ]
         if not units:
             return
         code, output = self._run(["systemd-analyze", "verify", "--man=no", *units], {"SYSTEMD_LOG_COLOR": "0"})
@@ -177,7 +185,7 @@ class Installation:
         if code != 0 or ignored:
             raise LogsError(f"systemd rejects the unit: {(' '.join(ignored) or output)[-1000:]} Nothing was changed.")
 
-    def present(self, changes: Sequence[Change]) -> None:
+    def install(self, changes: Sequence[Change]) -> None:
         """Write the files, restart the service, and wait until it is up. On failure, roll back.
 
         The rollback restores the files. It restarts the service if it was running before, and stops it otherwise.
@@ -185,10 +193,10 @@ class Installation:
 
         Raises LogsError.
         """
-        before = self._state("ActiveState", "UnitFileState")
+        before = self._read_unit_properties("ActiveState", "UnitFileState")
         try:
             for change in changes:
-                self._put(change.wanted, change.wanted.content)
+                self._write_or_remove(change.desired, change.desired.content)
             self._restart(changes)
         except LogsError as error:
             error.args = (f"{error} The previous files were restored, and {self._roll_back(changes, before)}.",)
@@ -199,27 +207,27 @@ class Installation:
         was_running = before.get("ActiveState") in ("active", "activating", "reloading")
         enabled = before.get("UnitFileState") == "enabled"
         if self._service and not was_running:
-            self._try("stop")
+            self._try_systemctl("stop")
         if self._service and not enabled:
             # Disable the service first, because systemd needs the unit file to do so.
-            self._try("disable")
+            self._try_systemctl("disable")
         for change in changes:
-            self._put(change.wanted, change.before)
+            self._write_or_remove(change.desired, change.before)
         if not self._service:
             return "nothing was restarted"
         # Otherwise systemd keeps using the removed unit, even if a package's unit has the same name.
         with suppress(LogsError):
             self._systemctl("daemon-reload")
-        if enabled and self._unit_is_among(changes):
-            self._try("reenable")
+        if enabled and self._has_unit_change(changes):
+            self._try_systemctl("reenable")
         if not was_running:
             return "the service, which was not running before, was stopped" + ("" if enabled else " and disabled")
-        restart_error = self._try("restart")
+        restart_error = self._try_systemctl("restart")
         if restart_error:
             return f"the service, which was running before, does not start with them either. Repair it: {restart_error}"
         return "the service was restarted with them"
 
-    def _try(self, verb: str) -> str:
+    def _try_systemctl(self, verb: str) -> str:
         """Run systemctl for the service; return the error, or "" on success."""
         try:
             self._systemctl(verb, self._service or "")
@@ -227,24 +235,24 @@ class Installation:
             return str(error)
         return ""
 
-    def stale(self) -> bool:
+    def needs_restart(self) -> bool:
         """Return whether the service is not running, is disabled, or is older than its files."""
         if not self._service:
             return False
-        state = self._state("ActiveState", "UnitFileState", "ActiveEnterTimestampMonotonic")
+        state = self._read_unit_properties("ActiveState", "UnitFileState", "ActiveEnterTimestampMonotonic")
         if state.get("ActiveState") != "active" or state.get("UnitFileState") != "enabled":
             return True
         age = time.clock_gettime(time.CLOCK_MONOTONIC) - int(state.get("ActiveEnterTimestampMonotonic") or 0) / 1e6
         last_modified = max(os.stat(self._path(file)).st_mtime for file in self._files if file.content is not None)
         return last_modified > time.time() - age
 
-    def absent(self, changes: Sequence[Change]) -> None:
+    def uninstall(self, changes: Sequence[Change]) -> None:
         """Stop the service and remove the files. Keep the queues and the local log file. Raises LogsError."""
         if self._service:
             with suppress(LogsError):
                 self._systemctl("disable", "--now", self._service)
         for change in changes:
-            self._put(change.wanted, None)
+            self._write_or_remove(change.desired, None)
         if self._service:
             self._reload(changes)
 
@@ -254,26 +262,26 @@ class Installation:
         self._reload(changes)
         self._systemctl("enable", self._service)
         self._systemctl("restart", self._service)
-        deadline = self._monotonic() + PATIENCE
+        deadline = self._monotonic() + STARTUP_TIMEOUT
         while self._monotonic() < deadline:
             if self._ready() and self._systemctl("show", "--property=ActiveState", self._service).endswith("=active"):
                 return
-            self._sleep(PAUSE)
+            self._sleep(POLL_SECONDS)
         _code, output = self._run(["journalctl", "--no-pager", "-o", "cat", "-n", "20", "-u", self._service], {})
         raise LogsError(
-            f"{self._service} was restarted, but does not serve metrics for both outputs after {PATIENCE:g} seconds. "
-            f"Its journal ends with: {output.strip()[-1000:]}"
+            f"{self._service} was restarted, but does not serve metrics for both outputs after "
+            f"{STARTUP_TIMEOUT:g} seconds. Its journal ends with: {output.strip()[-1000:]}"
         )
 
     def _reload(self, changes: Sequence[Change]) -> None:
-        if self._unit_is_among(changes):
+        if self._has_unit_change(changes):
             self._systemctl("daemon-reload")
 
     @staticmethod
-    def _unit_is_among(changes: Sequence[Change]) -> bool:
-        return any(change.wanted.path.endswith(".service") for change in changes)
+    def _has_unit_change(changes: Sequence[Change]) -> bool:
+        return any(change.desired.path.endswith(".service") for change in changes)
 
-    def _state(self, *properties: str) -> dict[str, str]:
+    def _read_unit_properties(self, *properties: str) -> dict[str, str]:
         """Return the service's systemd properties by name, or {} if no service is managed."""
         if not self._service:
             return {}
@@ -289,10 +297,10 @@ class Installation:
     def _path(self, file: File) -> str:
         return os.path.join(self._root, file.path.lstrip("/"))
 
-    def _mode_is_right(self, change: Change) -> bool:
-        if change.wanted.content is None:
+    def _has_desired_mode(self, change: Change) -> bool:
+        if change.desired.content is None:
             return True
-        return os.stat(self._path(change.wanted)).st_mode & 0o7777 == change.wanted.mode
+        return os.stat(self._path(change.desired)).st_mode & 0o7777 == change.desired.mode
 
     def _read(self, file: File) -> Optional[str]:
         try:
@@ -304,7 +312,7 @@ class Installation:
             reason = explain(error) if isinstance(error, OSError) else "it is not text"
             raise LogsError(f"Cannot read {file.path}: {reason}.") from error
 
-    def _put(self, file: File, content: Optional[str]) -> None:
+    def _write_or_remove(self, file: File, content: Optional[str]) -> None:
         path = self._path(file)
         try:
             if content is None:

@@ -11,25 +11,27 @@ from typing import Any
 from . import fluent_bit
 
 NAME, NAMESPACE = "fluent-bit-config", "logging"
-EVERY_ADDRESS = "0.0.0.0"  # noqa: S104  # Prometheus and the probes reach the pod from outside.
+ALL_INTERFACES = "0.0.0.0"  # noqa: S104  # Prometheus and the probes reach the pod from outside.
 
 
 def pod_options(options: Mapping[str, Any]) -> dict[str, Any]:
     """Return the options for a pod: it serves metrics on all addresses, and its host label is the node's name."""
     outputs = options["outputs"]
     labeled_outputs = {alias: {**output, "labels": _build_labels(output)} for alias, output in outputs.items()}
-    return {**options, "metrics_listen": options.get("metrics_listen") or EVERY_ADDRESS, "outputs": labeled_outputs}
+    return {**options, "metrics_listen": options.get("metrics_listen") or ALL_INTERFACES, "outputs": labeled_outputs}
 
 
 def _build_labels(output: Mapping[str, Any]) -> dict[str, str]:
     return {"host": "${NODE_NAME}", **(output.get("labels") or {})}
 
 
-def config_map(options: Mapping[str, Any], config_format: str, name: str = NAME, namespace: str = NAMESPACE) -> str:
+def render_config_map(
+    options: Mapping[str, Any], config_format: str, name: str = NAME, namespace: str = NAMESPACE
+) -> str:
     """Return the manifest in YAML.
 
     Args:
-        options: as for fluent_bit.model().
+        options: as for fluent_bit.build_sections().
         config_format: yaml or classic.
 
     Raises LogsError.
@@ -37,7 +39,7 @@ def config_map(options: Mapping[str, Any], config_format: str, name: str = NAME,
     extension = "yaml" if config_format == "yaml" else "conf"
     data = {f"fluent-bit.{extension}": fluent_bit.render(options, config_format)}
     if config_format == "classic":
-        data[fluent_bit.PARSERS_FILE] = fluent_bit.parsers(options)
+        data[fluent_bit.PARSERS_FILE] = fluent_bit.render_parsers(options)
     lines = ["apiVersion: v1", "kind: ConfigMap", "metadata:", f"  name: {name}", f"  namespace: {namespace}", "data:"]
     for key, text in data.items():
         # The first line of a YAML block sets the indentation of all its lines.

@@ -27,7 +27,7 @@ def new_marker() -> str:
     return f"marker-{secrets.token_hex(16)}"
 
 
-def into_journal(marker: str, path: str = JOURNAL) -> float:
+def write_to_journal(marker: str, path: str = JOURNAL) -> float:
     """Log the line as the program ``custodes``; return the time in seconds since the epoch. Raises LogsError."""
     now = time.time()
     fields = f"MESSAGE={_format_message(marker)}\nPRIORITY=6\nSYSLOG_IDENTIFIER=custodes\n"
@@ -43,7 +43,7 @@ def into_journal(marker: str, path: str = JOURNAL) -> float:
     return now
 
 
-def into_file(marker: str, path: str, line_format: str = "plain") -> float:
+def append_to_file(marker: str, path: str, line_format: str = "plain") -> float:
     """Append the line to the file, and create the file if needed; return the time. Raises LogsError.
 
     Args:

@@ -11,7 +11,7 @@ from typing import Any
 
 from . import fluent_bit, kubernetes, preflight
 from .errors import LogsError
-from .install import UNITS_FOLDER, Change, File, Installation, Run, environment_file, metrics_ready
+from .install import UNITS_FOLDER, Change, CommandRunner, File, Installation, environment_file, metrics_ready
 
 LOCAL_FOLDER = "/var/log/fluent-bit-local"
 _OPTIONS = {
@@ -33,13 +33,13 @@ _PASSTHROUGH_OPTIONS = (
 )
 
 
-def configure(params: Mapping[str, Any], run: Run, *, check: bool, root: str = "/") -> dict[str, Any]:
+def configure(params: Mapping[str, Any], run: CommandRunner, *, check_mode: bool, root: str = "/") -> dict[str, Any]:
     """Run the fluent_bit_config module's logic and return its result.
 
     Args:
         params: the module's options.
         run: runs a program.
-        check: whether this is check mode.
+        check_mode: whether this is check mode.
         root: the directory that is used as "/".
 
     Raises LogsError.
@@ -49,7 +49,7 @@ def configure(params: Mapping[str, Any], run: Run, *, check: bool, root: str = "
     service = fluent_bit.UNIT if params["unit"] is not None else None
     options = {} if absent else _build_options(params)
     if not absent:
-        preflight.refuse(options, None if manifest else secrets, None if manifest else root)
+        preflight.validate_options(options, None if manifest else secrets, None if manifest else root)
     config = [] if absent else _render_config(params, options)
     files = _plan_files(params, options, config, secrets)
     url = f"http://{_get_local_address(options)}:{params['metrics_port']}/api/v2/metrics/prometheus"
@@ -59,18 +59,18 @@ def configure(params: Mapping[str, Any], run: Run, *, check: bool, root: str = "
     installation = Installation(
         files, [*config, *units], params["binary"], environment, service, run, lambda: metrics_ready(url), root
     )
-    changes = installation.changes()
-    validated = not absent and installation.validate(check)
-    restart = not absent and service is not None and (bool(changes) or installation.stale())
-    if not check and (changes or restart):
-        installation.absent(changes) if absent else installation.present(changes)
+    changes = installation.plan_changes()
+    validated = not absent and installation.validate(check_mode)
+    restart = not absent and service is not None and (bool(changes) or installation.needs_restart())
+    if not check_mode and (changes or restart):
+        installation.uninstall(changes) if absent else installation.install(changes)
     warnings = preflight.warnings(options.get("outputs", {}))
     result = {"changed": bool(changes) or restart, "validated": validated, "restarted": restart}
     return {**_describe_changes(changes), **result, "warnings": warnings}
 
 
 def _describe_changes(changes: Iterable[Change]) -> dict[str, Any]:
-    return {"changed_files": [change.wanted.path for change in changes], "diff": [change.diff for change in changes]}
+    return {"changed_files": [change.desired.path for change in changes], "diff": [change.diff for change in changes]}
 
 
 def _build_options(params: Mapping[str, Any]) -> dict[str, Any]:
@@ -155,7 +155,7 @@ def _render_config(params: Mapping[str, Any], options: Mapping[str, Any]) -> lis
         return [File(f"{folder}/custodes.yaml", text)]
     return [
         File(f"{folder}/custodes.conf", text),
-        File(f"{folder}/{fluent_bit.PARSERS_FILE}", fluent_bit.parsers(options)),
+        File(f"{folder}/{fluent_bit.PARSERS_FILE}", fluent_bit.render_parsers(options)),
     ]
 
 
@@ -165,7 +165,7 @@ def _plan_files(
     """Return the files to write and to remove. Remove the unused format's files, or all files for state=absent."""
     if params["manifest"]:
         absent = params["state"] == "absent"
-        return [File(params["manifest"], None if absent else kubernetes.config_map(options, params["format"]))]
+        return [File(params["manifest"], None if absent else kubernetes.render_config_map(options, params["format"]))]
     folder = params["config_directory"]
     # The variables come first: without them, Fluent Bit could not authenticate.
     desired_files = (
@@ -188,5 +188,5 @@ def _plan_files(
 
 def _get_local_address(options: Mapping[str, Any]) -> str:
     listen = str(options.get("metrics_listen") or "127.0.0.1")
-    listen = {kubernetes.EVERY_ADDRESS: "127.0.0.1", "::": "::1"}.get(listen, listen)
+    listen = {kubernetes.ALL_INTERFACES: "127.0.0.1", "::": "::1"}.get(listen, listen)
     return f"[{listen}]" if ":" in listen else listen

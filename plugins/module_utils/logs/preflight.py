@@ -32,7 +32,7 @@ _PRIVATE_NAME = re.compile(r"[^.]+|.*\.(svc|local|localhost|internal|lan|home\.a
 """Names that public DNS does not resolve."""
 
 
-def addresses(host: str) -> list[str]:
+def resolve_host(host: str) -> list[str]:
     """Return the addresses of a host, or [] if its name does not resolve on this machine."""
     try:
         return sorted({str(info[4][0]) for info in socket.getaddrinfo(host, None)})
@@ -43,21 +43,21 @@ def addresses(host: str) -> list[str]:
 def problems(
     options: Mapping[str, Any],
     environment: Optional[Mapping[str, str]],
-    resolve: Resolve = addresses,
+    resolve: Resolve = resolve_host,
     root: Optional[str] = None,
 ) -> list[str]:
     """Return one message per problem, or an empty list if there are no problems.
 
     Args:
-        options: as for fluent_bit.model(), with outage_seconds and bytes_per_second.
+        options: as for fluent_bit.build_sections(), with outage_seconds and bytes_per_second.
         environment: the environment variables of Fluent Bit; None if they are not known here.
         resolve: returns the addresses of a host.
         root: the Fluent Bit host's root directory, used to check CA files and disk size. None if the host is remote.
 
     Raises LogsError if no configuration can be built from the options.
     """
-    sections = fluent_bit.model(options)
-    outputs = {alias: fluent_bit.resolved(alias, options["outputs"][alias]) for alias in (PRIMARY, SECONDARY)}
+    sections = fluent_bit.build_sections(options)
+    outputs = {alias: fluent_bit.apply_preset(alias, options["outputs"][alias]) for alias in (PRIMARY, SECONDARY)}
     errors = [message for alias, output in outputs.items() for message in _check_output(alias, output, resolve)]
     errors += _check_independence(outputs, resolve) + list(_check_queues(options)) + list(_check_backlog(options))
     errors += list(_check_variables(sections, environment))
@@ -68,7 +68,7 @@ def problems(
 
 
 def warnings(outputs: Mapping[str, Mapping[str, Any]]) -> list[str]:
-    """Return warnings about accepted options that can lose lines. `outputs` is as for fluent_bit.model()."""
+    """Return warnings about accepted options that can lose lines. `outputs` is as for fluent_bit.build_sections()."""
     return [
         f"The {alias} output has the type es, which drops individual lines without an error: those that the server "
         "rejects because of a field's type, or because it is overloaded. The opensearch type retries these lines. It "
@@ -78,11 +78,11 @@ def warnings(outputs: Mapping[str, Mapping[str, Any]]) -> list[str]:
     ]
 
 
-def refuse(
+def validate_options(
     options: Mapping[str, Any],
     environment: Optional[Mapping[str, str]],
     root: Optional[str],
-    resolve: Resolve = addresses,
+    resolve: Resolve = resolve_host,
 ) -> None:
     """Raise LogsError with all problems that problems() finds."""
     errors = problems(options, environment, resolve, root)
@@ -156,7 +156,7 @@ def _queue_limit(options: Mapping[str, Any], alias: str) -> int:
 
 
 def _check_backlog(options: Mapping[str, Any]) -> Iterator[str]:
-    backlog = fluent_bit.waiting_chunks(options, fluent_bit.MAX_FLUSH)
+    backlog = fluent_bit.estimate_backlog_chunks(options, fluent_bit.MAX_FLUSH)
     if backlog >= fluent_bit.MAX_WAITING_CHUNKS:
         yield (
             f"After an outage of {options['outage_seconds']} s, {backlog} chunks would be queued. Fluent Bit has room "
@@ -199,8 +199,8 @@ def _check_ca_file(alias: str, output: Mapping[str, Any], root: str) -> Iterator
     except OSError as error:
         reason = "it has no valid PEM certificates" if isinstance(error, ssl.SSLError) else error.strerror
         yield (
-            f"The {alias} output's ca_file is {file}: {reason}. Fluent Bit could not connect, and its dry run does not "
-            "detect this."
+            f"The {alias} output's ca_file is {file}: {reason}. Fluent Bit would fail to connect, and its dry run "
+            "does not detect this."
         )
 
 

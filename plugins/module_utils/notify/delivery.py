@@ -84,7 +84,7 @@ _OPTIONS: dict[str, tuple[type, Any]] = {
 }
 
 
-def _uniform(ceiling: float) -> float:
+def _full_jitter(ceiling: float) -> float:
     import random  # noqa: PLC0415 - only needed after a failure
 
     return random.uniform(0.0, ceiling)  # noqa: S311 - spreads load, no security purpose
@@ -93,13 +93,13 @@ def _uniform(ceiling: float) -> float:
 def deliver(
     events: Sequence[Event],
     store_state: str,
-    memory: dict[str, Any],
+    spool_state: dict[str, Any],
     options: Options,
     save: Callable[[], None],
     clock: Callable[[], float] = time.time,
     sleep: Callable[[float], None] = time.sleep,
-    post: Callable[..., transport.Answer] = transport.post,
-    jitter: Callable[[float], float] = _uniform,
+    post: Callable[..., transport.Response] = transport.post,
+    jitter: Callable[[float], float] = _full_jitter,
     monotonic: Callable[[], float] = time.monotonic,
 ) -> dict[str, Any]:
     """Add the events of this run to the spool, and send those that are due.
@@ -109,33 +109,33 @@ def deliver(
     Args:
         events: this run's events. Events from the previous delivery may be included; they are recognized by their IDs.
         store_state: one of infrastructure.STATES.
-        memory: the spool, initially empty. This function changes it.
+        spool_state: the spool, initially empty. This function changes it.
         options: the delivery options.
         save: saves the spool. If it raises FileError, the events are still sent.
         clock, sleep, post, jitter, monotonic: replacements in tests for time.time, time.sleep, transport.post, the
             random part of the back-off, and time.monotonic.
 
     Returns:
-        The report, without secrets: the numbers of events that were `sent`, `rejected` and `dropped` now, and that are
-        `waiting`; and under `destinations` for each destination the last `problem`, or None, and `retry_in` in seconds.
+        A report without secrets. `sent`, `rejected` and `dropped` count the events of this delivery. `waiting` counts
+        the queued events. `destinations` maps each name to its last `problem` (or None) and `retry_in` in seconds.
 
     Raises FileError after sending if the last save failed.
     """
     names = [destination.name for destination in options.destinations]
-    spool = Spool(memory, names, first=options.to == "first")
+    spool = Spool(spool_state, names, first_only=options.to == "first")
     sender = _Sender(spool, options, save, clock, sleep, post, jitter, monotonic)
     always, ready = options.when == "always", store_state == "ready"
     now = clock()
     spool.enqueue(events, now, options.min_severity)
-    spool.hold(now, float("inf") if always else options.hold_seconds, ready=ready)
-    spool.clear()
-    spool.bound(options.spool_max)
+    spool.expire_stored_events(now, float("inf") if always else options.hold_seconds, ready=ready)
+    spool.remove_completed()
+    spool.enforce_limit(options.spool_max)
     sender.save()
-    sender.send(everything=always or not ready)
-    spool.clear()
+    sender.send(include_firing=always or not ready)
+    spool.remove_completed()
     sender.save()
-    if sender.unsaved is not None:
-        raise sender.unsaved
+    if sender.save_error is not None:
+        raise sender.save_error
     return sender.report()
 
 
@@ -147,41 +147,43 @@ class _Sender:
         save: Callable[[], None],
         clock: Callable[[], float],
         sleep: Callable[[float], None],
-        post: Callable[..., transport.Answer],
+        post: Callable[..., transport.Response],
         jitter: Callable[[float], float],
         monotonic: Callable[[], float],
     ) -> None:
         self._spool, self._options, self._save = spool, options, save
         self._clock, self._sleep, self._post = clock, sleep, post
         self._jitter, self._monotonic = jitter, monotonic
-        self._end = monotonic() + options.budget
-        self.unsaved: Optional[FileError] = None
+        self._deadline = monotonic() + options.budget
+        self.save_error: Optional[FileError] = None
 
     def save(self) -> None:
         try:
             self._save()
-            self.unsaved = None
+            self.save_error = None
         except FileError as error:
             # A full disk must not prevent sending.
-            self.unsaved = error
+            self.save_error = error
 
-    def send(self, *, everything: bool) -> None:
+    def send(self, *, include_firing: bool) -> None:
         """Send to each destination that is not in back-off: first new and ongoing alerts, then resolved ones."""
-        usable = [candidate for candidate in self._options.destinations if not self._pause(candidate)]
+        usable = [candidate for candidate in self._options.destinations if not self._get_retry_delay(candidate)]
         for number, destination in enumerate(usable):
             destinations_left = len(usable) - number
-            if not everything or self._send_all(destination, self._spool.wanted(destination.name), destinations_left):
-                self._send_all(destination, self._spool.closing(destination.name), destinations_left)
+            if not include_firing or self._send_all(
+                destination, self._spool.pending_alerts(destination.name), destinations_left
+            ):
+                self._send_all(destination, self._spool.pending_resolutions(destination.name), destinations_left)
 
-    def _pause(self, destination: Destination) -> float:
+    def _get_retry_delay(self, destination: Destination) -> float:
         """Return the seconds until the next attempt. Ignore an impossible delay, which means the clock was set back."""
         remaining: float = self._spool.state(destination.name)["not_before"] - self._clock()
         return remaining if 0 < remaining <= MAX_RETRY_AFTER else 0.0
 
     def _send_all(self, destination: Destination, entries: list[Entry], destinations_left: int) -> bool:
-        """Send all batches. Return whether further requests to this destination make sense in this delivery."""
+        """Send all batches. Return False if this delivery should stop sending to the destination."""
         by_id = {entry["event"]["id"]: entry for entry in entries}
-        batches = receivers.batches(destination.type, [entry["event"] for entry in entries])
+        batches = receivers.split_batches(destination.type, [entry["event"] for entry in entries])
         refusals = 0
         while batches:
             batch = batches.pop(0)
@@ -196,7 +198,7 @@ class _Sender:
                 if status in _SPLIT_BATCH_STATUSES and len(batch) > 1:
                     batches[:0] = [[event] for event in batch]
                 else:
-                    self._spool.refuse(destination.name, sent_entries, status)
+                    self._spool.record_refusal(destination.name, sent_entries, status)
             self.save()
             if refusals >= MAX_REFUSALS:
                 return False
@@ -207,7 +209,7 @@ class _Sender:
         request = receivers.request(destination, batch, self._options.version)
         state = self._spool.state(destination.name)
         for pauses in range(MAX_PAUSES + 1):
-            remaining = self._end - self._monotonic()
+            remaining = self._deadline - self._monotonic()
             if remaining < 1:
                 return None
             timeout = min(destination.timeout, remaining / destinations_left)
@@ -225,7 +227,7 @@ class _Sender:
             state["problem"] = f"It returned HTTP {status}."
             if 400 <= status < 500 and status not in (408, 429):
                 return status
-            remaining = self._end - self._monotonic()
+            remaining = self._deadline - self._monotonic()
             if response.retry_after is None or wait > min(MAX_PAUSE_SECONDS, remaining - 1) or pauses == MAX_PAUSES:
                 break
             self._sleep(wait)
@@ -242,14 +244,14 @@ class _Sender:
     def report(self) -> dict[str, Any]:
         """Return the report that deliver() describes."""
         return {
-            "sent": len(self._spool.sent),
+            "sent": len(self._spool.sent_ids),
             "waiting": len(self._spool.value["queue"]),
-            "rejected": len(self._spool.refused),
+            "rejected": len(self._spool.refused_ids),
             "dropped": self._spool.dropped,
             "destinations": {
                 destination.name: {
                     "problem": self._spool.state(destination.name)["problem"],
-                    "retry_in": round(self._pause(destination)),
+                    "retry_in": round(self._get_retry_delay(destination)),
                 }
                 for destination in self._options.destinations
             },

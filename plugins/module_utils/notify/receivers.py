@@ -27,7 +27,7 @@ MAX_TEXT = 4000
 """Maximum Slack message length in characters. Slack splits or truncates longer messages."""
 _MAX_LINE_LENGTH = 700
 
-_URLS = {
+_DEFAULT_URLS = {
     "webhook": None,
     "slack": None,
     "pagerduty": "https://events.pagerduty.com/v2/enqueue",
@@ -35,10 +35,10 @@ _URLS = {
     "jsm": "https://api.atlassian.com/jsm/ops/integration/v2/alerts",
 }
 """Types with their default URL. In the EU, Opsgenie's URL is https://api.eu.opsgenie.com/v2/alerts."""
-_NEED_TOKEN = ("pagerduty", "opsgenie", "jsm")
+_TYPES_REQUIRING_TOKEN = ("pagerduty", "opsgenie", "jsm")
 
-_PAGERDUTY = {"critical": "critical", "high": "error", "medium": "warning", "low": "info", "info": "info"}
-_PRIORITY = {"critical": "P1", "high": "P2", "medium": "P3", "low": "P4", "info": "P5"}
+_PAGERDUTY_SEVERITIES = {"critical": "critical", "high": "error", "medium": "warning", "low": "info", "info": "info"}
+_OPSGENIE_PRIORITIES = {"critical": "P1", "high": "P2", "medium": "P3", "low": "P4", "info": "P5"}
 
 _OPTIONS: dict[str, tuple[type, Any]] = {
     "name": (str, ...),
@@ -78,7 +78,7 @@ class Destination:
 
 
 class Request(NamedTuple):
-    """Attributes: url, body, headers. Its repr contains none of them, because all may contain a secret."""
+    """An HTTP request. Its repr omits the URL, body and headers, because each may contain a secret."""
 
     url: str
     body: bytes
@@ -88,29 +88,38 @@ class Request(NamedTuple):
         return f"<Request of {len(self.body)} bytes>"
 
 
-def read_destination(config: Any, where: str) -> Destination:
+def read_destination(config: Any, option_path: str) -> Destination:
     """Validate a configured destination. Raises ConfigError, which never includes the URL or token."""
-    options = read(config, where, _OPTIONS)
+    options = read(config, option_path, _OPTIONS)
     kind = options["type"]
-    if kind not in _URLS:
-        raise ConfigError(f"The configuration's {where}.type is {kind!r:.40}, but must be one of {', '.join(_URLS)}.")
-    options["url"] = options["url"] or _URLS[kind]
+    if kind not in _DEFAULT_URLS:
+        raise ConfigError(
+            f"The configuration's {option_path}.type is {kind!r:.40}, but must be one of {', '.join(_DEFAULT_URLS)}."
+        )
+    options["url"] = options["url"] or _DEFAULT_URLS[kind]
     if not options["url"]:
-        raise ConfigError(f"The configuration's {where} is missing url.")
-    url = parse_url(options["url"], f"{where}.url")
+        raise ConfigError(f"The configuration's {option_path} is missing url.")
+    url = parse_url(options["url"], f"{option_path}.url")
     if url.scheme != "https" and url.host not in ("localhost", "127.0.0.1", "::1"):
-        raise ConfigError(f"The configuration's {where}.url must begin with https://, because alerts are confidential.")
-    if options["proxy"] and (parse_url(options["proxy"], f"{where}.proxy").scheme, url.scheme) != ("http", "https"):
-        raise ConfigError(f"The configuration's {where}.proxy must begin with http://, and the url with https://.")
-    if kind in _NEED_TOKEN and not options["token"]:
-        raise ConfigError(f"The configuration's {where} is missing token or token_credential.")
+        raise ConfigError(
+            f"The configuration's {option_path}.url must begin with https://, because alerts are confidential."
+        )
+    if options["proxy"] and (parse_url(options["proxy"], f"{option_path}.proxy").scheme, url.scheme) != (
+        "http",
+        "https",
+    ):
+        raise ConfigError(
+            f"The configuration's {option_path}.proxy must begin with http://, and the url with https://."
+        )
+    if kind in _TYPES_REQUIRING_TOKEN and not options["token"]:
+        raise ConfigError(f"The configuration's {option_path} is missing token or token_credential.")
     token = options["token"] or ""
     if not token.isascii() or not token.isprintable() or " " in token:
-        raise ConfigError(f"The configuration's {where}.token contains an invalid character, such as a space.")
+        raise ConfigError(f"The configuration's {option_path}.token contains an invalid character, such as a space.")
     return Destination(**options)
 
 
-def batches(kind: str, events: Sequence[Event]) -> list[list[Event]]:
+def split_batches(kind: str, events: Sequence[Event]) -> list[list[Event]]:
     """Split the events into batches, one per request, preserving their order."""
     if kind not in ("webhook", "slack"):
         return [[event] for event in events]
@@ -137,7 +146,7 @@ _RequestParts = tuple[str, dict[str, str], dict[str, Any]]
 
 
 def _build_webhook(destination: Destination, events: Sequence[Event], version: str) -> _RequestParts:
-    """The same events get the same key, so that a receiver can detect duplicates."""
+    """Build a webhook request. The idempotency key depends only on the events, so receivers can detect duplicates."""
     ids = "\n".join(str(event["id"]) for event in events)
     headers = {"Idempotency-Key": hashlib.sha256(ids.encode("utf-8", "replace")).hexdigest()[:32]}
     if destination.token:
@@ -146,7 +155,7 @@ def _build_webhook(destination: Destination, events: Sequence[Event], version: s
 
 
 def _build_slack(destination: Destination, events: Sequence[Event], _version: str) -> _RequestParts:
-    """Mattermost, Rocket.Chat and Discord (with /slack appended to the URL) accept this format too."""
+    """Build a Slack request. Mattermost, Rocket.Chat and Discord (append /slack to the URL) also accept it."""
     title = f"{_escape(_truncate(events[0]['host'], 200))}: {len(events)} alert{'s' if len(events) > 1 else ''}"
     return destination.url, {}, {"text": "\n".join([title, *map(_format_line, events)])}
 
@@ -166,7 +175,7 @@ def _escape(text: str) -> str:
 
 
 def _build_pagerduty(destination: Destination, events: Sequence[Event], version: str) -> _RequestParts:
-    """Limits: summary 1,024 characters, dedup_key 255, the whole request 512 KB."""
+    """Build a PagerDuty request. Limits: summary 1,024 characters, dedup_key 255, the whole request 512 KB."""
     event = events[0]
     payload: dict[str, Any] = {
         "routing_key": destination.token,
@@ -178,7 +187,7 @@ def _build_pagerduty(destination: Destination, events: Sequence[Event], version:
         payload["payload"] = {
             "summary": _truncate(f"{event['host']}: {event['summary']}", 1024),
             "source": _truncate(event["host"], 255),
-            "severity": _PAGERDUTY[event["severity"]],
+            "severity": _PAGERDUTY_SEVERITIES[event["severity"]],
             "timestamp": event["time"],
             "component": _truncate(event["subject"], 255),
             "class": event["rule"],
@@ -188,8 +197,11 @@ def _build_pagerduty(destination: Destination, events: Sequence[Event], version:
 
 
 def _build_opsgenie(destination: Destination, events: Sequence[Event], _version: str) -> _RequestParts:
-    """Limits: message 130 characters, alias 512, description 15,000, source 100, entity 512."""
-    # http.client has already imported it when something is sent.
+    """Build an Opsgenie request.
+
+    Limits in characters: message 130, alias 512, description 15,000, source 100, entity 512.
+    """
+    # This import costs nothing here, because sending needs http.client, which also imports urllib.parse.
     from urllib.parse import quote  # noqa: PLC0415
 
     event = events[0]
@@ -210,7 +222,7 @@ def _build_opsgenie(destination: Destination, events: Sequence[Event], _version:
         "entity": _truncate(event["subject"], 512),
         "source": source,
         "tags": [event["rule"]],
-        "priority": _PRIORITY[event["severity"]],
+        "priority": _OPSGENIE_PRIORITIES[event["severity"]],
     }
     return destination.url, headers, payload
 

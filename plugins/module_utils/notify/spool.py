@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Queue of alerts for the receivers, and the state of each receiver, in a JSON value that the caller saves."""
+"""Track queued alerts and each receiver's state in a dictionary that the caller saves as JSON."""
 
 from __future__ import annotations
 
@@ -33,22 +33,22 @@ class Spool:
     Args:
         value: initially empty; this object changes it.
         names: the destination names, in order of preference.
-        first: whether one destination is sufficient for an event; otherwise all must accept it.
+        first_only: whether one destination is sufficient for an event; otherwise all must accept it.
     """
 
-    def __init__(self, value: dict[str, Any], names: Sequence[str], *, first: bool) -> None:
+    def __init__(self, value: dict[str, Any], names: Sequence[str], *, first_only: bool) -> None:
         self.value = value
         self._names = names
-        self._first = first
-        self.sent: set[str] = set()
-        self.refused: set[str] = set()
+        self._first_only = first_only
+        self.sent_ids: set[str] = set()
+        self.refused_ids: set[str] = set()
         self.dropped = 0
         """IDs of the events that were acknowledged or refused through this object, and the number of dropped events."""
         for name, default in _INITIAL_SPOOL.items():
             value.setdefault(name, json.loads(json.dumps(default)))
         states = value["destinations"]
         value["destinations"] = {name: states.get(name) or {**_INITIAL_STATE, "open": {}} for name in names}
-        self._tried: dict[str, set[bool]] = {name: set() for name in names}
+        self._attempt_results: dict[str, set[bool]] = {name: set() for name in names}
 
     def state(self, name: str) -> dict[str, Any]:
         """Return the state of a destination."""
@@ -61,11 +61,11 @@ class Spool:
         seen_ids = {*self.value["seen"], *(entry["event"]["id"] for entry in queue)}
         for event in events:
             event_ids.append(event["id"])
-            if event["id"] in seen_ids or not self._matters(event, min_severity):
+            if event["id"] in seen_ids or not self._should_enqueue(event, min_severity):
                 continue
             seen_ids.add(event["id"])
             self.value["seq"] += 1
-            since = min(_seconds(event["time"]), now)
+            since = min(_parse_timestamp(event["time"]), now)
             queue.append(
                 {
                     "event": _limit_event_size(event),
@@ -78,19 +78,19 @@ class Spool:
         if event_ids:
             self.value["seen"] = event_ids
 
-    def _matters(self, event: Event, min_severity: str) -> bool:
+    def _should_enqueue(self, event: Event, min_severity: str) -> bool:
         fingerprint = event["fingerprint"]
         if event["state"] == "resolved":
             waiting = any(entry["event"]["fingerprint"] == fingerprint for entry in self.value["queue"])
             return waiting or any(fingerprint in state["open"] for state in self.value["destinations"].values())
         # The loss of alerts is always reported, regardless of the minimum severity.
-        return _rank(event) >= SEVERITIES.index(min_severity) or event["rule"].startswith("delivery.")
+        return _severity_rank(event) >= SEVERITIES.index(min_severity) or event["rule"].startswith("delivery.")
 
-    def bound(self, limit: int) -> None:
+    def enforce_limit(self, limit: int) -> None:
         """Drop the least severe events above the limit, oldest first. Never drop the report about dropped events."""
         queue = self.value["queue"]
         droppable = [entry for entry in queue if entry["event"]["rule"] != "delivery.dropped"]
-        evicted = sorted(droppable, key=lambda entry: (_rank(entry["event"]), entry["seq"]))[
+        evicted = sorted(droppable, key=lambda entry: (_severity_rank(entry["event"]), entry["seq"]))[
             : max(0, len(droppable) - limit)
         ]
         evicted_seqs = {entry["seq"] for entry in evicted}
@@ -99,9 +99,10 @@ class Spool:
         self.dropped = sum(not entry["acked"] for entry in evicted)
         self.value["dropped"] += self.dropped
 
-    def hold(self, now: float, seconds: float, *, ready: bool) -> None:
-        """Record whether the log store is ready. Remove events after `seconds` of continuous readiness while queued.
+    def expire_stored_events(self, now: float, seconds: float, *, ready: bool) -> None:
+        """Record whether the log store is ready. Remove an event once the store has been ready for `seconds`.
 
+        Only uninterrupted time while the event is queued counts.
         Keep "resolved" events for alerts that were sent, because their receivers expect them.
         """
         since = self.value["ready_since"]
@@ -112,35 +113,35 @@ class Spool:
         remaining_entries = []
         for entry in self.value["queue"]:
             entry["since"] = min(entry["since"], now)
-            if now - max(entry["since"], self.value["ready_since"]) < seconds or self._to_close(entry):
+            if now - max(entry["since"], self.value["ready_since"]) < seconds or self._resolves_any_alert(entry):
                 remaining_entries.append(entry)
             else:
-                self._removed(entry)
+                self._record_removal(entry)
         self.value["queue"] = remaining_entries
 
-    def wanted(self, name: str) -> list[Entry]:
+    def pending_alerts(self, name: str) -> list[Entry]:
         """Return the new and ongoing alerts for a destination: most severe first, then oldest."""
         entries = [
             entry
             for entry in self.value["queue"]
-            if name in self._candidates(entry) and not (self._first and entry["acked"])
+            if name in self._pending_destinations(entry) and not (self._first_only and entry["acked"])
         ]
-        return sorted(entries, key=lambda entry: (-_rank(entry["event"]), entry["seq"]))
+        return sorted(entries, key=lambda entry: (-_severity_rank(entry["event"]), entry["seq"]))
 
-    def closing(self, name: str) -> list[Entry]:
+    def pending_resolutions(self, name: str) -> list[Entry]:
         """Return the "resolved" events for a destination that has accepted all earlier events of the same finding."""
         first_pending_seq: dict[str, int] = {}
-        for entry in self.wanted(name):
+        for entry in self.pending_alerts(name):
             fingerprint = entry["event"]["fingerprint"]
             first_pending_seq[fingerprint] = min(entry["seq"], first_pending_seq.get(fingerprint, entry["seq"]))
-        resolved = [entry for entry in self.value["queue"] if self._closes(name, entry)]
+        resolved = [entry for entry in self.value["queue"] if self._resolves_open_alert(name, entry)]
         return [
             entry
             for entry in resolved
             if first_pending_seq.get(entry["event"]["fingerprint"], entry["seq"]) >= entry["seq"]
         ]
 
-    def _candidates(self, entry: Entry) -> list[str]:
+    def _pending_destinations(self, entry: Entry) -> list[str]:
         """Return the destinations that must still get this event. There are none for "resolved" events.
 
         A report that a destination refuses alerts goes only to the other destinations, if there are any.
@@ -151,14 +152,14 @@ class Spool:
         excluded_name = event["subject"] if event["rule"] == "delivery.rejected" and len(self._names) > 1 else None
         return [name for name in self._names if name not in (*entry["acked"], *entry["rejected"], excluded_name)]
 
-    def _closes(self, name: str, entry: Entry) -> bool:
+    def _resolves_open_alert(self, name: str, entry: Entry) -> bool:
         """Return whether this event resolves an alert that is open at the destination and has not recurred."""
         open_seq = self.state(name)["open"].get(entry["event"]["fingerprint"])
         is_resolved = entry["event"]["state"] == "resolved" and name not in entry["rejected"]
         return is_resolved and open_seq is not None and bool(open_seq < entry["seq"])
 
-    def _to_close(self, entry: Entry) -> bool:
-        return any(self._closes(name, entry) for name in self._names)
+    def _resolves_any_alert(self, entry: Entry) -> bool:
+        return any(self._resolves_open_alert(name, entry) for name in self._names)
 
     def acknowledge(self, name: str, entries: Iterable[Entry]) -> None:
         """Record that a destination has accepted these events."""
@@ -166,46 +167,46 @@ class Spool:
         for entry in entries:
             event = entry["event"]
             entry["acked"].append(name)
-            self.sent.add(event["id"])
+            self.sent_ids.add(event["id"])
             if event["state"] == "resolved":
                 state["open"].pop(event["fingerprint"], None)
             else:
                 state["open"][event["fingerprint"]] = max(entry["seq"], state["open"].get(event["fingerprint"], 0))
         while len(state["open"]) > MAX_OPEN:
             del state["open"][min(state["open"], key=state["open"].__getitem__)]
-        self._tried[name].add(True)
+        self._attempt_results[name].add(True)
 
-    def refuse(self, name: str, entries: Iterable[Entry], status: int) -> None:
+    def record_refusal(self, name: str, entries: Iterable[Entry], status: int) -> None:
         """Record that a destination has permanently refused these events. They are not sent to it again."""
         state = self.state(name)
         for entry in entries:
             entry["rejected"].append(name)
-            self.refused.add(entry["event"]["id"])
+            self.refused_ids.add(entry["event"]["id"])
             state["refused"] += 1
         state["refused_status"] = status
-        self._tried[name].add(False)
+        self._attempt_results[name].add(False)
 
-    def clear(self) -> None:
+    def remove_completed(self) -> None:
         """Remove completed events. Reset the refusals of a destination that accepted everything in this delivery."""
         remaining_entries, waiting = [], {}
         for entry in self.value["queue"]:
             event = entry["event"]
             if event["state"] == "resolved":
-                done = not self._to_close(entry) and event["fingerprint"] not in waiting
+                done = not self._resolves_any_alert(entry) and event["fingerprint"] not in waiting
             else:
-                done = not self._candidates(entry) or bool(self._first and entry["acked"])
+                done = not self._pending_destinations(entry) or bool(self._first_only and entry["acked"])
             if not done:
                 remaining_entries.append(entry)
                 waiting[event["fingerprint"]] = entry["seq"]
             else:
-                self._removed(entry)
+                self._record_removal(entry)
         self.value["queue"] = remaining_entries
-        for name, results in self._tried.items():
+        for name, results in self._attempt_results.items():
             if results == {True}:
                 self.state(name)["refused"] = 0
 
-    def _removed(self, entry: Entry) -> None:
-        """Handle the removal of an event. If it reported dropped findings, subtract their number."""
+    def _record_removal(self, entry: Entry) -> None:
+        """Handle the removal of an event. For a report about dropped findings, reduce the unreported count."""
         event = entry["event"]
         if event["rule"] == "delivery.dropped" and event["state"] != "resolved":
             count = event["evidence"].get("dropped")
@@ -224,7 +225,7 @@ _INITIAL_STATE = {"failures": 0, "not_before": 0.0, "problem": None, "refused": 
 
 
 class Problem(NamedTuple):
-    """A problem with the delivery itself. Attributes: rule (a host detection rule), subject, summary, evidence."""
+    """A problem with the delivery itself. `rule` is the name of a host detection rule."""
 
     rule: str
     subject: str
@@ -248,7 +249,7 @@ def problems(value: Mapping[str, Any]) -> list[Problem]:
     return result
 
 
-def _rank(event: Event) -> int:
+def _severity_rank(event: Event) -> int:
     return SEVERITIES.index(event["severity"])
 
 
@@ -258,7 +259,7 @@ def _limit_event_size(event: Event) -> dict[str, Any]:
     return {**event, "evidence": {"cut": "too long to send, see alerts.log"}}
 
 
-def _seconds(time: str) -> float:
+def _parse_timestamp(time: str) -> float:
     """Parse an event's time, such as 2026-01-31T12:00:00Z. Importing strptime would take 5 ms."""
     parts = [int(time[start : start + size]) for start, size in ((0, 4), (5, 2), (8, 2), (11, 2), (14, 2), (17, 2))]
     from datetime import datetime, timezone  # noqa: PLC0415 - only needed with a webhook

@@ -57,7 +57,7 @@ class HttpError(CustodesError):
 
 
 class Url(NamedTuple):
-    """Attributes: scheme, http or https; host, a name or an address without brackets; port; target, path and query."""
+    """A parsed HTTP or HTTPS URL. `host` is a name or an address without brackets. `target` is the path and query."""
 
     scheme: str
     host: str
@@ -73,31 +73,31 @@ class Url(NamedTuple):
         return f"<Url {self.scheme}://{self.address}>"
 
 
-class Answer(NamedTuple):
-    """Attributes: status; body, its first MAX_BODY bytes or less; retry_after, in seconds, or None."""
+class Response(NamedTuple):
+    """An HTTP response. `body` is truncated to the read limit. `retry_after` is in seconds, or None if not set."""
 
     status: int
     body: bytes = b""
     retry_after: Optional[float] = None
 
 
-def parse_url(url: str, where: str) -> Url:
+def parse_url(url: str, option_path: str) -> Url:
     """Parse a URL. It must be printable ASCII, without user and fragment, with the host name in its ASCII form.
 
-    Raises ConfigError. Its message contains `where`, the name of the option, but not the URL.
+    Raises ConfigError. Its message contains `option_path`, the name of the option, but not the URL.
     """
     match = _URL.fullmatch(url)
     port = int(match[3] or (443 if match[1] == "https" else 80)) if match else 0
     if match is None or not 0 < port < 65536:
         raise ConfigError(
-            f"The configuration's {where} is not a valid URL. Use the form https://host:port/path in plain ASCII, "
-            "without user, password and fragment."
+            f"The configuration's {option_path} is not a valid URL. Use the form https://host:port/path "
+            "in plain ASCII, without user, password and fragment."
         )
     target = match[4] if match[4].startswith("/") else "/" + match[4]
     return Url(match[1], match[2].strip("[]"), port, target)
 
 
-def get(url: str, ca_cert: Optional[str], timeout: float) -> Answer:
+def get(url: str, ca_cert: Optional[str], timeout: float) -> Response:
     """Send a GET request and read only the status. Raises HttpError.
 
     Args:
@@ -115,12 +115,12 @@ def post(
     ca_cert: Optional[str],
     timeout: float,
     proxy: Optional[str] = None,
-) -> Answer:
+) -> Response:
     """Send a POST request like get(). `proxy` is the http:// URL of a proxy with CONNECT, for https only."""
     return _exchange(url, lambda sock, peer: _request(sock, peer, "POST", body, headers), ca_cert, timeout, proxy)
 
 
-def fetch(url: str, ca_cert: Optional[str], timeout: float) -> Answer:
+def fetch(url: str, ca_cert: Optional[str], timeout: float) -> Response:
     """Send a GET request like get(), and read up to MAX_FETCH_BYTES bytes of the body. Raises HttpError."""
     return _exchange(url, lambda sock, peer: _request(sock, peer, "GET", None, {}), ca_cert, timeout, None)
 
@@ -130,7 +130,7 @@ def peer_certificate(
 ) -> bytes:
     """Return the verified certificate of a server in DER format. Raises HttpError."""
     peer, deadline = Url("https", host, port, ""), time.monotonic() + timeout
-    context = _context(ca_cert)
+    context = _create_tls_context(ca_cert)
     sock = _start_tls(_connect(peer, deadline), context, peer, server_name or host, deadline)
     try:
         return sock.getpeercert(binary_form=True) or b""
@@ -140,16 +140,16 @@ def peer_certificate(
 
 def _exchange(
     url: str,
-    send_request: Callable[[_TimedSocket, Url], Answer],
+    send_request: Callable[[_TimedSocket, Url], Response],
     ca_cert: Optional[str],
     timeout: float,
     proxy: Optional[str],
-) -> Answer:
+) -> Response:
     import socket  # noqa: PLC0415
 
     deadline = time.monotonic() + timeout
     peer = parse_url(url, "url")
-    context = _context(ca_cert) if peer.scheme == "https" else None
+    context = _create_tls_context(ca_cert) if peer.scheme == "https" else None
     sock = _connect_via_proxy(proxy, peer, deadline) if proxy else _connect(peer, deadline)
     try:
         if context is not None:
@@ -172,7 +172,7 @@ def _build_headers(peer: Url) -> dict[str, str]:
     return {"Host": host, "User-Agent": "custodes", "Connection": "close"}
 
 
-def _get_status(sock: _TimedSocket, peer: Url) -> Answer:
+def _get_status(sock: _TimedSocket, peer: Url) -> Response:
     """Return the status of a GET. Avoid http.client: its import takes longer than the request."""
     lines = [f"GET {peer.target} HTTP/1.1", *(f"{name}: {value}" for name, value in _build_headers(peer).items())]
     with suppress(BrokenPipeError, ConnectionResetError):
@@ -183,10 +183,10 @@ def _get_status(sock: _TimedSocket, peer: Url) -> Answer:
     status = _STATUS.match(head)
     if status is None:
         raise OSError(errno.EPROTO, "BadStatusLine")
-    return Answer(int(status[1]))
+    return Response(int(status[1]))
 
 
-def _request(sock: _TimedSocket, peer: Url, method: str, body: Optional[bytes], headers: Mapping[str, str]) -> Answer:
+def _request(sock: _TimedSocket, peer: Url, method: str, body: Optional[bytes], headers: Mapping[str, str]) -> Response:
     import http.client  # noqa: PLC0415
 
     connection = http.client.HTTPConnection(peer.host, peer.port)
@@ -203,10 +203,10 @@ def _request(sock: _TimedSocket, peer: Url, method: str, body: Optional[bytes], 
         content = response.read(MAX_BODY if method == "POST" else MAX_FETCH_BYTES)
     except (OSError, http.client.HTTPException, ValueError):
         content = b""
-    return Answer(response.status, content, _seconds(response.getheader("Retry-After")))
+    return Response(response.status, content, _parse_retry_after(response.getheader("Retry-After")))
 
 
-def _seconds(value: Optional[str]) -> Optional[float]:
+def _parse_retry_after(value: Optional[str]) -> Optional[float]:
     """Parse Retry-After, a number or a date (RFC 9110, 10.2.3)."""
     from email.utils import parsedate_to_datetime  # noqa: PLC0415 - http.client has already imported it
 
@@ -353,7 +353,7 @@ def _connect_via_proxy(proxy: str, peer: Url, deadline: float) -> socket.socket:
     return sock
 
 
-def _context(ca_cert: Optional[str]) -> ssl.SSLContext:
+def _create_tls_context(ca_cert: Optional[str]) -> ssl.SSLContext:
     """Verify like ssl.create_default_context, but ignore environment variables such as SSL_CERT_FILE."""
     import ssl  # noqa: PLC0415
 

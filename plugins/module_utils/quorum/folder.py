@@ -23,12 +23,12 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from ..host.files import FileError, explain
-from ..host.folders import Folder, like, open_folder
-from ..host.ports import accepting
+from ..host.folders import Folder, copy_owner_and_mode, open_folder
+from ..host.ports import probe_ports
 from .errors import QuorumError
 
 DATABASE, PEERS = "vault.db", Path("raft", "peers.json")
-ASIDE, PARTIAL = "aside-", ".partial"
+BACKUP_PREFIX, PARTIAL_SUFFIX = "custodes-backup-", ".partial"
 CONNECT_TIMEOUT = 3.0
 """Timeout for a connection to a node, in seconds."""
 
@@ -58,7 +58,7 @@ def read_peers(database: Path) -> tuple[int, list[dict[str, Any]]]:
             with mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as content:
                 for match in _CONFIG_KEY.finditer(content):
                     # 64 KiB is enough for hundreds of peers.
-                    configuration = _configuration(content[match.end() : match.end() + 65536])
+                    configuration = _parse_configuration(content[match.end() : match.end() + 65536])
                     if configuration is not None and configuration[0] > latest[0]:
                         latest = configuration
     except OSError as error:
@@ -66,7 +66,7 @@ def read_peers(database: Path) -> tuple[int, list[dict[str, Any]]]:
     return latest
 
 
-def _configuration(data: bytes) -> tuple[int, list[dict[str, Any]]] | None:
+def _parse_configuration(data: bytes) -> tuple[int, list[dict[str, Any]]] | None:
     """Return the index and the servers at the start of `data`, or None if the configuration is incomplete."""
     index, peers, offset = 0, [], 0
     try:
@@ -130,7 +130,7 @@ def is_in_use(database: Path) -> bool:
     return False
 
 
-def survey(path: Path) -> dict[str, Any]:
+def inspect_data(path: Path) -> dict[str, Any]:
     """Return the Raft peers, the sizes and the state of Vault's data folder. An empty folder is valid.
 
     Raises:
@@ -139,11 +139,11 @@ def survey(path: Path) -> dict[str, Any]:
     try:
         with open_folder(path) as folder:
             names = folder.names()
-        aside = sorted(name for name in names if name.startswith(ASIDE) and not name.endswith(PARTIAL))
+        backups = sorted(name for name in names if name.startswith(BACKUP_PREFIX) and not name.endswith(PARTIAL_SUFFIX))
         free = shutil.disk_usage(path).free
         if DATABASE not in names:
             empty_state = {"present": False, "in_use": False, "index": 0, "peers": [], "data_bytes": 0}
-            return {**empty_state, "free_bytes": free, "aside": aside}
+            return {**empty_state, "free_bytes": free, "backups": backups}
         size = sum(file.stat().st_size for name in _filter_vault_entries(names) for file in _walk_files(path / name))
     except OSError as error:
         raise FileError(f"Cannot read Vault's data folder {path}: {explain(error)}.") from error
@@ -155,11 +155,11 @@ def survey(path: Path) -> dict[str, Any]:
         "peers": peers,
         "data_bytes": size,
         "free_bytes": free,
-        "aside": aside,
+        "backups": backups,
     }
 
 
-def answering(peers: Sequence[Mapping[str, Any]], urls: Sequence[str]) -> list[str]:
+def reachable_addresses(peers: Sequence[Mapping[str, Any]], urls: Sequence[str]) -> list[str]:
     """Return the API addresses and the peers' cluster addresses that accept a connection from this host."""
     endpoints = {}
     for address in [*urls, *(str(peer["address"]) for peer in peers)]:
@@ -169,14 +169,14 @@ def answering(peers: Sequence[Mapping[str, Any]], urls: Sequence[str]) -> list[s
                 endpoints[address] = (parts.hostname, parts.port or (80 if parts.scheme == "http" else 443))
     return [
         address
-        for address, reachable in zip(endpoints, accepting(list(endpoints.values()), CONNECT_TIMEOUT))
+        for address, reachable in zip(endpoints, probe_ports(list(endpoints.values()), CONNECT_TIMEOUT))
         if reachable
     ]
 
 
 def _filter_vault_entries(names: Sequence[str]) -> list[str]:
-    """Return the names of Vault's own entries: without the ``aside-`` folders and the ``lost+found`` of a mount."""
-    return [name for name in names if not name.startswith(ASIDE) and name != "lost+found"]
+    """Return the names of Vault's own entries, excluding backup folders and ``lost+found``."""
+    return [name for name in names if not name.startswith(BACKUP_PREFIX) and name != "lost+found"]
 
 
 def _walk_files(entry: Path) -> Iterator[Path]:
@@ -185,7 +185,7 @@ def _walk_files(entry: Path) -> Iterator[Path]:
             yield file
 
 
-def wait_released(
+def wait_until_closed(
     path: Path,
     timeout: float,
     sleep: Callable[[float], None] = time.sleep,
@@ -202,10 +202,11 @@ def wait_released(
         sleep(0.2)
 
 
-def keep_aside(path: Path, stamp: str, move: bool, writes: bool = True) -> tuple[bool, Path]:
-    """Copy or move Vault's data in `path` to the subfolder ``aside-<stamp>``. A move stays on the same file system.
+def back_up_data(path: Path, timestamp: str, move: bool, writes: bool = True) -> tuple[bool, Path]:
+    """Copy or move Vault's data in `path` to the subfolder ``custodes-backup-<timestamp>``.
 
-    If an earlier run was killed, a move continues with the remaining files, and a copy starts from the beginning.
+    A move stays on the same file system. If an earlier run was killed, a move continues with the remaining files,
+    and a copy starts from the beginning.
 
     Returns:
         True if there was data to copy or move, and the path of the subfolder.
@@ -214,28 +215,28 @@ def keep_aside(path: Path, stamp: str, move: bool, writes: bool = True) -> tuple
         QuorumError: `path` contains files, but no Vault data.
         FileError: The copy or move failed. An incomplete copy was removed.
     """
-    aside = f"{ASIDE}{stamp}"
+    backup_name = f"{BACKUP_PREFIX}{timestamp}"
     try:
         with open_folder(path) as data_folder:
             existing_names = data_folder.names()
             entries = _filter_vault_entries(existing_names)
-            if not entries or (aside in existing_names and not move):
-                return False, path / aside
-            if not {DATABASE, PEERS.parts[0], aside}.intersection(existing_names):
+            if not entries or (backup_name in existing_names and not move):
+                return False, path / backup_name
+            if not {DATABASE, PEERS.parts[0], backup_name}.intersection(existing_names):
                 raise QuorumError(
                     f"Cannot find Vault's Raft data in {path}: the folder contains {', '.join(entries[:3])}. Nothing "
                     "was moved or copied. Set the path to 'path' of the storage stanza in Vault's configuration."
                 )
             if writes and move:
-                _move(data_folder, aside, entries)
+                _move(data_folder, backup_name, entries)
             elif writes:
-                _copy_aside(data_folder, aside, entries)
+                _copy_to_backup(data_folder, backup_name, entries)
     except OSError as error:
         raise FileError(
-            f"Cannot save the data of {path} in {path / aside}: {explain(error)}. Check the free space, the owner and "
-            "the mounts, and run this again."
+            f"Cannot save the data of {path} in {path / backup_name}: {explain(error)}. Check the free space, "
+            "the owner and the mounts, and run this again."
         ) from error
-    return True, path / aside
+    return True, path / backup_name
 
 
 def delete(path: Path, writes: bool = True) -> list[str]:
@@ -250,13 +251,13 @@ def delete(path: Path, writes: bool = True) -> list[str]:
     return names
 
 
-def _move(data_folder: Folder, aside: str, entries: Sequence[str]) -> None:
+def _move(data_folder: Folder, backup_name: str, entries: Sequence[str]) -> None:
     with suppress(FileExistsError):
-        os.mkdir(aside, 0o700, dir_fd=data_folder.handle)
-    with data_folder.below(aside) as aside_folder:
+        os.mkdir(backup_name, 0o700, dir_fd=data_folder.handle)
+    with data_folder.open_subfolder(backup_name) as backup_folder:
         for name in entries:
-            data_folder.rename(name, aside_folder, _find_unused_name(aside_folder, name))
-        like(data_folder.status, aside_folder.handle)
+            data_folder.rename(name, backup_folder, _find_unused_name(backup_folder, name))
+        copy_owner_and_mode(data_folder.status, backup_folder.handle)
 
 
 def _find_unused_name(folder: Folder, name: str) -> str:
@@ -266,13 +267,13 @@ def _find_unused_name(folder: Folder, name: str) -> str:
     return next(candidate for candidate in names if candidate not in existing_names)
 
 
-def _copy_aside(data_folder: Folder, aside: str, entries: Sequence[str]) -> None:
-    partial = f"{aside}{PARTIAL}"
+def _copy_to_backup(data_folder: Folder, backup_name: str, entries: Sequence[str]) -> None:
+    partial = f"{backup_name}{PARTIAL_SUFFIX}"
     data_folder.remove(partial)
     try:
         _copy_into(data_folder, entries, data_folder, partial)
         os.sync()
-        data_folder.rename(partial, data_folder, aside)
+        data_folder.rename(partial, data_folder, backup_name)
     except OSError:
         data_folder.remove(partial)
         raise
@@ -283,12 +284,12 @@ def _copy_into(source: Folder, names: Sequence[str], parent: Folder, folder: str
     with parent.create(folder) as dest:
         for name in names:
             if stat.S_ISDIR(source.mode(name)):
-                with source.below(name) as subfolder:
+                with source.open_subfolder(name) as subfolder:
                     _copy_into(subfolder, subfolder.names(), dest, name)
             else:
                 _copy(source, name, dest)
         # Set the owner and mode last, so that only root can write to the folder during the copy.
-        like(source.status, dest.handle)
+        copy_owner_and_mode(source.status, dest.handle)
 
 
 def _copy(source: Folder, name: str, dest: Folder) -> None:
@@ -296,5 +297,5 @@ def _copy(source: Folder, name: str, dest: Folder) -> None:
         shutil.copyfileobj(file, target, 1024 * 1024)
         target.flush()
         status = os.fstat(file.fileno())
-        like(status, target.fileno())
+        copy_owner_and_mode(status, target.fileno())
         os.utime(target.fileno(), ns=(status.st_atime_ns, status.st_mtime_ns))

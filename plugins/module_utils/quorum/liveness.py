@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Optional
 
-from .folder import ASIDE
-from .nodes import Node, own_id
+from .folder import BACKUP_PREFIX
+from .nodes import Node, find_node_id
 
 
-def several_clusters(nodes: Sequence[Node]) -> Optional[str]:
+def check_single_cluster(nodes: Sequence[Node]) -> Optional[str]:
     """Return a problem if the nodes belong to several clusters or several nodes are active, else None."""
     active = [node for node in nodes if node.is_active]
     ids = {str(node.health["cluster_id"]) for node in nodes if node.health.get("cluster_id")}
@@ -21,25 +21,27 @@ def several_clusters(nodes: Sequence[Node]) -> Optional[str]:
     node_states = [
         f"{node.name} is {node.health.get('state')} in cluster {node.health.get('cluster_id') or 'not reported'}"
         for node in nodes
-        if node.answers
+        if node.api_reachable
     ]
     return (
-        f"These are not the nodes of one cluster with one active node: {', '.join(node_states)}. Nothing was changed. "
+        f"Found more than one cluster or more than one active node: {', '.join(node_states)}. Nothing was changed. "
         "If the inventory group 'vault' has nodes of several clusters, correct it. Otherwise the cluster may have "
-        "split in two: keep clients away, and compare the latest writes of each part before you stop a node."
+        "split in two: block client traffic, and compare the latest writes of each part before you stop a node."
     )
 
 
 def may_have_peers_json(nodes: Sequence[Node], earlier_plan: Mapping[str, Any]) -> bool:
     """Return True if the earlier run may have written a peers.json, which it does after copying survivor data."""
-    copy = f"{ASIDE}{earlier_plan['stamp']}"
-    return any(copy in node.data.get("aside", [copy]) for node in nodes if node.name in earlier_plan["survivors"])
+    copy = f"{BACKUP_PREFIX}{earlier_plan['timestamp']}"
+    return any(copy in node.data.get("backups", [copy]) for node in nodes if node.name in earlier_plan["survivors"])
 
 
-def may_recover_unchanged(nodes: Sequence[Node], earlier_plan: Mapping[str, Any]) -> str:
+def describe_stopped_survivors(nodes: Sequence[Node], earlier_plan: Mapping[str, Any]) -> str:
     """Return a message that an earlier run only stopped nodes, so the unchanged cluster may still recover."""
-    responding = ", ".join(node.name for node in nodes if node.answers)
-    stopped = ", ".join(node.name for node in nodes if node.name in earlier_plan["survivors"] and not node.answers)
+    responding = ", ".join(node.name for node in nodes if node.api_reachable)
+    stopped = ", ".join(
+        node.name for node in nodes if node.name in earlier_plan["survivors"] and not node.api_reachable
+    )
     return (
         f"An earlier run was killed before it changed the data of {stopped}. These nodes answer: {responding}. "
         f"The cluster may recover without any loss. Nothing was changed. Start Vault on {stopped}, "
@@ -47,7 +49,7 @@ def may_recover_unchanged(nodes: Sequence[Node], earlier_plan: Mapping[str, Any]
     )
 
 
-def signs_of_life(lost: Sequence[str], nodes: Sequence[Node], *, joined: bool) -> list[str]:
+def check_lost_nodes_are_down(lost: Sequence[str], nodes: Sequence[Node], *, joined: bool) -> list[str]:
     """Return a problem for each lost node that does not respond to this controller, but may be alive.
 
     Args:
@@ -60,14 +62,14 @@ def signs_of_life(lost: Sequence[str], nodes: Sequence[Node], *, joined: bool) -
     peers = {str(peer["id"]): peer for node in by_index for peer in node.data.get("peers") or []}
     for name in lost:
         node = by_name.get(name)
-        if (node and node.answers) or (joined and not (node and node.connected)):
+        if (node and node.api_reachable) or (joined and not (node and node.connected)):
             continue
-        peer = peers.get((own_id(node, list(peers.values())) if node else name) or "")
+        peer = peers.get((find_node_id(node, list(peers.values())) if node else name) or "")
         addresses = [node.url if node else None, peer["address"] if peer else None]
         evidence = [
             f"{observer.name} reaches {address}"
             for observer in nodes
-            for address in observer.data.get("answering", [])
+            for address in observer.data.get("reachable_addresses", [])
             if address in addresses
         ]
         if node and node.data.get("in_use"):

@@ -21,7 +21,7 @@ class Node:
         name: Name of the host in the inventory.
         url: Address of Vault's API.
         connected: True if Ansible can connect to the host.
-        data: Result of `folder.survey`. Empty if the host is unreachable.
+        data: Result of `folder.inspect_data`. Empty if the host is unreachable.
         health: Result of `NodeHealth.to_dict`.
         node_id: Vault's node_id from the inventory. Empty if not set.
     """
@@ -34,7 +34,7 @@ class Node:
     node_id: str = ""
 
     @property
-    def answers(self) -> bool:
+    def api_reachable(self) -> bool:
         """True if Vault's API responds."""
         return bool(self.health.get("reachable"))
 
@@ -44,7 +44,7 @@ class Node:
         return self.health.get("http_status") == 200
 
 
-def own_id(node: Node, peers: Sequence[Mapping[str, Any]]) -> Optional[str]:
+def find_node_id(node: Node, peers: Sequence[Mapping[str, Any]]) -> Optional[str]:
     """Return the node_id of a host: the configured one, the host name, or the only peer at its address.
 
     Return None if there is no match.

@@ -39,7 +39,7 @@ def write_peers(path: Path, peers: Sequence[dict[str, Any]], writes: bool = True
             "next start. Stop Vault first."
         )
     try:
-        with open_folder(path) as data_folder, data_folder.below(PEERS.parts[0]) as raft:
+        with open_folder(path) as data_folder, data_folder.open_subfolder(PEERS.parts[0]) as raft:
             with suppress(FileNotFoundError), raft.read(PEERS.name) as file:
                 if file.read(len(content) + 1) == content:
                     return False, path / PEERS

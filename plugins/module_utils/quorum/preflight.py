@@ -9,8 +9,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any, Optional
 
-from .liveness import may_have_peers_json, may_recover_unchanged, several_clusters, signs_of_life
-from .nodes import Node, own_id
+from .liveness import check_lost_nodes_are_down, check_single_cluster, describe_stopped_survivors, may_have_peers_json
+from .nodes import Node, find_node_id
 
 RECOVER, REJOIN, NOTHING = "recover", "rejoin", "nothing"
 """The actions. ``recover``: create a cluster of the survivors, then let the other nodes join. ``rejoin``: only let the
@@ -30,11 +30,11 @@ class Plan:
         problems: The reasons for the refusal, in sentences.
         survivors: Host names of the surviving nodes.
         lost: Host names of the lost nodes, and the node_id of each one that has no host in the inventory.
-        aside: Host names of the lost nodes whose data is moved aside: the host is reachable, and Vault does not
-            respond.
-        rejoin: Host names of the lost nodes whose host is reachable.
+        to_reset: Host names of the lost nodes whose data must be moved to a backup folder. Their hosts
+            are reachable, but Vault does not respond.
+        to_rejoin: Host names of the lost nodes whose host is reachable.
         peers: The content of peers.json.
-        remarks: Tasks that are left to the operator, in sentences.
+        follow_ups: Follow-up tasks for the operator.
         seal_type: Seal type of the survivors. None for an auto-unseal if Vault does not report the type.
     """
 
@@ -42,10 +42,10 @@ class Plan:
     problems: list[str] = field(default_factory=list)
     survivors: list[str] = field(default_factory=list)
     lost: list[str] = field(default_factory=list)
-    aside: list[str] = field(default_factory=list)
-    rejoin: list[str] = field(default_factory=list)
+    to_reset: list[str] = field(default_factory=list)
+    to_rejoin: list[str] = field(default_factory=list)
     peers: list[dict[str, Any]] = field(default_factory=list)
-    remarks: list[str] = field(default_factory=list)
+    follow_ups: list[str] = field(default_factory=list)
     seal_type: Optional[str] = None
 
     def to_dict(self) -> dict[str, Any]:
@@ -56,8 +56,8 @@ class Plan:
 def plan(
     nodes: Sequence[Node],
     lost: Sequence[str],
-    earlier: Optional[Mapping[str, Any]],
-    served: bool = False,
+    earlier_plan: Optional[Mapping[str, Any]],
+    survivors_served: bool = False,
 ) -> Plan:
     """Return the plan of the recovery without changing anything.
 
@@ -65,35 +65,39 @@ def plan(
         nodes: All hosts of the inventory group ``vault``.
         lost: Names of the nodes that the operator has declared permanently lost. A node without a host in the inventory
             is identified by its node_id.
-        earlier: The plan of an earlier run that was interrupted. None if there is none.
-        served: True if the survivors served requests during that run.
+        earlier_plan: The plan of an earlier run that was interrupted. None if there is none.
+        survivors_served: True if the survivors served requests during that run.
     """
     active = any(node.is_active for node in nodes)
-    if problem := several_clusters(nodes):
+    if problem := check_single_cluster(nodes):
         return Plan(problems=[problem])
-    if earlier is not None and not served and not may_have_peers_json(nodes, earlier):
-        responding = {node.name for node in nodes if node.answers}
-        if responding.issuperset(earlier["survivors"]):
-            earlier = None
-        elif active or responding.intersection(earlier["lost"]):
-            return Plan(problems=[may_recover_unchanged(nodes, earlier)])
-    if earlier is None and active and all(node.health.get("serving") for node in nodes):
+    if earlier_plan is not None and not survivors_served and not may_have_peers_json(nodes, earlier_plan):
+        responding = {node.name for node in nodes if node.api_reachable}
+        if responding.issuperset(earlier_plan["survivors"]):
+            earlier_plan = None
+        elif active or responding.intersection(earlier_plan["lost"]):
+            return Plan(problems=[describe_stopped_survivors(nodes, earlier_plan)])
+    if earlier_plan is None and active and all(node.health.get("serving") for node in nodes):
         return Plan(NOTHING)
-    result = _create_plan(nodes, lost) if earlier is None else _continue_plan(nodes, lost, earlier, served)
+    result = (
+        _create_plan(nodes, lost)
+        if earlier_plan is None
+        else _continue_plan(nodes, lost, earlier_plan, survivors_served)
+    )
     by_name = {node.name: node for node in nodes}
     lost_nodes = [by_name[name] for name in result.lost if name in by_name]
     if not result.problems:
-        result.problems = signs_of_life(result.lost, nodes, joined=result.action == REJOIN)
+        result.problems = check_lost_nodes_are_down(result.lost, nodes, joined=result.action == REJOIN)
         result.problems += _check_lost_folders(lost_nodes)
     if result.problems:
         return result
     result.seal_type = next(
         (seal["type"] for name in result.survivors if (seal := by_name[name].health.get("seal"))),
-        (earlier or {}).get("seal_type"),
+        (earlier_plan or {}).get("seal_type"),
     )
-    result.rejoin = [node.name for node in lost_nodes if node.connected]
-    result.aside = [node.name for node in lost_nodes if node.connected and not node.answers]
-    result.remarks = _build_remarks(lost_nodes, [name for name in result.lost if name not in by_name])
+    result.to_rejoin = [node.name for node in lost_nodes if node.connected]
+    result.to_reset = [node.name for node in lost_nodes if node.connected and not node.api_reachable]
+    result.follow_ups = _build_follow_ups(lost_nodes, [name for name in result.lost if name not in by_name])
     return result
 
 
@@ -108,7 +112,7 @@ def _check_lost_folders(lost_nodes: Sequence[Node]) -> list[str]:
     ]
 
 
-def _build_remarks(lost_nodes: Sequence[Node], without_host: Sequence[str]) -> list[str]:
+def _build_follow_ups(lost_nodes: Sequence[Node], without_host: Sequence[str]) -> list[str]:
     unreachable = [
         f"{node.name} is unreachable: make sure that Vault never starts there again with its old data. Two such nodes "
         "would form a second cluster."
@@ -123,9 +127,13 @@ def _build_remarks(lost_nodes: Sequence[Node], without_host: Sequence[str]) -> l
     return unreachable + unknown
 
 
-def _continue_plan(nodes: Sequence[Node], lost: Sequence[str], earlier: Mapping[str, Any], served: bool) -> Plan:
+def _continue_plan(
+    nodes: Sequence[Node], lost: Sequence[str], earlier_plan: Mapping[str, Any], survivors_served: bool
+) -> Plan:
     """Continue the plan of an earlier run, which may have stopped the survivors."""
-    result = Plan(survivors=list(earlier["survivors"]), lost=list(earlier["lost"]), peers=list(earlier["peers"]))
+    result = Plan(
+        survivors=list(earlier_plan["survivors"]), lost=list(earlier_plan["lost"]), peers=list(earlier_plan["peers"])
+    )
     if sorted(lost) != sorted(result.lost):
         result.problems.append(
             f"An earlier run started with vault_quorum_lost {', '.join(result.lost)}, but now it is "
@@ -134,18 +142,18 @@ def _continue_plan(nodes: Sequence[Node], lost: Sequence[str], earlier: Mapping[
         )
         return result
     active = [node for node in nodes if node.is_active]
-    if active and not served and any(node.name in result.lost for node in active):
+    if active and not survivors_served and any(node.name in result.lost for node in active):
         result.problems.append(
             f"{active[0].name}, which an earlier run declared lost, is the leader. That run may have created a second "
-            f"cluster of {', '.join(result.survivors)}. Nothing was changed. Keep clients away from both, and compare "
+            f"cluster of {', '.join(result.survivors)}. Nothing was changed. Block client traffic to both, and compare "
             "the latest writes of both before you stop a node or move data."
         )
         return result
     result.action = REJOIN if active else RECOVER
-    responding_again = [node.name for node in nodes if node.name in result.lost and node.answers]
-    if result.action == RECOVER and served:
+    responding_again = [node.name for node in nodes if node.name in result.lost and node.api_reachable]
+    if result.action == RECOVER and survivors_served:
         result.problems.append(
-            "There is no leader. The survivors served after the earlier run had started, so nodes that joined them may "
+            "There is no leader. The survivors served requests during the earlier run, so nodes that joined them may "
             "be voters. Another peers.json could create a second cluster. Nothing was changed. Start and unseal every "
             "node, wait for a leader, and run this again."
         )
@@ -153,7 +161,7 @@ def _continue_plan(nodes: Sequence[Node], lost: Sequence[str], earlier: Mapping[
         result.problems.append(
             f"{', '.join(responding_again)}, which an earlier run declared lost, answers again. "
             f"That run may have written a peers.json on {', '.join(result.survivors)}, so there could be two "
-            "clusters. Nothing was changed. Keep clients away from both, and compare the latest writes of both "
+            "clusters. Nothing was changed. Block client traffic to both, and compare the latest writes of both "
             "before you stop a node or move data."
         )
     unreachable = [node.name for node in nodes if node.name in result.survivors and not node.connected]
@@ -166,11 +174,11 @@ def _continue_plan(nodes: Sequence[Node], lost: Sequence[str], earlier: Mapping[
 
 
 def _create_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
-    survivors = [node for node in nodes if node.answers]
-    unresponsive = [node.name for node in nodes if not node.answers]
+    survivors = [node for node in nodes if node.api_reachable]
+    unresponsive = [node.name for node in nodes if not node.api_reachable]
     newest_survivor = max(survivors, key=lambda node: int(node.data.get("index") or 0), default=None)
     peers = list(newest_survivor.data.get("peers") or []) if newest_survivor else []
-    ids = {node.name: own_id(node, peers) for node in nodes}
+    ids = {node.name: find_node_id(node, peers) for node in nodes}
     without_host = _find_ids_without_host(ids, peers)
     result = Plan(RECOVER, survivors=[node.name for node in survivors], lost=unresponsive + without_host)
     problems = result.problems

@@ -23,7 +23,7 @@ from ..snapshot.stores.base import LOCK, MANIFEST_SUFFIX, Store
 from .errors import RecoveryError
 
 EXPIRES_AFTER = timedelta(hours=24)
-"""A reboot does not remove a lock from a store. Older locks, like older journals, belong to a previous incident."""
+"""Lifetime of a lock in a store, where no reboot clears it. An older lock belongs to a previous incident."""
 
 
 def lock_cluster(
@@ -51,10 +51,10 @@ def lock_cluster(
     Raises:
         RecoveryError: another recovery holds a lock.
     """
-    conflicts = [result for result in results if result.get("other")]
+    conflicts = [result for result in results if result.get("other_holder")]
     if conflicts:
-        other = conflicts[0]["other"]
-        hosts = [str(result["item"]) for result in conflicts if result["other"]["id"] == other["id"]]
+        other = conflicts[0]["other_holder"]
+        hosts = [str(result["item"]) for result in conflicts if result["other_holder"]["id"] == other["id"]]
         raise _make_locked_error(other, f"{conflicts[0]['path']} on {', '.join(hosts)}")
     nodes_locked = any(result.get("locked") for result in results)
     if nodes_locked and store.get("type") == "s3":
@@ -95,7 +95,7 @@ def lock_store(
     _refuse_if_locked(store, holder, nodes, force_unlock, now)
     if not writes:
         return
-    if force_unlock and LOCK.format(force_unlock) in store.locks():
+    if force_unlock and LOCK.format(force_unlock) in store.list_locks():
         unlock_store(store, {"id": force_unlock})
     store.write_manifest(_get_lock_name(holder), {**holder, "nodes": list(nodes)})
     try:
@@ -108,7 +108,7 @@ def lock_store(
 def _refuse_if_locked(
     store: Store, holder: Mapping[str, Any], nodes: Sequence[str], force_unlock: str, now: datetime
 ) -> None:
-    for name in store.locks():
+    for name in store.list_locks():
         # The backup credentials can write here. A file that is not a valid lock must not prevent a recovery.
         with suppress(FileError, LookupError, TypeError, ValueError):
             other = store.read_manifest(name) or {}

@@ -12,8 +12,8 @@ from typing import Any
 
 from ..host.files import FileError, explain, read_json, write_json
 
-JOURNAL = "journal.json"
-INIT = "init.json"
+JOURNAL_FILE = "journal.json"
+INIT_FILE = "init.json"
 """Keys and root token of the temporary cluster.
 
 The restore invalidates these credentials, and the file is removed when the recovery ends.
@@ -39,7 +39,7 @@ class Journal:
     def load(cls, directory: Path) -> Journal | None:
         """Return the journal of a previous run, or None if there is none. Raises FileError if it is damaged."""
         try:
-            return cls(directory, read_json(directory / JOURNAL))
+            return cls(directory, read_json(directory / JOURNAL_FILE))
         except FileNotFoundError:
             return None
 
@@ -56,14 +56,14 @@ class Journal:
         """Return whether the journal is so old that it belongs to another incident."""
         return now - datetime.fromisoformat(self.data["last_at"]) > ABANDONED_AFTER
 
-    def has_changed_something(self) -> bool:
-        """Return whether its runs have changed a node, or may have."""
+    def may_have_changed_nodes(self) -> bool:
+        """Return whether any run of this recovery may have changed a node."""
         facts = ("initializing", "temporary_cluster_id", "restore", "safety_snapshot", "quorum")
         return any(self.data.get(fact) for fact in facts)
 
-    def set_aside(self) -> None:
+    def archive(self) -> None:
         """Rename the journal, to keep it for the incident records. Raises FileError."""
-        path = self.directory / JOURNAL
+        path = self.directory / JOURNAL_FILE
         start_time = datetime.fromisoformat(self.data["started_at"])
         try:
             path.rename(self.directory / f"journal-{start_time:%Y%m%dT%H%M%SZ}.json")
@@ -98,7 +98,7 @@ class Journal:
         self.data["last_at"] = now.isoformat(timespec="milliseconds")
         self._write()
 
-    def note(self, **facts: Any) -> None:
+    def record_facts(self, **facts: Any) -> None:
         """Record facts that a later run needs, such as snapshot, safety_snapshot and restore. Raises FileError."""
         self.data.update(facts)
         self._write()
@@ -107,10 +107,10 @@ class Journal:
         """Remove the journal and the temporary cluster's keys. Raises FileError."""
         try:
             # Keep any keys that this recovery did not create.
-            for name in (JOURNAL, INIT) if self.data.get("initializing") else (JOURNAL,):
+            for name in (JOURNAL_FILE, INIT_FILE) if self.data.get("initializing") else (JOURNAL_FILE,):
                 (self.directory / name).unlink(missing_ok=True)
         except OSError as error:
             raise FileError(f"Cannot remove {error.filename}: {explain(error)}. Remove the file yourself.") from error
 
     def _write(self) -> None:
-        write_json(self.directory / JOURNAL, self.data)
+        write_json(self.directory / JOURNAL_FILE, self.data)

@@ -22,7 +22,7 @@ from typing import Any
 from ..host.files import FileError, explain, read_json
 from ..host.folders import Folder
 
-YIELD = 15.0
+RACE_GRACE_PERIOD = 15.0
 """Seconds allowed for a recovery that lost the race on one node to release its locks on the other nodes."""
 
 _MAX_LOCK_BYTES = 64 * 1024
@@ -45,7 +45,7 @@ def acquire(path: str, holder: Mapping[str, Any], force_unlock: str = "") -> dic
     Raises:
         FileError: this host cannot be locked.
     """
-    deadline = time.monotonic() + YIELD
+    deadline = time.monotonic() + RACE_GRACE_PERIOD
     with _open_parent_folder(path) as folder:
         name = os.path.basename(path)
         if force_unlock:
@@ -56,7 +56,11 @@ def acquire(path: str, holder: Mapping[str, Any], force_unlock: str = "") -> dic
                 continue
             if other["id"] == holder["id"]:
                 return None
-            if other["id"] < holder["id"] or _get_lock_age(folder, name) > YIELD or time.monotonic() > deadline:
+            if (
+                other["id"] < holder["id"]
+                or _get_lock_age(folder, name) > RACE_GRACE_PERIOD
+                or time.monotonic() > deadline
+            ):
                 return other
             time.sleep(0.05)
     return None
@@ -102,7 +106,7 @@ def _create(folder: Folder, name: str, holder: Mapping[str, Any]) -> bool:
 
 def _remove(folder: Folder, name: str, identity: str) -> None:
     """Remove the lock if it has this ID. A user may have entered the ID."""
-    with suppress(FileNotFoundError), folder.below(name) as lock:
+    with suppress(FileNotFoundError), folder.open_subfolder(name) as lock:
         if identity in lock.names():
             os.unlink(identity, dir_fd=lock.handle)
             with suppress(OSError):  # Another recovery may have acquired the lock in the meantime.
@@ -111,7 +115,7 @@ def _remove(folder: Folder, name: str, identity: str) -> None:
 
 def _read(folder: Folder, path: str) -> dict[str, Any] | None:
     try:
-        with folder.below(os.path.basename(path)) as lock:
+        with folder.open_subfolder(os.path.basename(path)) as lock:
             lock_ids = lock.names()
     except FileNotFoundError:
         return None

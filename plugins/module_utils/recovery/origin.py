@@ -25,7 +25,7 @@ PASSED, FAILED, NOT_CHECKED = "passed", "failed", "not checked"
 _UNKNOWN = {"reachable": False, "cluster_id": None, "cluster_name": None, "sealed": None, "problem": None}
 
 
-def ask(url: str, ca_pem: str | None, timeout: float) -> dict[str, Any]:
+def query_node(url: str, ca_pem: str | None, timeout: float) -> dict[str, Any]:
     """Query the cluster ID of one node, without a token and without a proxy.
 
     A restored node would also reach the origin cluster without a proxy. The response is valid with any status code: a
@@ -59,24 +59,24 @@ def ask(url: str, ca_pem: str | None, timeout: float) -> dict[str, Any]:
         return {**result, "problem": str(error) or type(error).__name__}
 
 
-def ask_all(urls: Sequence[str], ca_pem: str | None, timeout: float) -> list[dict[str, Any]]:
-    """Query all nodes simultaneously with `ask`. A node that has not responded after five timeouts is unknown.
+def query_nodes(urls: Sequence[str], ca_pem: str | None, timeout: float) -> list[dict[str, Any]]:
+    """Query all nodes simultaneously with `query_node`. Give up on a node after five times `timeout`.
 
-    A server that sends single bytes could stay within the timeout of each step for hours.
+    Without this deadline, a server that sends one byte at a time could keep the request open for hours.
     """
-    timeout_result = {**_UNKNOWN, "reachable": True, "problem": "its response does not end"}
-    answers: list[dict[str, Any]] = [{"url": url, **timeout_result} for url in urls]
+    timeout_result = {**_UNKNOWN, "reachable": True, "problem": "did not finish its response in time"}
+    responses: list[dict[str, Any]] = [{"url": url, **timeout_result} for url in urls]
 
-    def query_node(number: int, url: str) -> None:
-        answers[number] = ask(url, ca_pem, timeout)
+    def store_response(number: int, url: str) -> None:
+        responses[number] = query_node(url, ca_pem, timeout)
 
-    threads = [threading.Thread(target=query_node, args=args, daemon=True) for args in enumerate(urls)]
+    threads = [threading.Thread(target=store_response, args=args, daemon=True) for args in enumerate(urls)]
     for thread in threads:
         thread.start()
     deadline = time.monotonic() + 5 * timeout
     for thread in threads:
         thread.join(max(0.0, deadline - time.monotonic()))
-    return list(answers)
+    return list(responses)
 
 
 def _query_health(parts: SplitResult, context: ssl.SSLContext | None, timeout: float) -> dict[str, Any]:
@@ -102,20 +102,20 @@ def _query_health(parts: SplitResult, context: ssl.SSLContext | None, timeout: f
     return {"reachable": True, **identity, "sealed": body.get("sealed") is True}
 
 
-def judge(
-    answers: Sequence[Mapping[str, Any]], asked: Sequence[str], cluster_id: str | None, isolated: bool
+def check_origin(
+    responses: Sequence[Mapping[str, Any]], origin_urls: Sequence[str], cluster_id: str | None, isolated: bool
 ) -> tuple[str, str]:
     """Determine whether the origin cluster is running. Return a result (PASSED, FAILED or NOT_CHECKED) and a sentence.
 
     Args:
-        answers: results of `ask`, each with `from`, the host that sent the query.
-        asked: addresses of the origin cluster that are not nodes to recover.
+        responses: results of `query_node`, each with `from`, the host that sent the query.
+        origin_urls: addresses of the origin cluster that are not nodes to recover.
         cluster_id: ID of the origin cluster, or None if the manifest has none.
         isolated: the operator confirmed that the nodes to recover cannot reach the origin cluster.
     """
-    alive = [answer for answer in answers if cluster_id and answer["cluster_id"] == cluster_id]
+    alive = [response for response in responses if cluster_id and response["cluster_id"] == cluster_id]
     if alive:
-        locations = ", ".join(sorted({f"{answer['url']} (queried from {answer['from']})" for answer in alive}))
+        locations = ", ".join(sorted({f"{response['url']} (queried from {response['from']})" for response in alive}))
         if isolated:
             return PASSED, f"The origin cluster is running at {locations}, and vault_recovery_origin_isolated is set"
         return FAILED, (
@@ -125,22 +125,26 @@ def judge(
             "origin cluster works, do not recover it. If it has lost its quorum, use recover_vault_quorum.yml. If you "
             "want a copy, isolate its nodes from the origin cluster and set vault_recovery_origin_isolated to true."
         )
-    if not asked and not cluster_id:
+    if not origin_urls and not cluster_id:
         return (
             NOT_CHECKED,
             "Cannot check whether the origin cluster is running: the snapshot has no manifest with its ID",
         )
-    if not asked:
+    if not origin_urls:
         return PASSED, "The origin cluster has no known address except those of the nodes to recover"
-    if not answers:
-        return NOT_CHECKED, f"{', '.join(asked)} could not be queried"
-    unknown = [answer for answer in answers if answer["reachable"] and (answer["problem"] or not answer["cluster_id"])]
+    if not responses:
+        return NOT_CHECKED, f"{', '.join(origin_urls)} could not be queried"
+    unknown = [
+        response
+        for response in responses
+        if response["reachable"] and (response["problem"] or not response["cluster_id"])
+    ]
     if unknown or not cluster_id:
         reasons = [
-            f"{answer['url']} {'is sealed' if answer['sealed'] else answer['problem'] or 'reports no ID'}"
-            for answer in unknown
+            f"{response['url']} {'is sealed' if response['sealed'] else response['problem'] or 'reports no ID'}"
+            for response in unknown
         ]
         explanation = "; ".join(sorted(set(reasons))) or "the manifest has no cluster ID"
         return NOT_CHECKED, f"Cannot check whether the origin cluster is running: {explanation}"
-    hosts = ", ".join(sorted({str(answer["from"]) for answer in answers}))
-    return PASSED, f"No node of the origin cluster answers at {', '.join(asked)} (queried from {hosts})"
+    hosts = ", ".join(sorted({str(response["from"]) for response in responses}))
+    return PASSED, f"No node of the origin cluster answers at {', '.join(origin_urls)} (queried from {hosts})"

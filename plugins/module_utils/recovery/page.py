@@ -14,7 +14,7 @@ from typing import Any
 
 from ..report import charts
 from ..report.charts import Bar, duration
-from ..report.page import Page, drawing
+from ..report.page import Page, svg_markup
 from .report import RECOVERED, step_detail, verdict
 
 REDUNDANCY_STEP = "Tolerates the loss of a node"
@@ -46,16 +46,16 @@ def html(record: Record, directory: str) -> str:
         directory=directory,
         dynamic=dynamic[:MAX_ROWS],
         failed=failed,
-        not_done=_list_skipped_checks(record, dynamic),
+        skipped_checks=_list_skipped_checks(record, dynamic),
         objectives=_build_objective_rows(record),
         record=record,
         snapshot=_build_snapshot_rows(record, manifest),
         static=_build_canary_matrix([secret for secret in record["secrets"] if secret not in dynamic]),
         steps=_build_step_rows(record),
         stopped_after=record["steps"][-1]["name"] if record["steps"] else None,
-        timeline=drawing(_draw_timeline(record)) if record["steps"] else None,
-        troubled=any(_find_step_problems(record)),
-        took=_get_offset(record, record["finished_at"]),
+        timeline=svg_markup(_draw_timeline(record)) if record["steps"] else None,
+        has_step_warnings=any(_find_step_problems(record)),
+        total_seconds=_get_offset(record, record["finished_at"]),
         age=_describe_snapshot_age(record),
         verdict="failed" if failed else "aborted" if warnings else "passed",
         warnings=warnings,
@@ -78,9 +78,9 @@ def _build_objective_rows(record: Record) -> list[dict[str, Any]]:
     table = [
         {
             "name": name,
-            "what": description,
+            "description": description,
             "measured": record[f"{key}_seconds"],
-            "at_most": record[f"{key}_objective_seconds"],
+            "limit": record[f"{key}_objective_seconds"],
             "verdict": {True: "passed", False: "failed", None: "skipped"}[record[f"{key}_met"]],
             "text": verdict(record, key),
         }
@@ -93,9 +93,9 @@ def _build_objective_rows(record: Record) -> list[dict[str, Any]]:
     description = "from the start of the first run until autopilot reported fault tolerance"
     row = {
         "name": REDUNDANCY_STEP,
-        "what": description,
+        "description": description,
         "measured": measured,
-        "at_most": None,
+        "limit": None,
         "verdict": kind,
         "text": text,
     }
@@ -199,11 +199,11 @@ def _build_canary_matrix(secrets: Sequence[Record]) -> dict[str, Any]:
         rows.append(
             {
                 "path": path,
-                "about": ", ".join(str(text) for text in details if text),
+                "details": ", ".join(str(text) for text in details if text),
                 "cells": [by_node.get(node) for node in nodes[:MAX_ROWS]],
             }
         )
-    return {"nodes": nodes[:MAX_ROWS], "rows": rows, "more": max(len(by_path), len(nodes)) > MAX_ROWS}
+    return {"nodes": nodes[:MAX_ROWS], "rows": rows, "truncated": max(len(by_path), len(nodes)) > MAX_ROWS}
 
 
 def _get_path(secret: Record) -> str:
@@ -215,7 +215,7 @@ def _build_step_rows(record: Record) -> list[dict[str, Any]]:
         {
             "name": step["name"],
             "run": step["run"],
-            "began": _get_offset(record, step["started_at"]),
+            "start_offset": _get_offset(record, step["started_at"]),
             "seconds": step["seconds"],
             "detail": step_detail(step),
         }
@@ -241,7 +241,7 @@ def _draw_timeline(record: Record) -> str:
         bars,
         total_seconds,
         f"Timeline of {len(bars)} rows over {duration(total_seconds)}",
-        labels=_LABEL_WIDTH,
+        label_width=_LABEL_WIDTH,
         mark=mark,
     )
 

@@ -10,7 +10,7 @@ from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from ..vault import generate_root
-from ..vault.products import answers_reads_on_standby
+from ..vault.products import serves_reads_on_standby
 from .origin import FAILED, NOT_CHECKED, PASSED
 from .requirements import check_seal, check_space, check_version, login_problems
 
@@ -33,51 +33,51 @@ STEPS = {
 
 
 @dataclass(frozen=True)
-class Situation:
+class PlanInputs:
     """Input for the recovery plan.
 
     Attributes:
         nodes: health of the nodes, as returned by `NodeHealth.to_dict`.
         snapshot: description of the snapshot, as `describe` of the snapshot package returns it.
-        own_token: whether the temporary cluster's root token is in the recovery folder and valid. None if no node could
-            check it.
+        temporary_token_valid: whether the temporary cluster's root token is in the recovery folder and valid.
+            None if no node could check it.
         has_init_file: whether the temporary cluster's keys are in the recovery folder.
-        lost_init: whether the file for these keys exists but is empty, because a run was killed.
+        init_file_empty: whether the file for these keys exists but is empty, because a run was killed.
         restore: state of a previous run's restore: ``begun``, ``done`` or None.
         temporary_cluster_id: ID of the cluster that a previous run initialized, or None if not recorded.
         restored_cluster_id: ID of the cluster after a previous run's restore, or None if not recorded.
         restored_sha256: checksum of the snapshot of that restore.
         confirm: name of the cluster that the operator has approved for replacement.
-        free: free bytes for Vault's data by node name. Empty if unknown.
-        origin: whether the origin cluster is running, as returned by `origin.judge`.
-        proof_by_shares: whether the canaries are read with a root token from key shares, because no login is set.
-        replace_by_shares: whether the safety snapshot of a cluster that is replaced also needs such a token.
-        generate_root: whether the active node can generate such tokens. None if it could not be queried.
-        generate_root_enabled: the operator confirmed that the nodes' configuration allows it.
+        free_bytes: free bytes for Vault's data by node name. Empty if unknown.
+        origin: whether the origin cluster is running, as returned by `origin.check_origin`.
+        verify_with_key_shares: whether no login is set, so key shares generate the token for the canaries.
+        replace_with_key_shares: whether key shares also generate the token for the safety snapshot.
+        generate_root: whether the active node can generate root tokens. None if it could not be queried.
+        generate_root_enabled: the operator confirmed that the nodes' configuration allows root token generation.
         login_method, login_options: see `requirements.login_problems`.
-        other_product: the operator accepts a snapshot of Vault on OpenBao, or the reverse.
+        allow_other_product: the operator accepts a snapshot of Vault on OpenBao, or the reverse.
         recovered_cluster_id: ID of the cluster that a finished recovery recently restored from this snapshot.
     """
 
     nodes: Sequence[Mapping[str, Any]]
     snapshot: Mapping[str, Any]
-    own_token: bool | None = None
+    temporary_token_valid: bool | None = None
     has_init_file: bool = False
-    lost_init: bool = False
+    init_file_empty: bool = False
     restore: str | None = None
     temporary_cluster_id: str | None = None
     restored_cluster_id: str | None = None
     restored_sha256: str | None = None
     confirm: str = ""
-    free: Mapping[str, int] = field(default_factory=dict)
+    free_bytes: Mapping[str, int] = field(default_factory=dict)
     origin: tuple[str, str] = (NOT_CHECKED, "the origin cluster was not queried")
-    proof_by_shares: bool = False
-    replace_by_shares: bool = False
+    verify_with_key_shares: bool = False
+    replace_with_key_shares: bool = False
     generate_root: bool | None = None
     generate_root_enabled: bool = False
     login_method: str = "token"
     login_options: Mapping[str, bool] = field(default_factory=dict)
-    other_product: bool = False
+    allow_other_product: bool = False
     recovered_cluster_id: str | None = None
 
 
@@ -112,20 +112,20 @@ class Plan:
         return asdict(self)
 
 
-def plan(situation: Situation) -> Plan:
+def plan(inputs: PlanInputs) -> Plan:
     """Return the plan. Changes nothing."""
-    if _is_recovered(situation):
+    if _is_recovered(inputs):
         return Plan(NOTHING, problems=[], checks=[], steps=[], seal_type=None, versions=[])
     checks: list[dict[str, str]] = []
-    problems = login_problems(situation.login_method, situation.login_options)
+    problems = login_problems(inputs.login_method, inputs.login_options)
 
-    def check(name: str, failed: Sequence[str], unknown: str | None, passed: str) -> None:
+    def check(name: str, failed: Sequence[str], skip_reason: str | None, passed: str) -> None:
         problems.extend(failed)
-        result = FAILED if failed else NOT_CHECKED if unknown else PASSED
-        checks.append({"name": name, "result": result, "detail": "; ".join(failed) or unknown or passed})
+        result = FAILED if failed else NOT_CHECKED if skip_reason else PASSED
+        checks.append({"name": name, "result": result, "detail": "; ".join(failed) or skip_reason or passed})
 
-    nodes = situation.nodes
-    manifest = situation.snapshot.get("manifest") or {}
+    nodes = inputs.nodes
+    manifest = inputs.snapshot.get("manifest") or {}
     connection_errors = [
         str(node["problem"] or f"{node['url']} does not answer").rstrip(".") for node in nodes if not node["reachable"]
     ]
@@ -149,44 +149,46 @@ def plan(situation: Situation) -> Plan:
     check("every node answers", unreachable + removed, None, f"{len(nodes)} nodes")
     reachable = [node for node in nodes if node["reachable"]]
 
-    check(*check_version(reachable, manifest, situation.other_product))
+    check(*check_version(reachable, manifest, inputs.allow_other_product))
     seals = [node["seal"] or {} for node in reachable]
     seal_types = {str(seal["type"]) for seal in seals if seal.get("type")}
     check(*check_seal(reachable, manifest))
-    check(*check_space(situation.free, situation.snapshot.get("state_size")))
+    check(*check_space(inputs.free_bytes, inputs.snapshot.get("state_size")))
     action = None
     if not unreachable:
-        action, refusal = _decide(situation, reachable)
+        action, refusal = _choose_action(inputs, reachable)
         check("the nodes may be overwritten", [refusal] if refusal else [], None, action or "")
-    origin_result, origin_detail = situation.origin
+    origin_result, origin_detail = inputs.origin
     # After the restore, the recovered cluster has this ID, perhaps at an address that is not in nodes. Also, a cluster
     # that is replaced with its own older snapshot is the origin cluster.
     origin_is_target = action == VERIFY or (
         action == REPLACE and _get_cluster_ids(reachable) == {manifest.get("cluster_id")}
     )
-    unknown = origin_detail if origin_result == NOT_CHECKED or (origin_result == FAILED and origin_is_target) else None
+    skip_reason = (
+        origin_detail if origin_result == NOT_CHECKED or (origin_result == FAILED and origin_is_target) else None
+    )
     check(
         "the origin cluster is not running",
         [origin_detail] if origin_result == FAILED and not origin_is_target else [],
-        unknown,
+        skip_reason,
         origin_detail,
     )
 
-    by_shares = situation.proof_by_shares or (action == REPLACE and situation.replace_by_shares)
-    remedy = generate_root.REMEDY if situation.proof_by_shares else generate_root.TARGET_REMEDY
-    root_problem = generate_root.problem(reachable, situation.generate_root, situation.generate_root_enabled, remedy)
+    needs_root_token = inputs.verify_with_key_shares or (action == REPLACE and inputs.replace_with_key_shares)
+    remedy = generate_root.REMEDY if inputs.verify_with_key_shares else generate_root.TARGET_REMEDY
+    root_problem = generate_root.refusal_reason(reachable, inputs.generate_root, inputs.generate_root_enabled, remedy)
     check(
         "key shares can generate a root token",
-        [root_problem] if by_shares and root_problem else [],
-        None if situation.generate_root or not by_shares else "there was no active node to query",
-        "" if by_shares else "not needed",
+        [root_problem] if needs_root_token and root_problem else [],
+        None if inputs.generate_root or not needs_root_token else "there was no active node to query",
+        "" if needs_root_token else "not needed",
     )
     if problems:
         action = None
     steps = [] if action is None else [*STEPS[action]]
     if action in (INITIALIZE, CONTINUE, REPLACE):
         steps.append("wait until every node is a Raft peer")
-        steps.append(f"restore {situation.snapshot.get('path')} on the leader")
+        steps.append(f"restore {inputs.snapshot.get('path')} on the leader")
     standby_reads = len(nodes) > 1 and any(_reads_on_standby(node) for node in reachable)
     if action is not None:
         if standby_reads:
@@ -209,12 +211,12 @@ def plan(situation: Situation) -> Plan:
     )
 
 
-def _is_recovered(situation: Situation) -> bool:
+def _is_recovered(inputs: PlanInputs) -> bool:
     """Return whether the operator is rerunning a completed recovery, and all of its nodes still serve requests."""
-    expected_id = situation.recovered_cluster_id
-    if not expected_id or situation.confirm:
+    expected_id = inputs.recovered_cluster_id
+    if not expected_id or inputs.confirm:
         return False
-    return all(node["serving"] and node["cluster_id"] == expected_id for node in situation.nodes)
+    return all(node["serving"] and node["cluster_id"] == expected_id for node in inputs.nodes)
 
 
 def _reads_on_standby(node: Mapping[str, Any]) -> bool:
@@ -222,32 +224,32 @@ def _reads_on_standby(node: Mapping[str, Any]) -> bool:
 
     With a Shamir seal, a node joins after the restore and only has the restored mounts.
     """
-    return (node["seal"] or {}).get("type") != "shamir" and answers_reads_on_standby(node["product"], node["version"])
+    return (node["seal"] or {}).get("type") != "shamir" and serves_reads_on_standby(node["product"], node["version"])
 
 
 def _get_cluster_ids(nodes: Sequence[Mapping[str, Any]]) -> set[str]:
     return {str(node["cluster_id"]) for node in nodes if node["cluster_id"]}
 
 
-def _decide(situation: Situation, nodes: Sequence[Mapping[str, Any]]) -> tuple[str | None, str | None]:
+def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tuple[str | None, str | None]:
     """Return the action, or the reason for the refusal."""
     initialized = [node for node in nodes if node["initialized"]]
     if not initialized:
         return INITIALIZE, None
-    if situation.has_init_file and situation.own_token:
+    if inputs.has_init_file and inputs.temporary_token_valid:
         return CONTINUE, None
-    restore = situation.restore
-    origin = (situation.snapshot.get("manifest") or {}).get("cluster_id")
-    expected_ids = {origin, situation.temporary_cluster_id, situation.restored_cluster_id} - {None}
+    restore = inputs.restore
+    origin = (inputs.snapshot.get("manifest") or {}).get("cluster_id")
+    expected_ids = {origin, inputs.temporary_cluster_id, inputs.restored_cluster_id} - {None}
     if expected_ids and _get_cluster_ids(initialized) - expected_ids:
         # The nodes do not have the data of the recorded restore: they are in a different cluster.
         restore = None
-    if situation.restored_sha256 not in (None, situation.snapshot.get("sha256")):
+    if inputs.restored_sha256 not in (None, inputs.snapshot.get("sha256")):
         # The previous run restored a different snapshot.
         restore = None
     if restore == "done":
         return VERIFY, None
-    if situation.lost_init:
+    if inputs.init_file_empty:
         return None, (
             f"{initialized[0]['url']} is initialized, but init.json in the recovery folder has no keys: a previous "
             "run was killed while it initialized a cluster. If that run initialized this cluster, the cluster is "
@@ -256,8 +258,8 @@ def _decide(situation: Situation, nodes: Sequence[Mapping[str, Any]]) -> tuple[s
             "again."
         )
     sealed = [node for node in initialized if node["sealed"]]
-    if situation.has_init_file:
-        if situation.own_token is None and restore is None:
+    if inputs.has_init_file:
+        if inputs.temporary_token_valid is None and restore is None:
             return CONTINUE, None
         if restore == "begun":
             return VERIFY, None
@@ -279,27 +281,27 @@ def _decide(situation: Situation, nodes: Sequence[Mapping[str, Any]]) -> tuple[s
             f"The nodes belong to different clusters with the name '{name}' (IDs {', '.join(ids)}): correct "
             "vault_recovery_nodes."
         )
-    if situation.confirm == name and not ids:
+    if inputs.confirm == name and not ids:
         return None, (
             f"Cannot replace the cluster '{name}': no node reports its cluster ID, which the playbook compares again "
             "before the restore. Wait until the cluster has a leader and run the playbook again."
         )
-    if situation.confirm == name and not any(node["http_status"] == 200 for node in initialized):
+    if inputs.confirm == name and not any(node["http_status"] == 200 for node in initialized):
         leaders = ", ".join(sorted({str(node["leader_address"]) for node in initialized if node["leader_address"]}))
         return None, (
             f"Cannot replace the cluster '{name}': none of the nodes in vault_recovery_nodes is its leader (leader: "
             f"{leaders or 'unknown'}). List all nodes of the cluster in vault_recovery_nodes, or wait until it has a "
             "leader."
         )
-    if situation.confirm == name:
+    if inputs.confirm == name:
         return REPLACE, None
-    if origin and ids == [origin] and not situation.confirm:
+    if origin and ids == [origin] and not inputs.confirm:
         return None, (
             f"{initialized[0]['url']} already serves the cluster '{name}' that the snapshot was taken from. If its "
             "data is correct, there is nothing to do. To replace it with the snapshot, set vault_recovery_confirm to "
             "the name of the cluster. You then lose everything that was written since the snapshot."
         )
-    confirm_hint = f" (vault_recovery_confirm is '{situation.confirm}')" if situation.confirm else ""
+    confirm_hint = f" (vault_recovery_confirm is '{inputs.confirm}')" if inputs.confirm else ""
     return None, (
         f"{initialized[0]['url']} is initialized and holds the data of the cluster '{name}'{confirm_hint}. To replace "
         "that data, run the playbook again with the cluster's name in vault_recovery_confirm. The playbook takes a "

@@ -17,9 +17,9 @@ from ..host.files import FileError, explain, new_file, write_json
 from .errors import RecoveryError
 from .journal import Journal
 from .page import html
-from .report import RECOVERED, Ending, build_record, markdown, summary_lines
+from .report import RECOVERED, RunResult, build_record, markdown, summary_lines
 
-PROOF = "Read the canaries at every node"
+CANARY_STEP = "Read the canaries at every node"
 """The step that every successful run needs. roles/vault_recovery/tasks/verify.yml records it."""
 
 
@@ -43,7 +43,7 @@ class Recovery:
         Args:
             nodes: addresses of the nodes.
             now: the time, UTC.
-            lock_id: ID of the locks on the nodes, if each recovery has a new folder. Otherwise it is in the journal.
+            lock_id: ID of the node locks. Set it if each run uses a new folder. Defaults to the ID in the journal.
 
         Raises:
             RecoveryError: another recovery is running, or the folder belongs to an unfinished recovery of another
@@ -61,12 +61,12 @@ class Recovery:
         lock_id = lock_id or (previous.data.get("lock_id", "") if previous is not None else "")
         if previous is not None and previous.is_abandoned(now):
             if self.writes:
-                previous.set_aside()
+                previous.archive()
             previous = None
         previous_nodes = previous.data.get("nodes", []) if previous is not None else list(nodes)
-        if previous is not None and previous_nodes != list(nodes) and not previous.has_changed_something():
+        if previous is not None and previous_nodes != list(nodes) and not previous.may_have_changed_nodes():
             if self.writes:
-                previous.set_aside()
+                previous.archive()
             previous = None
         elif previous is not None and previous_nodes != list(nodes):
             if not nodes or not set(nodes) < set(previous_nodes) or previous.data.get("quorum"):
@@ -82,14 +82,14 @@ class Recovery:
                     f"for {', '.join(nodes)}. Nothing was changed. To finish the previous recovery, {advice}"
                 )
             if self.writes:
-                previous.note(nodes=list(nodes))
+                previous.record_facts(nodes=list(nodes))
         journal = previous or Journal.new(self.directory, nodes, now)
         journal.data["lock_id"] = lock_id or secrets.token_hex(4)
         if self.writes:
             journal.begin_run(now)
         holder = asdict(lock.current_holder())
         result = {"changed": self.writes, "resumed": previous is not None, "journal": journal.data}
-        result["keeps_lock"] = journal.has_changed_something()
+        result["keeps_lock"] = journal.may_have_changed_nodes()
         result["holder"] = {
             "id": journal.data["lock_id"],
             "user": holder["user"],
@@ -111,11 +111,11 @@ class Recovery:
                 readable = bool(canaries) and all(canary.get("readable") for canary in canaries)
                 new_facts["readable_at"] = now.isoformat(timespec="milliseconds") if readable else None
             if new_facts:
-                journal.note(**new_facts)
+                journal.record_facts(**new_facts)
             journal.add(name, detail, now)
         return {"changed": self.writes, "journal": journal.data}
 
-    def end(self, ending: Ending, now: datetime) -> dict[str, Any]:
+    def end(self, run_result: RunResult, now: datetime) -> dict[str, Any]:
         """Write the record and its page, and release the lock. The journal is kept if the recovery failed.
 
         If the page cannot be written, the result has a warning, and the recovery does not fail.
@@ -124,12 +124,12 @@ class Recovery:
             FileError: the record cannot be written.
         """
         journal = self._journal(now)
-        if ending.status == RECOVERED and self.writes:
-            self._check_proof(journal)
-        record = build_record(journal, ending, now)
+        if run_result.status == RECOVERED and self.writes:
+            self._require_canary_step(journal)
+        record = build_record(journal, run_result, now)
         result = {"changed": self.writes, "journal": journal.data, "record": record, "summary": summary_lines(record)}
         # Only a run with this folder can resume the recovery.
-        result["keeps_lock"] = ending.status != RECOVERED and journal.has_changed_something()
+        result["keeps_lock"] = run_result.status != RECOVERED and journal.may_have_changed_nodes()
         if not self.writes:
             return result
         stem = self.directory / f"recovery-{now:%Y%m%dT%H%M%SZ}"
@@ -137,7 +137,7 @@ class Recovery:
         write_json(files[0], record)
         with new_file(files[1]) as file:
             file.write(markdown(record).encode(errors="backslashreplace"))
-        if ending.status == RECOVERED:
+        if run_result.status == RECOVERED:
             journal.close()
         lock.release(self.directory, lock.current_holder(), "recovery")
         page, problem = stem.with_suffix(".html"), self._write_page(stem.with_suffix(".html"), record)
@@ -148,17 +148,17 @@ class Recovery:
     def discard(self, now: datetime) -> dict[str, Any]:
         """End a run that had nothing to do, without a record. Raises FileError."""
         journal = self._journal(now)
-        if self.writes and not journal.has_changed_something():
+        if self.writes and not journal.may_have_changed_nodes():
             journal.close()
         return {"changed": False, "journal": journal.data}
 
-    def _check_proof(self, journal: Journal) -> None:
+    def _require_canary_step(self, journal: Journal) -> None:
         """Raise RecoveryError unless this run read the canaries and holds the lock.
 
         Tags and --start-at-task can skip any step. Such a run could succeed without a recovery.
         """
         step_names = [step["name"] for step in journal.data["steps"] if step["run"] == journal.data["runs"]]
-        if PROOF in step_names and lock.is_held(self.directory, lock.current_holder(), "recovery"):
+        if CANARY_STEP in step_names and lock.is_held(self.directory, lock.current_holder(), "recovery"):
             return
         raise RecoveryError(
             "Cannot finish the recovery: this run did not read the canaries, because steps were skipped (--tags, "

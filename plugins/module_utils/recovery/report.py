@@ -15,12 +15,12 @@ from ..host.user import user_name
 from .journal import Journal
 
 RECOVERED, FAILED = "recovered", "failed"
-SNAPSHOT = ("path", "store", "taken_at", "index", "sha256", "size", "manifest")
+SNAPSHOT_FIELDS = ("path", "store", "taken_at", "index", "sha256", "size", "manifest")
 """Fields of the snapshot in the record."""
 
 
 @dataclass(frozen=True)
-class Ending:
+class RunResult:
     """Result of a run of the recovery, from the playbook.
 
     Attributes:
@@ -40,35 +40,35 @@ class Ending:
     versions: Mapping[str, Any] = field(default_factory=dict)
 
 
-def build_record(journal: Journal, ending: Ending, now: datetime) -> dict[str, Any]:
+def build_record(journal: Journal, run_result: RunResult, now: datetime) -> dict[str, Any]:
     """Return the record of a recovery whose run ends now."""
     data = journal.data
     started = datetime.fromisoformat(data["started_at"])
     # Use the restored snapshot, or the selected snapshot if the restore has not run yet.
     snapshot = data.get("snapshot") or data.get("chosen") or {}
-    recovered = ending.status == RECOVERED
+    recovered = run_result.status == RECOVERED
     # A failed recovery may have read the static canaries before a later run or a dynamic canary failed.
     readable = data.get("readable_at") if recovered else None
     rto = (datetime.fromisoformat(readable) - started).total_seconds() if readable else None
-    late = (now - started).total_seconds() > ending.objective
+    late = (now - started).total_seconds() > run_result.objective
     rpo = (started - datetime.fromisoformat(snapshot["taken_at"])).total_seconds() if snapshot.get("taken_at") else None
     rpo = None if rpo is not None and rpo < 0 else rpo
-    rpo_objective = ending.rpo_objective
+    rpo_objective = run_result.rpo_objective
     restored = recovered or journal.restore == "done"
     server = ", ".join(data.get("server_versions") or [])
     return {
         "format": 1,
-        "status": ending.status,
-        "problem": ending.problem,
-        "failed_task": ending.failed_task,
+        "status": run_result.status,
+        "problem": run_result.problem,
+        "failed_task": run_result.failed_task,
         "started_at": data["started_at"],
         "finished_at": now.isoformat(timespec="milliseconds"),
         "nodes": data["nodes"],
         "cluster_id": data.get("restored_cluster_id") or (snapshot.get("manifest") or {}).get("cluster_id"),
         "runs": data["runs"],
         "operator": f"{user_name()}@{platform.node()}",
-        "versions": {**ending.versions, **({"server": server} if server else {})},
-        "snapshot": {name: snapshot.get(name) for name in SNAPSHOT},
+        "versions": {**run_result.versions, **({"server": server} if server else {})},
+        "snapshot": {name: snapshot.get(name) for name in SNAPSHOT_FIELDS},
         "rejected_snapshots": [_describe_rejection(rejection) for rejection in snapshot.get("rejected") or []],
         "safety_snapshot": data.get("safety_snapshot"),
         "restore": journal.restore,
@@ -76,8 +76,8 @@ def build_record(journal: Journal, ending: Ending, now: datetime) -> dict[str, A
         "rpo_objective_seconds": rpo_objective,
         "rpo_met": None if not restored or rpo is None or rpo_objective is None else rpo <= rpo_objective,
         "rto_seconds": None if rto is None else round(rto, 3),
-        "rto_objective_seconds": ending.objective,
-        "rto_met": rto <= ending.objective if rto is not None else False if late and not recovered else None,
+        "rto_objective_seconds": run_result.objective,
+        "rto_met": rto <= run_result.objective if rto is not None else False if late and not recovered else None,
         "redundant": data.get("redundant"),
         "checks": data.get("checks") or [],
         "secrets": data.get("secrets") or [],

@@ -10,10 +10,13 @@ from typing import Any, NamedTuple, Optional
 
 from ..snapshot.manifest import known_product, known_seal_type
 from ..vault.auth import METHODS
-from ..vault.products import VAULT, numbers
+from ..vault.products import VAULT, parse_version
 
-ROOM = 3
-"""During a restore, the disk holds the restored database, the uploaded snapshot and Raft's copy of it."""
+FREE_SPACE_FACTOR = 3
+"""Required free space, as a multiple of the database size.
+
+During a restore, the disk holds the restored database, the uploaded snapshot and Raft's copy of it.
+"""
 
 NO_ANSWER = "no node answers"
 UNKNOWN_SEAL = "an auto-unseal"
@@ -28,40 +31,41 @@ class Check(NamedTuple):
     Attributes:
         name: the requirement, for the record.
         problems: reasons to refuse the recovery, one sentence each.
-        unknown: reason why the requirement could not be checked.
+        skip_reason: reason why the requirement could not be checked.
         detail: text for the record if the check passed.
     """
 
     name: str
     problems: Sequence[str] = ()
-    unknown: Optional[str] = None
+    skip_reason: Optional[str] = None
     detail: str = ""
 
 
-def check_version(nodes: Nodes, manifest: Mapping[str, Any], other_product: bool) -> Check:
-    """Check the product and its version. With `other_product`, the operator accepts a snapshot of another product."""
+def check_version(nodes: Nodes, manifest: Mapping[str, Any], allow_other_product: bool) -> Check:
+    """Check the product and its version. `allow_other_product` accepts a snapshot of the other product."""
     name = "every node runs the snapshot's product, in its version or a newer one"
     product, version = known_product(manifest), manifest.get("vault_version")
     source = f"{product or 'version'} {version or ''}".strip()
     other = next((node for node in nodes if product and node["product"] not in (None, product)), None)
     if other is not None:
         difference = f"{other['url']} runs {other['product']} {other['version']}, but the snapshot is from {source}"
-        if other_product:
-            return Check(name, unknown=f"{difference}; allowed by vault_recovery_other_product")
+        if allow_other_product:
+            return Check(name, skip_reason=f"{difference}; allowed by vault_recovery_allow_other_product")
         advice = (
-            f"Install {product}. If you have tested this pair of versions, set vault_recovery_other_product to true."
+            f"Install {product}. If you have tested this pair of versions, "
+            "set vault_recovery_allow_other_product to true."
         )
         return Check(name, [f"{difference}. The two products store their data differently. {advice}"])
     if not version:
-        return Check(name, unknown="the snapshot has no manifest with its version")
+        return Check(name, skip_reason="the snapshot has no manifest with its version")
     problems = [
         f"{node['url']} runs {node['product'] or VAULT} {node['version']}, but the snapshot is from {source}: install "
         "that version or a newer one."
         for node in nodes
-        if node["version"] and numbers(node["version"]) < numbers(version)
+        if node["version"] and parse_version(node["version"]) < parse_version(version)
     ]
-    unknown = None if product else f"the manifest has the version {version}, but not the product"
-    return Check(name, problems, unknown if nodes else NO_ANSWER, source)
+    skip_reason = None if product else f"the manifest has the version {version}, but not the product"
+    return Check(name, problems, skip_reason if nodes else NO_ANSWER, source)
 
 
 def check_seal(nodes: Nodes, manifest: Mapping[str, Any]) -> Check:
@@ -74,12 +78,12 @@ def check_seal(nodes: Nodes, manifest: Mapping[str, Any]) -> Check:
         types = ", ".join(sorted(node_seals))
         return Check(name, [f"The nodes have different seal types ({types}): correct their configuration."])
     if not snapshot_seal:
-        return Check(name, unknown="the snapshot has no manifest with its seal type")
+        return Check(name, skip_reason="the snapshot has no manifest with its seal type")
     if not node_seals or snapshot_seal in node_seals:
-        return Check(name, unknown=None if node_seals else NO_ANSWER, detail=snapshot_seal)
+        return Check(name, skip_reason=None if node_seals else NO_ANSWER, detail=snapshot_seal)
     if not known_seals and snapshot_seal != "shamir":
-        unknown = f"the nodes do not report the type of their auto-unseal; the snapshot's type is {snapshot_seal}"
-        return Check(name, unknown=unknown)
+        skip_reason = f"the nodes do not report the type of their auto-unseal; the snapshot's type is {snapshot_seal}"
+        return Check(name, skip_reason=skip_reason)
     advice = (
         "Remove the seal stanza from the configuration of every node, and restart Vault."
         if snapshot_seal == "shamir"
@@ -92,18 +96,18 @@ def check_seal(nodes: Nodes, manifest: Mapping[str, Any]) -> Check:
     return Check(name, [f"{problem} and cannot decrypt it. {advice}"])
 
 
-def check_space(free: Mapping[str, int], state_size: Optional[int]) -> Check:
+def check_space(free_bytes: Mapping[str, int], state_size: Optional[int]) -> Check:
     """Compare the free space on each host with the size of the database in the snapshot."""
     name = "free space on every node"
-    if not free:
-        return Check(name, unknown="the nodes are not hosts in the inventory, or could not be queried")
+    if not free_bytes:
+        return Check(name, skip_reason="the nodes are not hosts in the inventory, or could not be queried")
     if state_size is None:
-        return Check(name, unknown="the snapshot is not downloaded yet")
-    needed_bytes = ROOM * state_size
+        return Check(name, skip_reason="the snapshot is not downloaded yet")
+    needed_bytes = FREE_SPACE_FACTOR * state_size
     problems = [
         f"{host} has {size // 2**20} MiB free for Vault's data, but the restore needs {needed_bytes // 2**20} MiB: "
         "free up disk space."
-        for host, size in sorted(free.items())
+        for host, size in sorted(free_bytes.items())
         if size < needed_bytes
     ]
     return Check(name, problems, detail=f"{needed_bytes // 2**20} MiB needed")

@@ -31,16 +31,16 @@ class Bar:
 
     Attributes:
         kind: CSS class that sets the color: ``passed``, ``failed``, ``aborted`` or ``skipped``.
-        tip: tooltip of the bar.
-        within: start, end and tooltip of a narrow bar on top of this one, or None.
+        tooltip: tooltip of the bar.
+        overlay: start, end and tooltip of a narrow bar on top of this one, or None.
     """
 
     label: str
     begin: float
     end: float
     kind: str
-    tip: str
-    within: Optional[tuple[float, float, str]] = None
+    tooltip: str
+    overlay: Optional[tuple[float, float, str]] = None
 
 
 def escape(text: str) -> str:
@@ -69,7 +69,7 @@ def timeline(
     total_seconds: float,
     title: str,
     *,
-    labels: int = LABEL_WIDTH,
+    label_width: int = LABEL_WIDTH,
     mark: Optional[tuple[float, str]] = None,
 ) -> str:
     """Draw a timeline with a row for each bar.
@@ -77,32 +77,34 @@ def timeline(
     Args:
         total_seconds: length of the timeline in seconds.
         title: text for screen readers.
-        labels: width of the label column.
+        label_width: width of the label column.
         mark: time and name of an event, drawn as a vertical line through all rows.
     """
     total_seconds = max(total_seconds, 1.0)
-    scale = (WIDTH - labels - _RIGHT_MARGIN) / total_seconds
+    scale = (WIDTH - label_width - _RIGHT_MARGIN) / total_seconds
     top = 24 if mark else 6
     height = top + _ROW_HEIGHT * len(bars) + 34
     elements = []
     for moment in _compute_ticks(total_seconds):
-        x = labels + moment * scale
+        x = label_width + moment * scale
         elements.append(f'<line class="grid" x1="{x:.1f}" y1="{top}" x2="{x:.1f}" y2="{height - 30}"/>')
         elements.append(
             f'<text class="axis" x="{x:.1f}" y="{height - 12}" text-anchor="middle">{duration(moment)}</text>'
         )
-    for row, bar in enumerate(bars):
+    for row, span in enumerate(bars):
         y = top + 4 + row * _ROW_HEIGHT
         elements.append(
-            f'<text class="label" x="{labels - 10}" y="{y + 16}" text-anchor="end">{escape(bar.label)}</text>'
-            f"{_draw_rect(bar.kind, labels + bar.begin * scale, y, (bar.end - bar.begin) * scale, 22, bar.tip)}"
+            f'<text class="label" x="{label_width - 10}" y="{y + 16}" text-anchor="end">{escape(span.label)}</text>'
+            + _draw_rect(
+                span.kind, label_width + span.begin * scale, y, (span.end - span.begin) * scale, 22, span.tooltip
+            )
         )
-        if bar.within:
-            begin, end, tip = bar.within
-            elements.append(_draw_rect("fault", labels + begin * scale, y + 15, (end - begin) * scale, 7, tip))
+        if span.overlay:
+            begin, end, tooltip = span.overlay
+            elements.append(_draw_rect("fault", label_width + begin * scale, y + 15, (end - begin) * scale, 7, tooltip))
     if mark:
         moment, name = mark
-        x = labels + moment * scale
+        x = label_width + moment * scale
         anchor = "start" if moment < total_seconds / 2 else "end"
         elements.append(f'<line class="mark" x1="{x:.1f}" y1="{top - 6}" x2="{x:.1f}" y2="{height - 30}"/>')
         elements.append(
@@ -111,10 +113,10 @@ def timeline(
     return _render_svg(height, title, elements)
 
 
-def _draw_rect(kind: str, x: float, y: float, width: float, height: int, tip: str) -> str:
+def _draw_rect(kind: str, x: float, y: float, width: float, height: int, tooltip: str) -> str:
     return (
         f'<rect class="{escape(kind)}" x="{x:.1f}" y="{y}" width="{max(width, 2):.1f}" height="{height}" rx="3">'
-        f"<title>{escape(tip)}</title></rect>"
+        f"<title>{escape(tooltip)}</title></rect>"
     )
 
 

@@ -33,7 +33,7 @@ def printable(value: object) -> str:
 class Page:
     """A page template that extends the shared layout and is compiled once.
 
-    Every value is made printable and escaped. Only drawings, which escape their own values, are `Markup`.
+    Every value is made printable and escaped. Only charts, which escape their own values, are `Markup`.
 
     Args:
         file: the template.
@@ -46,7 +46,7 @@ class Page:
 
     def render(self, title: str, **values: Any) -> str:
         """Return the page with this title and these values."""
-        return str(self._template.render(title=title, signs=VERDICT_SYMBOLS, **values))
+        return str(self._template.render(title=title, verdict_symbols=VERDICT_SYMBOLS, **values))
 
     @cached_property
     def _template(self) -> Any:
@@ -67,7 +67,7 @@ class Page:
         return environment.get_template(self._file.name)
 
 
-def drawing(svg: str) -> Any:
+def svg_markup(svg: str) -> Any:
     """Return a chart as markup, which the page does not escape again."""
     from markupsafe import Markup  # noqa: PLC0415
 

@@ -77,7 +77,7 @@ class SnapshotReader:
 
     def __init__(self) -> None:
         self._gzip = zlib.decompressobj(wbits=16 + zlib.MAX_WBITS)
-        self._failed: SnapshotCorruptError | None = None
+        self._error: SnapshotCorruptError | None = None
         self._size = 0
         self._magic = b""
         self._archive_hash = hashlib.sha256()
@@ -120,12 +120,12 @@ class SnapshotReader:
         )
 
     def _guard(self, step: Callable[..., None], *args: bytes) -> None:
-        if self._failed:
-            raise self._failed
+        if self._error:
+            raise self._error
         try:
             step(*args)
         except SnapshotCorruptError as exc:
-            self._failed = exc
+            self._error = exc
             raise
 
     def _feed(self, data: bytes) -> None:
@@ -147,7 +147,9 @@ class SnapshotReader:
                 # The limit bounds the memory usage, regardless of the compression ratio.
                 out = self._gzip.decompress(data, INFLATE_SIZE)
             except zlib.error as exc:
-                raise SnapshotCorruptError(f"the gzip stream is damaged, in {self._where()}: {exc}") from None
+                raise SnapshotCorruptError(
+                    f"the gzip stream is damaged, in {self._describe_position()}: {exc}"
+                ) from None
             data = self._gzip.unconsumed_tail
             self._unpack(out)
             if not data and len(out) < INFLATE_SIZE:
@@ -160,15 +162,17 @@ class SnapshotReader:
             raise SnapshotCorruptError("it is empty: 0 bytes")
         if not self._gzip.eof:
             raise SnapshotCorruptError(
-                f"it ends in the middle of {self._where()}: it was cut short at {self._size} bytes"
+                f"it ends in the middle of {self._describe_position()}: it was truncated at {self._size} bytes"
             )
         if self._part != _END:
-            raise SnapshotCorruptError(f"the tar in it ends in the middle of {self._where()}: it was cut short")
+            raise SnapshotCorruptError(
+                f"the tar in it ends in the middle of {self._describe_position()}: it was truncated"
+            )
 
-    def _where(self) -> str:
+    def _describe_position(self) -> str:
         if self._part == _END:
             return "the checksum of the gzip stream"
-        return f"{self._part} after {self._part_done} of {self._part_size} bytes"
+        return f"{self._part} after {self._part_offset} of {self._part_size} bytes"
 
     def _unpack(self, out: bytes) -> None:
         """Read the next bytes of the tar."""
@@ -176,40 +180,40 @@ class SnapshotReader:
         while pos < len(out):
             if self._part == _END:
                 raise SnapshotCorruptError("there is data after the end of the tar")
-            length = min(self._part_size - self._part_done, len(out) - pos)
+            length = min(self._part_size - self._part_offset, len(out) - pos)
             piece = out if length == len(out) else out[pos : pos + length]
             pos += length
-            self._part_done += length
+            self._part_offset += length
             if self._streamed:
                 self._state_hash.update(piece)
                 self._entries.feed(piece)
             else:
                 self._block += piece
-            if self._part_done == self._part_size:
-                self._complete()
+            if self._part_offset == self._part_size:
+                self._finish_part()
 
     def _expect(self, part: str, size: int, on_complete: Callable[[bytes], None], streamed: bool = False) -> None:
         """Read `size` bytes and pass them to `on_complete` unless they are streamed. `part` is used in messages."""
-        self._part, self._part_size, self._part_done = part, size, 0
+        self._part, self._part_size, self._part_offset = part, size, 0
         self._on_complete, self._streamed = on_complete, streamed
         if not size:
             on_complete(b"")
 
-    def _complete(self) -> None:
+    def _finish_part(self) -> None:
         block = bytes(self._block)
         self._block.clear()
         self._on_complete(block)
 
     def _expect_padding(self, name: str, size: int) -> None:
-        self._expect(f"the padding of {name}", -size % _BLOCK, lambda _: self._expect_header())
+        self._expect(f"the padding of {name}", -size % _BLOCK, lambda _padding: self._expect_header())
 
     def _expect_header(self) -> None:
         name = ORDER[len(self._seen)] if len(self._seen) < len(ORDER) else "the end of the tar"
-        self._expect(f"the header of {name}", _BLOCK, self._header)
+        self._expect(f"the header of {name}", _BLOCK, self._handle_header)
 
-    def _header(self, block: bytes) -> None:
+    def _handle_header(self, block: bytes) -> None:
         if block == _ZEROS:
-            self._expect("the second closing block", _BLOCK, self._end)
+            self._expect("the second closing block", _BLOCK, self._handle_end)
             return
         try:
             header = tarfile.TarInfo.frombuf(block, "utf-8", "surrogateescape")
@@ -222,7 +226,7 @@ class SnapshotReader:
             and self._pax_size is None
             and 0 < header.size < METADATA_SIZE_LIMIT
         ):
-            self._expect("the extended header of state.bin", header.size, self._extended)
+            self._expect("the extended header of state.bin", header.size, self._handle_pax_header)
             return
         self._check_member(header, expected_name)
         if header.name == STATE:
@@ -232,7 +236,7 @@ class SnapshotReader:
             raise SnapshotCorruptError(
                 f"{header.name} has {header.size} bytes, but at most {METADATA_SIZE_LIMIT - 1} are allowed"
             )
-        handler = {META: self._take_meta, SUMS: self._take_sums, SEALED: self._take_sealed}[header.name]
+        handler = {META: self._handle_meta, SUMS: self._handle_sums, SEALED: self._handle_sealed}[header.name]
         self._expect(header.name, header.size, handler)
 
     def _check_member(self, header: tarfile.TarInfo, expected_name: str | None) -> None:
@@ -249,7 +253,7 @@ class SnapshotReader:
             raise SnapshotCorruptError(f"{name} is not a regular file: its tar type is {header.type!r}")
         self._seen.append(name)
 
-    def _extended(self, data: bytes) -> None:
+    def _handle_pax_header(self, data: bytes) -> None:
         """Read the header that Go's archive/tar writes for files of 8 GiB or more. It contains only a size."""
         record = _PAX_SIZE.fullmatch(data)
         if not record or int(record[1]) != len(data):
@@ -262,37 +266,37 @@ class SnapshotReader:
             raise SnapshotCorruptError(f"state.bin has {size} bytes, but meta.json says {self._meta['Size']}")
         self._pax_size = None
         self._entries = EntryCounter(size)
-        self._expect(STATE, size, self._take_state, streamed=True)
+        self._expect(STATE, size, self._handle_state, streamed=True)
 
-    def _take_state(self, _block: bytes) -> None:
+    def _handle_state(self, _block: bytes) -> None:
         self._key_counts = self._entries.finish()
         self._hashes[STATE] = self._state_hash.hexdigest()
         self._expect_padding(STATE, self._part_size)
 
-    def _take_meta(self, data: bytes) -> None:
+    def _handle_meta(self, data: bytes) -> None:
         self._meta = parse_meta(data)
         self._hashes[META] = hashlib.sha256(data).hexdigest()
         self._expect_padding(META, len(data))
 
-    def _take_sums(self, data: bytes) -> None:
+    def _handle_sums(self, data: bytes) -> None:
         expected = parse_sums(data)
         for name, actual in self._hashes.items():
             if expected[name] != actual:
                 raise SnapshotCorruptError(f"the checksum of {name} is {actual}, but SHA256SUMS has {expected[name]}")
         self._expect_padding(SUMS, len(data))
 
-    def _take_sealed(self, data: bytes) -> None:
+    def _handle_sealed(self, data: bytes) -> None:
         if not data:
             raise SnapshotCorruptError("SHA256SUMS.sealed is empty")
         self._expect_padding(SEALED, len(data))
 
-    def _end(self, block: bytes) -> None:
+    def _handle_end(self, block: bytes) -> None:
         if block != _ZEROS:
             raise SnapshotCorruptError("there is data after a block of zeros: the tar is damaged")
         missing = [name for name in ORDER if name not in self._seen]
         if missing:
             raise SnapshotCorruptError(f"the tar ends before {', '.join(missing)}")
-        self._expect(_END, _BLOCK, self._end)
+        self._expect(_END, _BLOCK, self._handle_end)
 
 
 def parse_meta(data: bytes) -> dict[str, Any]:

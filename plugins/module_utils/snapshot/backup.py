@@ -22,15 +22,15 @@ from typing import Any
 from ..host.files import FileError
 from ..vault.client import VaultClient
 from .archive import SnapshotInfo, SnapshotReader
-from .catalogue import Copy, dated_in_future, iter_valid_copies
+from .catalog import Copy, find_future_dated, iter_valid_copies
 from .download import SNAPSHOT_API, file_name
 from .errors import SnapshotCorruptError, SnapshotError, StoreError
 from .manifest import Origin, build_manifest
-from .retention import Retention, plan
-from .stores.base import Store, Stored
+from .retention import Retention, select_for_deletion
+from .stores.base import Store, StoredSnapshot
 
 MAX_QUEUED_CHUNKS = 8
-"""Chunks (vault/client.py, CHUNK) in the queue of a destination: 2 MiB, enough to keep it busy."""
+"""Queue length per destination, in chunks (CHUNK in vault/client.py). These 2 MiB keep a destination busy."""
 
 CANCEL_SECONDS = 20.0
 """Seconds to wait for a cancelled destination."""
@@ -57,7 +57,7 @@ class _DiscardedError(Exception):
     """Makes the writer of a store discard its data, because the snapshot is invalid."""
 
 
-_REPORTED_FIELDS = ("verified", "proof", "problem", "kept", "pruned", "prune_problem")
+_REPORTED_FIELDS = ("verified", "verification_method", "problem", "kept", "pruned", "prune_problem")
 
 
 class Upload:
@@ -67,7 +67,7 @@ class Upload:
         problem: reason why there is no verified copy, or None if there is no problem.
         warnings: other problems, for the operator.
         verified: whether the destination has a verified copy with its manifest.
-        proof: ``checksum`` or ``read back``.
+        verification_method: ``checksum`` or ``read back``.
         kept: number of snapshots in the destination, or None if unknown.
         pruned: names of the snapshots that this run deleted.
         prune_problem: reason why old snapshots could not be deleted.
@@ -80,13 +80,13 @@ class Upload:
         self.problem: str | None = None
         self.warnings: list[str] = []
         self.verified = False
-        self.proof: str | None = None
+        self.verification_method: str | None = None
         self.kept: int | None = None
         self.pruned: list[str] = []
         self.prune_problem: str | None = None
-        self.entries: list[Stored] = []
+        self.entries: list[StoredSnapshot] = []
         self.last_good: dict[str, Any] | None = None
-        self.bug: Exception | None = None
+        self.unexpected_error: Exception | None = None
         self._queue: queue.Queue[bytes | None] = queue.Queue(MAX_QUEUED_CHUNKS)
         self._manifest: dict[str, Any] = {}
         self._read_back = False
@@ -101,13 +101,13 @@ class Upload:
             **{name: getattr(self, name) for name in _REPORTED_FIELDS},
         }
 
-    def look(self, now: datetime, clean: bool) -> None:
+    def scan(self, now: datetime, clean: bool) -> None:
         """List the snapshots, and remove incomplete files left by killed runs.
 
-        A destination that does not respond has failed.
+        If the destination does not respond, mark the upload as failed.
         """
         try:
-            self.entries = self.store.listing()
+            self.entries = self.store.list_snapshots()
             copies = (Copy(self.store, entry) for entry in self.entries)
             self.last_good = next((manifest for _copy, manifest in iter_valid_copies(copies, now)), None)
         except FileError as error:
@@ -119,7 +119,7 @@ class Upload:
         except FileError as error:
             self.warnings.append(f"Cannot remove incomplete files left by killed runs from {self.label}: {error}")
         self.kept = len(self.entries)
-        future = dated_in_future(self.entries, now)
+        future = find_future_dated(self.entries, now)
         if future:
             self.warnings.append(
                 f"{len(future)} snapshots in {self.label} have a time in the future, such as {future[0].name}. Either "
@@ -171,11 +171,11 @@ class Upload:
         A failure is only a warning, because the new copy is verified.
         """
         try:
-            self.entries = self.store.listing()
+            self.entries = self.store.list_snapshots()
             self.kept = len(self.entries)
             if self.destination.retention is None:
                 return
-            for entry in plan(self.entries, now, self.destination.retention, self._is_good):
+            for entry in select_for_deletion(self.entries, now, self.destination.retention, self._is_valid):
                 self.store.delete(entry.name)
                 self.pruned.append(entry.name)
                 self.kept -= 1
@@ -183,33 +183,33 @@ class Upload:
             self.prune_problem = str(error)
             self.warnings.append(f"Cannot delete old snapshots from {self.label}: {error}")
 
-    def _is_good(self, entry: Stored) -> bool:
+    def _is_valid(self, entry: StoredSnapshot) -> bool:
         manifest = self.store.read_manifest(entry.name)
         return manifest is not None and not manifest.get("flagged")
 
     def _run(self, name: str) -> None:
         try:
             with self.store.writer(name) as writer:
-                for chunk in iter(self._next, None):
+                for chunk in iter(self._next_chunk, None):
                     writer.write(chunk)
-            self.proof = prove(self.store, name, self._manifest["sha256"], self._read_back)
+            self.verification_method = verify_copy(self.store, name, self._manifest["sha256"], self._read_back)
             self.store.write_manifest(name, self._manifest)
             self.verified = True
         except _DiscardedError:
             pass
         except FileError as error:
             self.problem = str(error)
-        except Exception as error:  # noqa: BLE001 - `deliver` raises it after the other copies are stored
-            self.problem, self.bug = f"{self.label}: {type(error).__name__}: {error}", error
+        except Exception as error:  # noqa: BLE001 - `store_snapshot` raises it after the other copies are stored
+            self.problem, self.unexpected_error = f"{self.label}: {type(error).__name__}: {error}", error
 
-    def _next(self) -> bytes | None:
+    def _next_chunk(self) -> bytes | None:
         chunk = self._queue.get()
         if self._cancelled:
             raise _DiscardedError
         return chunk
 
 
-def prove(store: Store, name: str, sha256: str, read_back: bool) -> str:
+def verify_copy(store: Store, name: str, sha256: str, read_back: bool) -> str:
     """Verify the stored copy. Return the method: ``checksum`` or ``read back``.
 
     Args:
@@ -238,15 +238,15 @@ def prove(store: Store, name: str, sha256: str, read_back: bool) -> str:
     )
 
 
-def look(uploads: Sequence[Upload], now: datetime, clean: bool = True) -> None:
+def scan_destinations(uploads: Sequence[Upload], now: datetime, clean: bool = True) -> None:
     """List the snapshots in all destinations simultaneously, and remove incomplete files."""
     with ThreadPoolExecutor(max_workers=len(uploads)) as pool:
-        for _done in pool.map(lambda upload: upload.look(now, clean), uploads):
+        for _done in pool.map(lambda upload: upload.scan(now, clean), uploads):
             pass
 
 
 @dataclass(frozen=True)
-class Taken:
+class VerifiedSnapshot:
     """A snapshot that was verified during the download. Each Upload holds the result for one destination."""
 
     info: SnapshotInfo
@@ -259,22 +259,22 @@ class Taken:
         return reason
 
 
-def deliver(
+def store_snapshot(
     leader: VaultClient,
     origin: Origin,
     uploads: Sequence[Upload],
     taken_at: datetime,
     first_byte_timeout: float,
-    judge: Callable[[SnapshotInfo], str | None],
+    flag_reason_for: Callable[[SnapshotInfo], str | None],
     read_back: bool,
-) -> Taken:
+) -> VerifiedSnapshot:
     """Store a snapshot in every destination that has not failed yet.
 
     Args:
-        taken_at: time of the snapshot, UTC. If the name already exists, a second or more is added.
+        taken_at: time of the snapshot, UTC. It is advanced one second at a time until the name is unique.
         first_byte_timeout: seconds to wait for the first byte. The server reads its whole database first.
-        judge: function that returns the reason to flag a valid snapshot, or None.
-        read_back: as for `prove`.
+        flag_reason_for: function that returns the reason to flag a valid snapshot, or None.
+        read_back: as for `verify_copy`.
 
     Raises:
         VaultError: the leader cannot be reached, or the download failed.
@@ -289,12 +289,12 @@ def deliver(
     name = file_name(origin, taken_at)
     running = [upload for upload in uploads if upload.problem is None]
     if not running:
-        raise StoreError(f"Cannot take a snapshot: all destinations have failed. {problems(uploads)}")
+        raise StoreError(f"Cannot take a snapshot: all destinations have failed. {format_problems(uploads)}")
     for upload in running:
         upload.start(name, read_back)
     try:
         info = _stream(leader, running, first_byte_timeout)
-        manifest = build_manifest(name, info, origin, taken_at, judge(info))
+        manifest = build_manifest(name, info, origin, taken_at, flag_reason_for(info))
         for upload in running:
             upload.commit(manifest)
         for upload in running:
@@ -307,9 +307,9 @@ def deliver(
             upload.join(CANCEL_SECONDS)
         raise
     for upload in running:
-        if upload.bug is not None:
-            raise upload.bug
-    return Taken(info, manifest)
+        if upload.unexpected_error is not None:
+            raise upload.unexpected_error
+    return VerifiedSnapshot(info, manifest)
 
 
 def _stream(leader: VaultClient, uploads: Sequence[Upload], first_byte_timeout: float) -> SnapshotInfo:
@@ -321,7 +321,9 @@ def _stream(leader: VaultClient, uploads: Sequence[Upload], first_byte_timeout: 
                 for upload in uploads:
                     upload.put(chunk)
                 if not any(upload.alive for upload in uploads):
-                    raise StoreError(f"Cannot store the snapshot: all destinations have failed. {problems(uploads)}")
+                    raise StoreError(
+                        f"Cannot store the snapshot: all destinations have failed. {format_problems(uploads)}"
+                    )
         return reader.finish()
     except SnapshotCorruptError as error:
         raise SnapshotCorruptError(
@@ -330,24 +332,24 @@ def _stream(leader: VaultClient, uploads: Sequence[Upload], first_byte_timeout: 
         ) from error
 
 
-def problems(uploads: Sequence[Upload]) -> str:
+def format_problems(uploads: Sequence[Upload]) -> str:
     """Return the problem of each destination."""
     return " ".join(f"[{upload.label}] {upload.problem}" for upload in uploads if upload.problem)
 
 
 def get_flag_reason(
-    info: SnapshotInfo, origin: Origin, last: Mapping[str, Any] | None, max_key_loss_percent: float
+    info: SnapshotInfo, origin: Origin, last_manifest: Mapping[str, Any] | None, max_key_loss_percent: float
 ) -> str | None:
-    """Return the reason to flag a snapshot, compared with the last valid one. None if there is no reason.
+    """Compare a snapshot with the last valid one. Return the reason to flag the new snapshot, or None.
 
     Args:
-        last: manifest of the last valid snapshot.
+        last_manifest: manifest of the last valid snapshot.
         max_key_loss_percent: maximum percentage of keys that may be lost between two snapshots.
     """
-    if last is None:
+    if last_manifest is None:
         return None
     reasons = []
-    index, keys = last.get("index"), sum((last.get("key_counts") or {}).values())
+    index, keys = last_manifest.get("index"), sum((last_manifest.get("key_counts") or {}).values())
     current_keys = sum(info.key_counts.values())
     if isinstance(index, int) and info.index < index:
         reasons.append(f"its Raft index is lower than before ({info.index}, was {index})")
@@ -357,9 +359,9 @@ def get_flag_reason(
         )
     if not reasons:
         return None
-    if last.get("cluster_id") != origin.cluster_id:
+    if last_manifest.get("cluster_id") != origin.cluster_id:
         reasons.append(
-            f"it is from another cluster ({origin.cluster_id}, was {last.get('cluster_id')}), so either Vault was "
-            "initialized again, or two clusters share this destination and each needs its own prefix"
+            f"it is from another cluster ({origin.cluster_id}, was {last_manifest.get('cluster_id')}), so "
+            "either Vault was initialized again, or two clusters share this destination and each needs its own prefix"
         )
-    return f"compared with {last.get('name')}, {', and '.join(reasons)}"
+    return f"compared with {last_manifest.get('name')}, {', and '.join(reasons)}"

@@ -15,17 +15,17 @@ from typing import Any
 from ..host.files import FileError, new_file
 from ..vault.client import VaultClient
 from ..vault.health import read_health
-from ..vault.products import product_of
+from ..vault.products import detect_product
 from .archive import SnapshotInfo, SnapshotReader
 from .errors import SnapshotCorruptError, SnapshotError
 from .fetch import find
-from .manifest import Origin, retire_manifest, write_manifest
+from .manifest import Origin, remove_stale_manifest, write_manifest
 
 SNAPSHOT_API = "sys/storage/raft/snapshot"
 
 
 @dataclass(frozen=True)
-class Taken:
+class SnapshotFile:
     """A verified snapshot in a file.
 
     Attributes:
@@ -34,7 +34,7 @@ class Taken:
         manifest: manifest of the snapshot.
         taken_at: time of the request to the leader, UTC.
         duration: seconds from the request to the synced file, 0 for an existing snapshot.
-        kept: True for an existing snapshot that is recent enough.
+        reused: True for an existing snapshot that is recent enough.
     """
 
     path: Path
@@ -42,10 +42,10 @@ class Taken:
     manifest: dict[str, Any]
     taken_at: datetime
     duration: float
-    kept: bool
+    reused: bool
 
 
-def origin_of(leader: VaultClient) -> Origin:
+def read_origin(leader: VaultClient) -> Origin:
     """Return the metadata of the cluster, from its leader."""
     health = read_health(leader)
     autopilot = health.autopilot or {}
@@ -53,7 +53,7 @@ def origin_of(leader: VaultClient) -> Origin:
     versions = [server["version"] for server in autopilot.get("servers", []) if server["id"] == autopilot["leader"]]
     version = health.version or next(iter(versions), None)
     seal_type = (health.seal or {}).get("type")
-    product = health.product or product_of(version, {})
+    product = health.product or detect_product(version, {})
     return Origin(health.cluster_name, health.cluster_id, version, seal_type, leader.connection.url, product=product)
 
 
@@ -63,7 +63,7 @@ def file_name(origin: Origin, taken_at: datetime) -> str:
     return f"{cluster}-{taken_at:%Y%m%dT%H%M%SZ}.snap"
 
 
-def find_young(dest: Path, max_age: timedelta, now: datetime) -> Taken | None:
+def find_recent(dest: Path, max_age: timedelta, now: datetime) -> SnapshotFile | None:
     """Return the verified snapshot at `dest`, or the newest one in that folder, if it is not older than max_age."""
     if not dest.exists():
         return None
@@ -74,16 +74,16 @@ def find_young(dest: Path, max_age: timedelta, now: datetime) -> Taken | None:
     taken_at = snapshot.copy.entry.taken_at
     if now - taken_at > max_age or snapshot.info is None:
         return None
-    return Taken(snapshot.path, snapshot.info, snapshot.manifest or {}, taken_at, 0.0, True)
+    return SnapshotFile(snapshot.path, snapshot.info, snapshot.manifest or {}, taken_at, 0.0, True)
 
 
-def take(
+def take_snapshot(
     client: VaultClient,
     dest: Path,
     first_byte_timeout: float,
     now: Callable[[], datetime] = lambda: datetime.now(timezone.utc),
     monotonic: Callable[[], float] = time.monotonic,
-) -> Taken:
+) -> SnapshotFile:
     """Download a snapshot from the leader to `dest`. The file is moved into place only after verification.
 
     Args:
@@ -96,8 +96,8 @@ def take(
         SnapshotCorruptError: the snapshot is incomplete or invalid.
         FileError: the file cannot be written.
     """
-    leader = client.at_leader()
-    origin = origin_of(leader)
+    leader = client.for_leader()
+    origin = read_origin(leader)
     started, taken_at = monotonic(), now()
     path = dest / file_name(origin, taken_at) if dest.is_dir() else dest
     reader = SnapshotReader()
@@ -107,7 +107,7 @@ def take(
                 file.write(chunk)
                 reader.feed(chunk)
             info = reader.finish()
-            retire_manifest(path, file)
+            remove_stale_manifest(path, file)
     except SnapshotCorruptError as error:
         raise SnapshotCorruptError(
             f"The snapshot from {leader.connection.url} is incomplete or damaged: {error}. It was deleted. Existing "
@@ -117,4 +117,4 @@ def take(
         manifest = write_manifest(path, info, origin, taken_at)
     except FileError as error:
         raise FileError(f"{path} was written and verified, but its manifest could not be written: {error}") from error
-    return Taken(path, info, manifest, taken_at, monotonic() - started, False)
+    return SnapshotFile(path, info, manifest, taken_at, monotonic() - started, False)

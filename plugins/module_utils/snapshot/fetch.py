@@ -14,11 +14,11 @@ from typing import IO, Any
 
 from ..host.files import FileError, explain, new_file, write_json
 from .archive import SnapshotInfo, SnapshotReader, verify_file
-from .catalogue import Copy, newest_first, survey
+from .catalog import Copy, list_copies, sort_newest_first
 from .errors import SnapshotError, StoreError
-from .manifest import manifest_path, read_manifest, retire_manifest, verify
+from .manifest import manifest_path, read_manifest, remove_stale_manifest, verify
 from .names import SUFFIX, taken_at
-from .stores.base import Store, Stored, is_name
+from .stores.base import Store, StoredSnapshot, is_valid_name
 from .stores.filesystem import FilesystemStore
 
 LATEST, PREVIOUS = "latest", "previous"
@@ -33,7 +33,7 @@ class _CannotWriteError(Exception):
 
 
 @dataclass
-class Fetched:
+class FetchResult:
     """The chosen snapshot.
 
     Attributes:
@@ -81,7 +81,7 @@ def fetch(
     now: datetime,
     check: bool = False,
     seal_type: str | None = None,
-) -> Fetched:
+) -> FetchResult:
     """Download a snapshot to `dest`, verify it, and write its manifest. The files have mode 0600.
 
     Args:
@@ -99,26 +99,26 @@ def fetch(
         SnapshotError: there is no valid candidate. The message lists each copy and the reason.
         FileError: no store can be read, or the file cannot be written.
     """
-    copies, unreachable = survey(stores)
+    copies, unreachable = list_copies(stores)
 
-    def obtain(copy: Copy, manifest: dict[str, Any] | None) -> Fetched:
+    def load_copy(copy: Copy, manifest: dict[str, Any] | None) -> FetchResult:
         # In check mode, the folder may not exist yet.
         is_folder = dest.is_dir() or (check and not dest.exists() and dest.suffix != SUFFIX)
-        fetched = Fetched(copy, dest / copy.entry.name if is_folder else dest, manifest, unreachable=unreachable)
+        fetched = FetchResult(copy, dest / copy.entry.name if is_folder else dest, manifest, unreachable=unreachable)
         fetched.warnings = _get_copy_warnings(copy, manifest)
-        _obtain(fetched, check)
+        _download_if_needed(fetched, check)
         return fetched
 
-    chosen = _choose(copies, name, now)
+    chosen = _select_candidates(copies, name, now)
     fetched, rejected = _find_first_usable(
-        chosen, obtain, candidates, named=name.endswith(SUFFIX), before=name == PREVIOUS, seal_type=seal_type
+        chosen, load_copy, candidates, by_name=name.endswith(SUFFIX), skip_newest=name == PREVIOUS, seal_type=seal_type
     )
     if fetched is None:
         raise SnapshotError(_not_found_message(name, copies, rejected, unreachable))
     return fetched
 
 
-def find(path: Path, candidates: int, now: datetime, seal_type: str | None = None) -> Fetched:
+def find(path: Path, candidates: int, now: datetime, seal_type: str | None = None) -> FetchResult:
     """Find the newest valid snapshot in a folder, or verify a single file. Snapshots need no manifest.
 
     Args:
@@ -138,21 +138,21 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
         raise SnapshotError(f"Cannot read {path}: {explain(error)}. Check its owner and mode.") from error
     store = FilesystemStore(str(path if is_folder else path.parent))
     if is_folder:
-        copies = [Copy(store, entry) for entry in store.listing()]
+        copies = [Copy(store, entry) for entry in store.list_snapshots()]
     else:
-        copies = [Copy(store, Stored(path.name, taken_at(path.name, status.st_mtime), status.st_size, False))]
+        copies = [Copy(store, StoredSnapshot(path.name, taken_at(path.name, status.st_mtime), status.st_size, False))]
 
-    def obtain(copy: Copy, manifest: dict[str, Any] | None) -> Fetched:
+    def load_copy(copy: Copy, manifest: dict[str, Any] | None) -> FetchResult:
         file = path / copy.entry.name if is_folder else path
         if not is_folder:
             manifest = read_manifest(file)
         try:
-            return Fetched(copy, file, manifest, verify(file), changed=False)
+            return FetchResult(copy, file, manifest, verify(file), changed=False)
         except OSError as error:
             raise _RejectedError(f"{file} cannot be read: {explain(error)}") from error
 
-    chosen = newest_first(copies, now, proven=False)
-    fetched, rejected = _find_first_usable(chosen, obtain, candidates, named=not is_folder, seal_type=seal_type)
+    chosen = sort_newest_first(copies, now, verified_only=False)
+    fetched, rejected = _find_first_usable(chosen, load_copy, candidates, by_name=not is_folder, seal_type=seal_type)
     if fetched is None:
         raise SnapshotError(_not_found_message(str(path), copies, rejected, []))
     return fetched
@@ -160,21 +160,21 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
 
 def _find_first_usable(
     chosen: Sequence[Copy],
-    obtain: Callable[[Copy, dict[str, Any] | None], Fetched],
+    load_copy: Callable[[Copy, dict[str, Any] | None], FetchResult],
     candidates: int,
     *,
-    named: bool,
-    before: bool = False,
+    by_name: bool,
+    skip_newest: bool = False,
     seal_type: str | None = None,
-) -> tuple[Fetched | None, list[dict[str, str]]]:
+) -> tuple[FetchResult | None, list[dict[str, str]]]:
     """Return the first valid copy, and the copies that were rejected before it.
 
     Args:
         chosen: copies, in the order in which they are tried.
-        obtain: function that verifies a copy.
+        load_copy: function that verifies a copy.
         candidates: maximum number of snapshots to try.
-        named: the operator requested this snapshot by name, so it is accepted even if it is flagged.
-        before: skip the newest snapshot that is not flagged.
+        by_name: the operator requested this snapshot by name, so it is accepted even if it is flagged.
+        skip_newest: skip the newest snapshot that is not flagged.
         seal_type: skip snapshots with a different seal type, unless they were requested by name.
     """
     rejected: list[dict[str, str]] = []
@@ -187,19 +187,19 @@ def _find_first_usable(
             break
         try:
             # A file that is specified by path may have a name that is not valid in a store.
-            manifest = copy.manifest() if is_name(name) else None
-            if not named and seal_type not in (None, (manifest or {}).get("seal_type")):
+            manifest = copy.manifest() if is_valid_name(name) else None
+            if not by_name and seal_type not in (None, (manifest or {}).get("seal_type")):
                 other_seals.append(copy)
                 continue
             flagged = (manifest or {}).get("flagged")
-            if flagged and not named:
+            if flagged and not by_name:
                 # Flagged snapshots do not count as tried, because many of them may be newer than the last valid one.
                 rejected.append(_reject(copy, f"it is flagged: {flagged}"))
                 continue
-            if before and skipped in ("", name):
+            if skip_newest and skipped in ("", name):
                 skipped = name
                 continue
-            fetched = obtain(copy, manifest)
+            fetched = load_copy(copy, manifest)
         except (FileError, SnapshotError, _RejectedError) as error:
             tried.add(name)
             rejected.append(_reject(copy, str(error)))
@@ -219,9 +219,9 @@ def _reject(copy: Copy, problem: str) -> dict[str, str]:
     return {"name": copy.entry.name, "store": copy.store.label, "problem": problem}
 
 
-def _choose(copies: list[Copy], name: str, now: datetime) -> list[Copy]:
+def _select_candidates(copies: list[Copy], name: str, now: datetime) -> list[Copy]:
     if name in (LATEST, PREVIOUS):
-        return newest_first(copies, now)
+        return sort_newest_first(copies, now)
     if name.endswith(SUFFIX):
         return sorted(
             (copy for copy in copies if copy.entry.name == name), key=lambda copy: not copy.entry.has_manifest
@@ -236,7 +236,7 @@ def _choose(copies: list[Copy], name: str, now: datetime) -> list[Copy]:
         ) from None
     if cutoff.tzinfo is None:
         raise SnapshotError(f"The time '{name}' has no time zone. Add Z for UTC, or an offset such as +01:00.")
-    return newest_first((copy for copy in copies if copy.entry.taken_at <= cutoff), now)
+    return sort_newest_first((copy for copy in copies if copy.entry.taken_at <= cutoff), now)
 
 
 def _get_copy_warnings(copy: Copy, manifest: dict[str, Any] | None) -> list[str]:
@@ -248,7 +248,7 @@ def _get_copy_warnings(copy: Copy, manifest: dict[str, Any] | None) -> list[str]
     return []
 
 
-def _obtain(fetched: Fetched, check: bool) -> None:
+def _download_if_needed(fetched: FetchResult, check: bool) -> None:
     """Download the chosen copy unless the file already has the same content."""
     path, manifest = fetched.path, fetched.manifest
     if manifest is not None and path.is_file():
@@ -278,7 +278,7 @@ def _download(copy: Copy, path: Path, manifest: dict[str, Any] | None) -> Snapsh
                     f"it is a valid snapshot, but its manifest is for another one (sha256 {info.sha256}, expected "
                     f"{manifest.get('sha256')})"
                 )
-            retire_manifest(path, file)
+            remove_stale_manifest(path, file)
     except FileError as error:
         raise _CannotWriteError(str(error)) from error
     return info

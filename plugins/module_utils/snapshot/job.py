@@ -25,8 +25,8 @@ from ..vault.client import Connection, VaultClient
 from . import backup, metrics
 from .archive import SnapshotInfo
 from .backup import Upload
-from .catalogue import CLOCK_SLACK
-from .download import origin_of
+from .catalog import MAX_CLOCK_SKEW
+from .download import read_origin
 from .errors import SnapshotError, StoreError
 from .manifest import Origin
 from .settings import Settings
@@ -81,14 +81,14 @@ def run_job(
     monotonic: Callable[[], float] = time.monotonic,
     client: Callable[[Connection], VaultClient] = VaultClient,
 ) -> Report:
-    """Run a backup. Errors that an operator can resolve are in the report and are not raised.
+    """Run a backup. Return operational errors in the report instead of raising them.
 
     Args:
         config: configuration, documented in docs/guides/vault-snapshots.md.
         environ: environment variables, such as VAULT_ADDR, for options that are not in config.
         check: only check Vault and every destination, and change nothing.
     """
-    started, begin = now(), monotonic()
+    started, start_time = now(), monotonic()
     report = Report("failed", started.isoformat(timespec="seconds"))
     try:
         settings = Settings.from_config(config, environ)
@@ -101,7 +101,7 @@ def run_job(
     run = _Run(settings, environ, started, report, client)
     if check:
         run.attempt(check=True)
-        report.duration = round(monotonic() - begin, 3)
+        report.duration = round(monotonic() - start_time, 3)
         return report
     try:
         with locked(settings.state_directory, "snapshot run"):
@@ -112,7 +112,7 @@ def run_job(
                 report.result, report.problem = "failed", f"The run was aborted by {type(error).__name__}: {error}"
                 raise
             finally:
-                report.duration = round(monotonic() - begin, 3)
+                report.duration = round(monotonic() - start_time, 3)
                 run.record(now())
     except BusyError as error:
         # The run that holds the lock writes the state and the metrics, so this one must not.
@@ -140,7 +140,7 @@ class _Run:
         self.report = report
         self.client = client
         self.state = State()
-        self.legs = [Upload(destination) for destination in settings.destinations]
+        self.uploads = [Upload(destination) for destination in settings.destinations]
 
     def load_state(self) -> None:
         try:
@@ -151,57 +151,57 @@ class _Run:
     def attempt(self, check: bool = False) -> None:
         """Run the backup and record its result in the report."""
         try:
-            self._work(check)
+            self._run_backup(check)
         except CustodesError as error:
             self.report.fail(error)
-        self.report.warnings += [warning for upload in self.legs for warning in upload.warnings]
-        self.report.destinations = [upload.to_dict() for upload in self.legs]
+        self.report.warnings += [warning for upload in self.uploads for warning in upload.warnings]
+        self.report.destinations = [upload.to_dict() for upload in self.uploads]
 
-    def _work(self, check: bool) -> None:
+    def _run_backup(self, check: bool) -> None:
         client = self.client(self.settings.connection)
         if self.settings.only_on_leader:
             leader = client.leader_address()
             if leader != self.settings.connection.url:
                 self._skip(f"{self.settings.connection.url} is not the leader: {leader} is")
                 return
-        backup.look(self.legs, self.started, clean=not check)
-        skip_reason = self._recent_enough()
+        backup.scan_destinations(self.uploads, self.started, clean=not check)
+        skip_reason = self._get_skip_reason()
         if skip_reason:
             self._skip(skip_reason)
             return
         auth.authenticate(client, self.settings.vault, self.environ)
         try:
-            leader_client = client.at_leader()
+            leader_client = client.for_leader()
             if check:
-                self._conclude(None)
+                self._set_result(None)
                 return
-            origin = replace(origin_of(leader_client), seal_key_id=self.settings.seal_key_id)
-            snapshot = backup.deliver(
+            origin = replace(read_origin(leader_client), seal_key_id=self.settings.seal_key_id)
+            snapshot = backup.store_snapshot(
                 leader_client,
                 origin,
-                self.legs,
+                self.uploads,
                 self.started,
                 self.settings.first_byte_timeout,
-                lambda info: self._judge(info, origin),
+                lambda info: self._get_flag_reason(info, origin),
                 self.state.read_back_is_due(self.settings.read_back_every),
             )
         finally:
             client.logout()
         self.report.snapshot = snapshot.manifest
-        self._conclude(snapshot)
+        self._set_result(snapshot)
         if self.report.ok:
-            for upload in self.legs:
+            for upload in self.uploads:
                 if upload.verified:
                     upload.prune(self.started)
 
     def _skip(self, reason: str) -> None:
         self.report.result, self.report.skipped = "skipped", reason
 
-    def _recent_enough(self) -> str | None:
+    def _get_skip_reason(self) -> str | None:
         """Return the reason to skip the run, if all required destinations have a recent snapshot."""
         ages = [
             self.started - _parse_taken_at(upload.last_good) if upload.last_good and upload.problem is None else None
-            for upload in self.legs
+            for upload in self.uploads
             if upload.destination.required
         ]
         limit = timedelta(seconds=self.settings.min_interval)
@@ -213,31 +213,34 @@ class _Run:
             "old"
         )
 
-    def _judge(self, info: SnapshotInfo, origin: Origin) -> str | None:
-        last = self._last_good()
-        reason = backup.get_flag_reason(info, origin, last, self.settings.max_key_loss_percent)
-        if reason is None and last is not None and last.get("cluster_id") != origin.cluster_id:
+    def _get_flag_reason(self, info: SnapshotInfo, origin: Origin) -> str | None:
+        last_manifest = self._find_last_valid_manifest()
+        reason = backup.get_flag_reason(info, origin, last_manifest, self.settings.max_key_loss_percent)
+        if reason is None and last_manifest is not None and last_manifest.get("cluster_id") != origin.cluster_id:
             self.report.warnings.append(
-                f"The last valid snapshot, {last.get('name')}, is from the cluster {last.get('cluster_id')}, but this "
-                f"one is from {origin.cluster_id}. If two clusters share a destination, each needs its own prefix."
+                f"The last valid snapshot, {last_manifest.get('name')}, is from the cluster "
+                f"{last_manifest.get('cluster_id')}, but this one is from {origin.cluster_id}. If two clusters share "
+                "a destination, each needs its own prefix."
             )
         if reason is not None and self.settings.accept_flagged:
             self.report.warnings.append(f"Accepted because of accept_flagged: {reason}.")
             return None
         return reason
 
-    def _last_good(self) -> dict[str, Any] | None:
-        """Return the newest valid manifest of all destinations and of the state on this host."""
+    def _find_last_valid_manifest(self) -> dict[str, Any] | None:
+        """Return the newest valid manifest found in any destination or in the local state file."""
         manifests = [
-            manifest for manifest in (*(upload.last_good for upload in self.legs), self.state.last_good) if manifest
+            manifest for manifest in (*(upload.last_good for upload in self.uploads), self.state.last_good) if manifest
         ]
-        past_manifests = [manifest for manifest in manifests if _parse_taken_at(manifest) <= self.started + CLOCK_SLACK]
+        past_manifests = [
+            manifest for manifest in manifests if _parse_taken_at(manifest) <= self.started + MAX_CLOCK_SKEW
+        ]
         return max(past_manifests or manifests, key=_parse_taken_at, default=None)
 
-    def _conclude(self, snapshot: backup.Taken | None) -> None:
+    def _set_result(self, snapshot: backup.VerifiedSnapshot | None) -> None:
         """Set the result and the problem. Without a snapshot, they depend on the state of the destinations."""
-        succeeded = [upload for upload in self.legs if (upload.verified if snapshot else upload.problem is None)]
-        failed = [upload for upload in self.legs if upload not in succeeded and upload.destination.required]
+        succeeded = [upload for upload in self.uploads if (upload.verified if snapshot else upload.problem is None)]
+        failed = [upload for upload in self.uploads if upload not in succeeded and upload.destination.required]
         problems: list[str] = []
         if snapshot is not None and snapshot.flagged and succeeded:
             problems.append(
@@ -250,16 +253,16 @@ class _Run:
             labels = ", ".join(upload.label for upload in succeeded) or "none"
             qualifier = "with a verified copy of the new snapshot" if snapshot else "that responded"
             problems.append(
-                f"The run failed, because {len(failed) or len(self.legs)} of {len(self.legs)} destinations failed: "
-                f"{backup.problems(failed or self.legs)} No old snapshot was deleted. Destinations {qualifier}: "
-                f"{labels}."
+                f"The run failed, because {len(failed) or len(self.uploads)} of {len(self.uploads)} destinations "
+                f"failed: {backup.format_problems(failed or self.uploads)} No old snapshot was deleted. Destinations "
+                f"{qualifier}: {labels}."
             )
         self.report.problem = " ".join(problems) or None
         flagged = snapshot is not None and snapshot.flagged and succeeded
         self.report.result = "flagged" if flagged else "failed" if problems else "success"
         self.report.warnings += [
             f"The optional destination {upload.label} failed: {upload.problem}"
-            for upload in self.legs
+            for upload in self.uploads
             if upload not in (*succeeded, *failed)
         ]
 
@@ -282,7 +285,7 @@ class _Run:
         except FileError as error:
             report.warnings.append(str(error))
         if self.settings.metrics_file:
-            _write_metrics(report, state, self.legs, self.settings.metrics_file, ended)
+            _write_metrics(report, state, self.uploads, self.settings.metrics_file, ended)
 
 
 def _load_previous_state(config: Mapping[str, Any]) -> State:
@@ -293,14 +296,14 @@ def _load_previous_state(config: Mapping[str, Any]) -> State:
 
 
 def _write_metrics(report: Report, state: State, uploads: list[Upload], path: Path, ended: datetime) -> None:
-    last = state.last_snapshot or {}
+    last_manifest = state.last_snapshot or {}
     values = {
         "last_success_timestamp_seconds": state.last_success,
         "last_run_timestamp_seconds": ended.timestamp(),
         "duration_seconds": report.duration,
-        "size_bytes": last.get("size"),
-        "index": last.get("index"),
-        "keys": sum(last["key_counts"].values()) if last else None,
+        "size_bytes": last_manifest.get("size"),
+        "index": last_manifest.get("index"),
+        "keys": sum(last_manifest["key_counts"].values()) if last_manifest else None,
     }
     by_destination: list[tuple[str, Mapping[str, Any]]] = []
     for upload in uploads:

@@ -15,9 +15,9 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import IO, Any
 
-from ..host.files import damaged, parse_json, read_json, write_json
+from ..host.files import damaged_file_error, parse_json, read_json, write_json
 from ..host.user import user_name
-from ..vault.products import VAULT, product_of, reports_seal_type
+from ..vault.products import VAULT, detect_product, reports_seal_type
 from .archive import SnapshotInfo, verify_file
 from .errors import SnapshotMismatchError
 
@@ -93,7 +93,7 @@ def known_product(manifest: Mapping[str, Any]) -> str | None:
 
     Old manifests have only the version. Only Vault has versions before 2.0, but both products have later ones.
     """
-    return manifest.get("product") or (VAULT if product_of(manifest.get("vault_version"), {}) == VAULT else None)
+    return manifest.get("product") or (VAULT if detect_product(manifest.get("vault_version"), {}) == VAULT else None)
 
 
 def known_seal_type(manifest: Mapping[str, Any]) -> str | None:
@@ -105,16 +105,16 @@ def known_seal_type(manifest: Mapping[str, Any]) -> str | None:
     return None if kind == "shamir" and not reports_seal_type(manifest.get("vault_version")) else kind
 
 
-def retire_manifest(snapshot: Path, successor: IO[bytes]) -> None:
-    """Remove the manifest of a snapshot that is replaced, after the new snapshot is on disk.
+def remove_stale_manifest(snapshot: Path, new_file: IO[bytes]) -> None:
+    """Sync the new snapshot to disk, then remove the manifest of the snapshot that it replaces.
 
     If the run is killed before it writes the new manifest, the old one must not stay. On a full disk, the old snapshot
     and its manifest stay.
 
     Raises OSError.
     """
-    successor.flush()
-    os.fsync(successor.fileno())
+    new_file.flush()
+    os.fsync(new_file.fileno())
     with suppress(IsADirectoryError):
         manifest_path(snapshot).unlink(missing_ok=True)
 
@@ -131,7 +131,7 @@ def read_manifest(snapshot: Path) -> dict[str, Any] | None:
 def parse_manifest(data: bytes, source: str) -> dict[str, Any]:
     """Parse a manifest from a store. Raises FileError if it is damaged."""
     if len(data) > MAX_LENGTH:
-        raise damaged(source, f"it is larger than {MAX_LENGTH} bytes")
+        raise damaged_file_error(source, f"it is larger than {MAX_LENGTH} bytes")
     return check_fields(parse_json(data, source), source)
 
 
@@ -144,13 +144,15 @@ def check_fields(manifest: dict[str, Any], source: str | Path) -> dict[str, Any]
     for name, (is_valid, expected) in _FIELDS.items():
         value = manifest.get(name)
         if value is not None and not is_valid(value):
-            raise damaged(source, f"its {name} is {_format_value(value)}, not {expected}")
+            raise damaged_file_error(source, f"its {name} is {_format_value(value)}, not {expected}")
     if not _is_shallow(manifest, _MAX_DEPTH):
-        raise damaged(source, "it is nested too deeply")
+        raise damaged_file_error(source, "it is nested too deeply")
     try:
         json.dumps(manifest, ensure_ascii=False, allow_nan=False).encode()
     except ValueError as error:
-        raise damaged(source, f"it contains a value that cannot be encoded as JSON or UTF-8: {error}") from error
+        raise damaged_file_error(
+            source, f"it contains a value that cannot be encoded as JSON or UTF-8: {error}"
+        ) from error
     return manifest
 
 

@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ..host.textfile import Family, gauges
+from ..host.textfile import Family, render_gauges
 
 RESULTS = ("success", "failed", "flagged", "skipped")
 
-_SINGLE = {
+_RUN_METRICS = {
     "last_success_timestamp_seconds": "Time of the last run that stored a verified snapshot in every required "
     "destination.",
     "last_run_timestamp_seconds": "End time of the last run, regardless of its result.",
@@ -21,7 +21,7 @@ _SINGLE = {
     "index": "Raft index of the last verified snapshot.",
     "keys": "Number of storage keys in the last verified snapshot.",
 }
-_BY_DESTINATION = {
+_DESTINATION_METRICS = {
     "verified": "Whether the copy of the last snapshot in a destination was verified.",
     "destination_success": "Whether the last run succeeded in a destination.",
     "kept": "Number of snapshots in a destination.",
@@ -34,12 +34,12 @@ def render(result: str, values: Mapping[str, Any], destinations: Sequence[tuple[
 
     Args:
         result: one of RESULTS.
-        values: values, keyed as in _SINGLE. Values that are None or missing are omitted.
-        destinations: label and values of each destination, keyed as in _BY_DESTINATION.
+        values: values, keyed as in _RUN_METRICS. Values that are None or missing are omitted.
+        destinations: label and values of each destination, keyed as in _DESTINATION_METRICS.
     """
-    families: list[Family] = [(name, text, [({}, values.get(name))]) for name, text in _SINGLE.items()]
+    families: list[Family] = [(name, text, [({}, values.get(name))]) for name, text in _RUN_METRICS.items()]
     result_samples = [({"result": outcome}, int(outcome == result)) for outcome in RESULTS]
     families.append(("last_run_result", "1 for the result of the last run.", result_samples))
-    for name, text in _BY_DESTINATION.items():
+    for name, text in _DESTINATION_METRICS.items():
         families.append((name, text, [({"destination": label}, stats.get(name)) for label, stats in destinations]))
-    return gauges("vault_snapshot_", families)
+    return render_gauges("vault_snapshot_", families)

@@ -24,5 +24,5 @@ def taken_at(name: str, mtime: float) -> datetime:
         try:
             return datetime(*map(int, match.groups()), tzinfo=timezone.utc)  # type: ignore[misc,arg-type]
         except ValueError:
-            pass  # The digits are not a date, but for example a ticket number.
+            pass  # The digits are not a valid date. They could be a ticket number.
     return datetime.fromtimestamp(mtime, timezone.utc)

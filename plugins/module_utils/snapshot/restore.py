@@ -19,7 +19,7 @@ from .manifest import verify
 
 
 @dataclass(frozen=True)
-class Restored:
+class RestoreResult:
     """Result of a restore.
 
     Attributes:
@@ -44,13 +44,13 @@ def inspect_target(client: VaultClient, cluster_id: str | None = None, nodes: Se
     Args:
         cluster_id: ID of the only cluster whose data may be replaced. None for any cluster.
         nodes: all nodes of the cluster, including the leader. Without nodes, the client's node reports the address of
-            the leader. In a copy, its configuration may still have the address of the origin cluster.
+            the leader. A cloned node may still be configured with the origin cluster's address.
 
     Raises:
         VaultConfigError: it is another cluster, it does not use Raft storage, or none of the nodes is the leader.
         VaultError: there is no leader, or a request failed.
     """
-    leader = _find_leader(client, nodes) if nodes else client.at_leader()
+    leader = _find_leader(client, nodes) if nodes else client.for_leader()
     health = read_health(leader)
     if health.http_status != 200:
         raise VaultUnreachableError(
@@ -76,7 +76,7 @@ def inspect_target(client: VaultClient, cluster_id: str | None = None, nodes: Se
 def _find_leader(client: VaultClient, nodes: Sequence[VaultClient]) -> VaultClient:
     for node in nodes:
         if read_health(node).http_status == 200:
-            return client.at(node.connection.url)
+            return client.for_node(node.connection.url)
     raise VaultConfigError(
         f"Cannot restore: none of {', '.join(node.connection.url for node in nodes)} is the leader of its cluster. "
         f"{client.connection.url} reports the leader {client.leader_address()}. No snapshot was sent. List all nodes "
@@ -96,7 +96,7 @@ def restore(
     cluster_id: str | None = None,
     nodes: Sequence[VaultClient] = (),
     check: Callable[[], None] = lambda: None,
-) -> Restored:
+) -> RestoreResult:
     """Replace all data of the cluster with a snapshot. The snapshot is sent only once, without retries.
 
     Args:
@@ -115,9 +115,9 @@ def restore(
     info = verify(path)
     timestamps.append(monotonic())
     before = inspect_target(client, cluster_id, nodes)
-    leader = client.at(before.url)
+    leader = client.for_node(before.url)
     # The restore replaces the token store, so the token is not valid afterwards.
-    watcher = VaultClient(leader.connection)
+    anonymous_client = VaultClient(leader.connection)
     check()
     try:
         with path.open("rb") as file:
@@ -140,14 +140,14 @@ def restore(
     # Vault sends its response and locks its state for the restore at the same time. On a busy cluster, the index alone
     # would not show whether the restore is done.
     sleep(0.2)
-    sealed = _wait_reloaded(watcher, before, reload_timeout, sleep, monotonic)
+    sealed = _wait_reloaded(anonymous_client, before, reload_timeout, sleep, monotonic)
     timestamps.append(monotonic())
     seconds = {
         step: round(end - start, 3)
         for step, start, end in zip(("verify", "upload", "reload"), timestamps[:-1], timestamps[1:])
     }
-    restored_id = None if sealed else read_health(watcher).cluster_id
-    return Restored(leader.connection.url, info, sealed, seconds, restored_id)
+    restored_id = None if sealed else read_health(anonymous_client).cluster_id
+    return RestoreResult(leader.connection.url, info, sealed, seconds, restored_id)
 
 
 def _wait_reloaded(

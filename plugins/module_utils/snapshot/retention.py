@@ -16,7 +16,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from ..errors import ConfigError
-from .stores.base import Stored
+from .stores.base import StoredSnapshot
 
 _PERIODS: Mapping[str, Callable[[datetime], object]] = {
     "daily": lambda timestamp: timestamp.date(),
@@ -33,8 +33,8 @@ class Retention:
         max_age_days: number of days for which every snapshot is kept, including invalid ones.
         min_count: minimum number of valid snapshots to keep, regardless of their age. At least 1.
         daily: number of days (UTC) for which the newest valid snapshot is kept. Days without one do not count.
-        weekly: as daily, for ISO weeks.
-        monthly: as daily, for months.
+        weekly: same as `daily`, but for ISO weeks.
+        monthly: same as `daily`, but for months.
     """
 
     max_age_days: float
@@ -66,12 +66,14 @@ class Retention:
         return cls(**values)
 
 
-def plan(entries: Iterable[Stored], now: datetime, rule: Retention, is_good: Callable[[Stored], bool]) -> list[Stored]:
+def select_for_deletion(
+    entries: Iterable[StoredSnapshot], now: datetime, rule: Retention, is_good: Callable[[StoredSnapshot], bool]
+) -> list[StoredSnapshot]:
     """Return the snapshots to delete, oldest first. Empty if there is no valid snapshot.
 
     Args:
         entries: all snapshots in the store, in any order.
-        now: UTC.
+        now: current time in UTC.
         is_good: function that returns whether a snapshot is not flagged. It is called only if necessary and once for
             each snapshot, because it sends a request to the store.
 
@@ -96,9 +98,11 @@ def plan(entries: Iterable[Stored], now: datetime, rule: Retention, is_good: Cal
     return [entry for entry in expired if entry not in retained and entry.taken_at < newest]
 
 
-def _select_retained(verified: list[Stored], rule: Retention, is_good: Callable[[Stored], bool]) -> set[Stored]:
+def _select_retained(
+    verified: list[StoredSnapshot], rule: Retention, is_good: Callable[[StoredSnapshot], bool]
+) -> set[StoredSnapshot]:
     """Return the snapshots that min_count or a period keeps. `verified` is sorted, newest first."""
-    retained: set[Stored] = set()
+    retained: set[StoredSnapshot] = set()
     covered_periods: dict[str, set[object]] = {name: set() for name in _PERIODS}
     count = 0
     for entry in verified:

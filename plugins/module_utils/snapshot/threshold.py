@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read from a snapshot how many key shares it needs.
+"""Read the key share threshold from a snapshot.
 
 state.bin is a sequence of length-delimited protobuf messages, sorted by key: field 1 is the key, field 2 the value.
 The seal configuration is JSON and is not encrypted (tested with Vault 1.21 and OpenBao 2.6).

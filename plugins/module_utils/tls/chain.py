@@ -46,11 +46,11 @@ _NOT_FOR_SERVERS = "The certificate is not valid for servers (extended key usage
 
 
 @dataclass(frozen=True)
-class Verdict:
+class ChainVerdict:
     """Result of the verification of a chain.
 
     Attributes:
-        verifies: whether the chain ends at a root in the bundle and every certificate in it is valid and strong
+        chain_valid: whether the chain ends at a root in the bundle and every certificate in it is valid and strong
             enough. If a host was given, the first certificate must also be valid for servers.
         host_matches: whether the first certificate is valid for the host; None if no host was given.
         reason: the problem and its solution; empty if there is no problem.
@@ -64,7 +64,7 @@ class Verdict:
         chain: subject, issuer and expiry of each given certificate, in the given order.
     """
 
-    verifies: bool
+    chain_valid: bool
     host_matches: Optional[bool]
     reason: str
     subject: str
@@ -88,16 +88,16 @@ class Bundle:
 
     Args:
         pem: concatenated certificates in PEM.
-        title: name for messages, such as the path of the file.
+        source: name for messages, such as the path of the file.
 
     Raises TlsError if `pem` contains no certificate.
     """
 
-    def __init__(self, pem: bytes, title: str) -> None:
-        self.title = title
-        self.certificates = parse(pem, title)
+    def __init__(self, pem: bytes, source: str) -> None:
+        self.source = source
+        self.certificates = parse_certificates(pem, source)
         if not self.certificates:
-            raise TlsError(f"{title} contains no PEM certificate. Provide the bundle of root CAs that clients trust.")
+            raise TlsError(f"{source} contains no PEM certificate. Provide the bundle of root CAs that clients trust.")
 
     def store(self, at: datetime) -> crypto.X509Store:
         """Return an OpenSSL store that verifies chains at the given time."""
@@ -108,7 +108,7 @@ class Bundle:
         return store
 
 
-def parse(pem: bytes, title: str) -> list[x509.Certificate]:
+def parse_certificates(pem: bytes, source: str) -> list[x509.Certificate]:
     """Return the certificates of a PEM file in their order. Keys and other text are ignored.
 
     Raises TlsError if a certificate is damaged.
@@ -118,13 +118,13 @@ def parse(pem: bytes, title: str) -> list[x509.Certificate]:
         try:
             certificates.append(x509.load_pem_x509_certificate(block))
         except ValueError as error:
-            raise TlsError(f"Certificate {number} of {title} is damaged: {error}.") from error
+            raise TlsError(f"Certificate {number} of {source} is damaged: {error}.") from error
     return certificates
 
 
 def verify_chain(
     chain: Sequence[x509.Certificate], bundle: Bundle, host: Optional[str] = None, at: Optional[datetime] = None
-) -> Verdict:
+) -> ChainVerdict:
     """Verify a chain that starts with the server certificate.
 
     Args:
@@ -148,8 +148,8 @@ def verify_chain(
     if matches is False:
         sentences.append(f"It is valid for {', '.join(names) or 'no name'}, not for {host}.")
     expiry = min((certificate.not_valid_after_utc for certificate in path or chain), default=leaf.not_valid_after_utc)
-    return Verdict(
-        verifies=problem is None,
+    return ChainVerdict(
+        chain_valid=problem is None,
         host_matches=matches,
         reason=" ".join(sentences),
         subject=leaf.subject.rfc4514_string(),
@@ -191,10 +191,12 @@ def _verify(
         return None, [certificate.to_cryptography() for certificate in context.get_verified_chain()]
     except crypto.X509StoreContextError as error:
         code, depth, message = error.errors[0], error.errors[1], str(error.errors[2])
-        return _explain(int(code), int(depth), message, error.certificate.to_cryptography(), chain, bundle), []
+        return _explain_openssl_error(
+            int(code), int(depth), message, error.certificate.to_cryptography(), chain, bundle
+        ), []
 
 
-def _explain(
+def _explain_openssl_error(
     code: int,
     depth: int,
     message: str,
@@ -212,47 +214,45 @@ def _explain(
             "of this host and of the CA."
         )
     if code == _SELF_SIGNED_LEAF:
-        return f"It is self-signed and not in {bundle.title}."
+        return f"It is self-signed and not in {bundle.source}."
     if code == _SELF_SIGNED_IN_CHAIN:
         return (
-            f"It chains to the root {subject}, which is not in {bundle.title}. Distribute that root, or reissue the "
+            f"It chains to the root {subject}, which is not in {bundle.source}. Distribute that root, or reissue the "
             "certificate."
         )
     if code in _UNABLE_TO_GET_ISSUER or code == _NO_ISSUER_CERT:
         if any(candidate.subject == certificate.issuer for candidate in bundle.certificates):
             return (
-                f"{issuer} is in {bundle.title} with a different key: the CA was rebuilt. Distribute its "
+                f"{issuer} is in {bundle.source} with a different key: the CA was rebuilt. Distribute its "
                 "new root, or reissue the certificate."
             )
         if len(chain) == 1 or any(candidate.subject == certificate.issuer for candidate in chain):
             return (
-                f"Its issuer {issuer} is missing from the chain and from {bundle.title}. Add the intermediate to the "
+                f"Its issuer {issuer} is missing from the chain and from {bundle.source}. Add the intermediate to the "
                 "certificate file of the server, or distribute the root."
             )
-        return f"The chain ends at {issuer}, which is not in {bundle.title}."
+        return f"The chain ends at {issuer}, which is not in {bundle.source}."
     if code in _NOT_A_CA:
-        return (
-            f"{label} signed the certificate below it, but is not a CA certificate. Reissue that certificate from a CA."
-        )
+        return f"{label} signed another certificate, but is not a CA certificate. Reissue the chain from a CA."
     return f"{label} was rejected: {message} (OpenSSL error {code})."
 
 
 def _describe_position(depth: int, certificate: x509.Certificate) -> str:
     if depth == 0:
         return "The certificate"
-    return f"The certificate {depth} above it, {certificate.subject.rfc4514_string()},"
+    return f"The certificate at depth {depth}, {certificate.subject.rfc4514_string()},"
 
 
 def _find_weakness(path: Sequence[x509.Certificate]) -> Optional[str]:
     """Return the first weakness that clients reject, from leaf to root. The signature of the root is not checked."""
     for depth, certificate in enumerate(path):
-        fault = _check_key_strength(certificate) or (
+        weakness = _check_key_strength(certificate) or (
             "" if certificate is path[-1] else _check_signature_strength(certificate)
         )
-        if fault:
+        if weakness:
             return (
-                f"{_describe_position(depth, certificate)} has a key or signature that is too weak ({fault}). Reissue "
-                "it."
+                f"{_describe_position(depth, certificate)} has a key or signature that is too weak ({weakness}). "
+                "Reissue it."
             )
     return None
 

@@ -15,7 +15,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Optional
 
-from .chain import Bundle, Verdict, parse, verify_chain
+from .chain import Bundle, ChainVerdict, parse_certificates, verify_chain
 from .errors import TlsError
 
 # Callers check chain.IMPORT_ERROR for missing libraries.
@@ -39,7 +39,7 @@ class Endpoint:
     server_name: Optional[str] = None
 
     @property
-    def title(self) -> str:
+    def name(self) -> str:
         return f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
 
 
@@ -48,34 +48,34 @@ class EndpointResult:
     """Result of one endpoint or file.
 
     Attributes:
-        title: name of the endpoint, or path of the file.
+        name: name of the endpoint, or path of the file.
         verdict: result of the verification; None if no certificate could be read.
         problem: the reason if no certificate could be read.
     """
 
-    title: str
-    verdict: Optional[Verdict]
+    name: str
+    verdict: Optional[ChainVerdict]
     problem: str = ""
 
     def to_dict(self, min_days: float) -> dict[str, Any]:
-        """Return `name`, `good`, `reason` and all fields of the verdict as plain values.
+        """Return `name`, `valid`, `reason` and all fields of the verdict as plain values.
 
         Args:
             min_days: minimum remaining validity in days.
         """
         if self.verdict is None:
-            return {"name": self.title, "good": False, "reason": self.problem}
+            return {"name": self.name, "valid": False, "reason": self.problem}
         fields, reason = self.verdict.to_dict(), self.verdict.reason
         if not reason and self.verdict.days_left < min_days:
             reason = f"It expires in {self.verdict.days_left:g} days, less than the required {min_days:g}. Renew it."
-        return {**fields, "name": self.title, "good": not reason, "reason": reason}
+        return {**fields, "name": self.name, "valid": not reason, "reason": reason}
 
 
-Fetch = Callable[[Endpoint, float], Sequence[Any]]
+ChainFetcher = Callable[[Endpoint, float], Sequence[Any]]
 """Function that returns the certificates of an endpoint. The second argument is the timeout in seconds."""
 
 
-def fetch(endpoint: Endpoint, timeout: float) -> list[x509.Certificate]:
+def fetch_peer_chain(endpoint: Endpoint, timeout: float) -> list[x509.Certificate]:
     """Return the chain that the server presents, without verifying it. Only a handshake is sent.
 
     Raises OSError, or SSL.Error if the handshake fails before the server sends its certificate.
@@ -90,18 +90,18 @@ def fetch(endpoint: Endpoint, timeout: float) -> list[x509.Certificate]:
             connection.set_tlsext_host_name(name.encode("idna"))
         connection.set_connect_state()
         sock.setblocking(False)
-        refusal = None
+        handshake_error = None
         try:
             _handshake(connection, sock, deadline)
         except SSL.Error as error:
-            # In TLS 1.2, a server that requires a client certificate has already sent its own. If OpenSSL on this side
+            # A TLS 1.2 server sends its certificate before it rejects a client that has none. If the local OpenSSL
             # fails, for example because of weak parameters, clients would fail as well.
             if not _is_ended_by_server(error):
                 raise
-            refusal = error
+            handshake_error = error
         chain = [certificate.to_cryptography() for certificate in connection.get_peer_cert_chain() or ()]
-        if refusal and not chain:
-            raise refusal
+        if handshake_error and not chain:
+            raise handshake_error
         return chain
 
 
@@ -111,7 +111,7 @@ def verify_endpoints(
     bundle: Bundle,
     timeout: float = 10.0,
     parallel: int = 64,
-    fetch_chain: Fetch = fetch,
+    fetch_chain: ChainFetcher = fetch_peer_chain,
 ) -> list[EndpointResult]:
     """Verify all endpoints in the given order, then all files.
 
@@ -124,27 +124,27 @@ def verify_endpoints(
     return results + [_verify_file(path, bundle) for path in files]
 
 
-def _verify_endpoint(endpoint: Endpoint, bundle: Bundle, timeout: float, fetch_chain: Fetch) -> EndpointResult:
+def _verify_endpoint(endpoint: Endpoint, bundle: Bundle, timeout: float, fetch_chain: ChainFetcher) -> EndpointResult:
     try:
         chain = fetch_chain(endpoint, timeout)
     except TimeoutError:
-        return EndpointResult(endpoint.title, None, f"{endpoint.title} did not respond within {timeout:g} s.")
+        return EndpointResult(endpoint.name, None, f"{endpoint.name} did not respond within {timeout:g} s.")
     except SSL.Error as error:
         return EndpointResult(
-            endpoint.title, None, f"{endpoint.title} does not complete a TLS handshake: {_error_text(error)}."
+            endpoint.name, None, f"{endpoint.name} does not complete a TLS handshake: {_error_text(error)}."
         )
     except (OSError, UnicodeError) as error:
         reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
-        return EndpointResult(endpoint.title, None, f"{endpoint.title} cannot be reached: {reason}.")
+        return EndpointResult(endpoint.name, None, f"{endpoint.name} cannot be reached: {reason}.")
     if not chain:
-        return EndpointResult(endpoint.title, None, f"{endpoint.title} presents no certificate.")
-    return EndpointResult(endpoint.title, verify_chain(chain, bundle, endpoint.server_name or endpoint.host))
+        return EndpointResult(endpoint.name, None, f"{endpoint.name} presents no certificate.")
+    return EndpointResult(endpoint.name, verify_chain(chain, bundle, endpoint.server_name or endpoint.host))
 
 
 def _verify_file(path: str, bundle: Bundle) -> EndpointResult:
     try:
         with open(path, "rb") as file:
-            chain = parse(file.read(), path)
+            chain = parse_certificates(file.read(), path)
     except OSError as error:
         return EndpointResult(path, None, f"{path} cannot be read: {error.strerror}.")
     except TlsError as error:

@@ -14,7 +14,7 @@ import tempfile
 from collections.abc import Callable, Sequence
 
 from .errors import TlsError
-from .roots import Root, certificates
+from .roots import Root, split_bundle
 
 Run = Callable[[Sequence[str]], "tuple[int, str]"]
 """Function that runs a command and returns its exit code (127 if the program does not exist) and its output."""
@@ -50,19 +50,19 @@ class Keystore:
             return {}
         return parse_listing(self._run_keytool("-list", "-rfc", path=path))
 
-    def changed(self, roots: Sequence[Root]) -> bytes:
-        """Return the content of the keystore with the roots applied. A copy is changed and verified."""
+    def build_content(self, roots: Sequence[Root]) -> bytes:
+        """Apply the roots to a copy of the keystore, verify the copy, and return its content."""
         # The directory of the keystore may belong to an application, which could replace the copy with a link.
         folder = tempfile.gettempdir()
         try:
             with tempfile.TemporaryDirectory(prefix="custodes-", dir=folder) as work_folder:
                 copy = os.path.join(work_folder, "keystore")
-                self._change(copy, os.path.join(work_folder, "root.pem"), roots)
+                self._update_copy(copy, os.path.join(work_folder, "root.pem"), roots)
                 return _read(copy)
         except OSError as error:
             raise TlsError(f"Cannot change a copy of {self.path} in {folder}: {error.strerror}.") from error
 
-    def _change(self, copy: str, file: str, roots: Sequence[Root]) -> None:
+    def _update_copy(self, copy: str, file: str, roots: Sequence[Root]) -> None:
         if os.path.exists(self.path):
             _write(copy, _read(self.path))
         entries = self.entries(copy)
@@ -117,7 +117,7 @@ def parse_listing(text: str) -> dict[str, str]:
     fingerprints = {}
     for part in re.split(r"^Alias name: ", text, flags=re.MULTILINE)[1:]:
         alias, _line, rest = part.partition("\n")
-        fingerprints[alias.strip().lower()] = next(iter(certificates(rest.encode(), f"alias {alias.strip()}")), "")
+        fingerprints[alias.strip().lower()] = next(iter(split_bundle(rest.encode(), f"alias {alias.strip()}")), "")
     return fingerprints
 
 

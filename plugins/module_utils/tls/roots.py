@@ -56,7 +56,7 @@ class Root(NamedTuple):
         }
 
 
-def certificates(pem: bytes, title: str) -> dict[str, bytes]:
+def split_bundle(pem: bytes, source: str) -> dict[str, bytes]:
     """Return the certificates of a PEM file by fingerprint, in their order.
 
     Raises TlsError if a certificate is damaged.
@@ -66,12 +66,12 @@ def certificates(pem: bytes, title: str) -> dict[str, bytes]:
         try:
             der = base64.b64decode(b"".join(block.split()), validate=True)
         except ValueError as error:
-            raise TlsError(f"Certificate {number} of {title} is damaged: {error}.") from error
+            raise TlsError(f"Certificate {number} of {source} is damaged: {error}.") from error
         pems[hashlib.sha256(der).hexdigest()] = ssl.DER_cert_to_PEM_cert(der).encode()
     return pems
 
 
-def read_roots(entries: Sequence[Mapping[str, Any]], now: datetime) -> list[Root]:
+def parse_roots(entries: Sequence[Mapping[str, Any]], now: datetime) -> list[Root]:
     """Parse options with `name`, `content` and `state`. Raises TlsError for invalid or duplicate roots."""
     roots = [_parse_root(entry["name"], entry["content"], entry["state"] == "present", now) for entry in entries]
     for number, root in enumerate(roots):
@@ -93,7 +93,7 @@ def _parse_root(name: str, content: str, present: bool, now: datetime) -> Root:
             f"The content of {name} includes a private key. Provide only the certificate, and keep the key secret."
         )
     count = pem.count(b"-----BEGIN ")
-    pems = certificates(pem, f"the content of {name}")
+    pems = split_bundle(pem, f"the content of {name}")
     if count != 1 or len(pems) != 1:
         raise TlsError(
             f"The content of {name} must be exactly one PEM certificate, but contains {count}. Give each certificate "
@@ -125,30 +125,33 @@ def _parse_root(name: str, content: str, present: bool, now: datetime) -> Root:
     return Root(name, root_pem, fingerprint, subject, not_after, present, not_after <= now)
 
 
-def check_census(leaving: Iterable[Root], census: Sequence[Mapping[str, Any]], max_age: float, now: datetime) -> None:
+def check_endpoint_scan(
+    roots_to_remove: Iterable[Root], endpoint_scan: Sequence[Mapping[str, Any]], max_age: float, now: datetime
+) -> None:
     """Check that no certificate in a recent endpoint scan chains to a root that is being removed.
 
     Args:
-        leaving: roots that are trusted and will be removed.
-        census: scan results, which are the `certificates` returned by tls_endpoint_info.
+        roots_to_remove: roots that are trusted and will be removed.
+        endpoint_scan: scan results, which are the `certificates` returned by tls_endpoint_info.
         max_age: maximum age of the scan in seconds.
         now: the current time.
 
     Raises TlsError if a certificate needs one of the roots, or if the scan cannot rule that out.
     """
-    names = {root.fingerprint: root.name for root in leaving}
+    names = {root.fingerprint: root.name for root in roots_to_remove}
     if not names:
         return
     root_names = ", ".join(names.values())
     advice = (
-        "Run tls_endpoint_info for all endpoints with a bundle of all roots, and pass its 'certificates' as census."
+        "Run tls_endpoint_info for all endpoints with a bundle of all roots, and pass its 'certificates' as "
+        "endpoint_scan."
     )
-    if not census:
+    if not endpoint_scan:
         raise TlsError(
-            f"Cannot remove {root_names} without an endpoint scan (census) showing that no server certificate chains "
+            f"Cannot remove {root_names} without an endpoint scan showing that no server certificate chains "
             f"to it. {advice}"
         )
-    for result in census:
+    for result in endpoint_scan:
         try:
             name, anchor, checked_at = (
                 str(result["name"]),
@@ -159,12 +162,12 @@ def check_census(leaving: Iterable[Root], census: Sequence[Mapping[str, Any]], m
             root_fingerprint = anchor["fingerprint_sha256"] if anchor else None
         except (KeyError, TypeError, ValueError) as error:
             raise TlsError(
-                f"The census option is not a tls_endpoint_info result: {type(error).__name__}, {error}. {advice}"
+                f"The endpoint_scan option is not a tls_endpoint_info result: {type(error).__name__}, {error}. {advice}"
             ) from error
         if age > max_age:
             raise TlsError(
                 f"{name} was scanned at {checked_at:%Y-%m-%d %H:%M} UTC, which differs from this host's clock by "
-                f"{age:.0f} s. This exceeds census_max_age ({max_age:.0f} s). {advice}"
+                f"{age:.0f} s. This exceeds endpoint_scan_max_age ({max_age:.0f} s). {advice}"
             )
         if root_fingerprint is None:
             raise TlsError(

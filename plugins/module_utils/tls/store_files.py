@@ -52,7 +52,7 @@ class BundleFile(NamedTuple):
         return cls(path, options["system"], permissions, uid, gid)
 
 
-def owned(data: bytes, before: Optional[Content]) -> Content:
+def inherit_permissions(data: bytes, before: Optional[Content]) -> Content:
     """Return the data with the owner and mode of the existing file. A new file is readable by all users."""
     if before:
         return before._replace(data=data)

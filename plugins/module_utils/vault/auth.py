@@ -163,14 +163,14 @@ def authenticate(client: VaultClient, options: Options, environment: Mapping[str
     try:
         METHODS[method][1](client, options)
     except (VaultPermissionError, VaultApiError) as error:
-        # Other status codes say nothing about the credentials, such as a redirect to a dead leader, or a decryption
-        # error.
+        # Other errors, such as a redirect to a dead leader or a decryption error, do not mean that the
+        # credentials are wrong.
         if isinstance(error, VaultApiError) and error.status not in (400, 403, 404):
             raise
         mount = options.get("mount_point") or method.replace("aws_iam", "aws")
         raise VaultAuthError(
-            f"Login with auth_method {method} (mount {mount}) was refused: {error} Check the credentials and their "
-            "expiry, that the method is enabled at this mount, and that the user is not locked out: five refused "
-            "logins lock it for 15 minutes."
+            f"Login with auth_method {method} (mount {mount}) was refused: {error} Check that the credentials are "
+            "correct and have not expired, and that the method is enabled at this mount. The user may also be locked "
+            "out: after five failed logins, Vault locks a user out for 15 minutes."
         ) from error
     client.owns_token = True

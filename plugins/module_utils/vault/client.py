@@ -23,7 +23,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Optional, Union
 from urllib.parse import urlsplit
 
-from .encoding import CHUNK, decoded
+from .encoding import CHUNK, decode_chunks
 from .errors import VaultAuthError, VaultConfigError, VaultError, VaultSealedError, VaultUnreachableError
 from .failures import from_exception, from_response, is_transient
 
@@ -40,7 +40,7 @@ else:
 _CREDENTIALS = re.compile(r"(?:(?<=://)|^(?!\w+://)).*@")
 
 SAFE_METHODS = frozenset({"GET", "HEAD", "LIST"})
-UPLOAD_STALL = 60.0
+UPLOAD_STALL_TIMEOUT = 60.0
 """Timeout in seconds for a stalled upload. urllib3 applies the connection timeout while it sends a body."""
 
 
@@ -51,7 +51,7 @@ class Connection:
     Attributes:
         url: scheme, host and port, such as ``https://vault-1:8200``.
         ca_cert: PEM file or folder with CA certificates to verify the server. None uses the system trust store.
-        validate_certs: False only if the operator has explicitly disabled it.
+        validate_certs: False only if the operator has explicitly disabled certificate validation.
         namespace: Vault Enterprise or OpenBao namespace.
         timeout: read timeout in seconds.
         connect_timeout: connection timeout in seconds.
@@ -100,7 +100,7 @@ class Connection:
 
     @classmethod
     def from_options(cls, options: Mapping[str, Any], url: Optional[str] = None) -> Connection:
-        """Return the connection from a module's options, or to the node at `url`.
+        """Build a connection from module options. `url` overrides the option of the same name.
 
         Options that are missing or None have their defaults. Raises VaultConfigError.
         """
@@ -135,7 +135,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
 
     Attributes:
         proxy: the proxy, for messages. Empty without a proxy.
-        where: the address of the server and the proxy, for messages.
+        endpoint: the address of the server and the proxy, for messages.
     """
 
     def __init__(self, connection: Connection, sleep: Callable[[float], None], session: Any = None) -> None:
@@ -158,7 +158,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
             verify=connection.verify,
         )
         self.proxy = _describe_proxy(connection, session.proxies)
-        self.where = connection.url + self.proxy
+        self.endpoint = connection.url + self.proxy
         self._retries = connection.retries
         self._sleep = sleep
 
@@ -171,24 +171,27 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
         attempt = 0
         while True:
             attempt += 1
-            budget = self._retries - attempt + 1
+            retries_left = self._retries - attempt + 1
             try:
                 response: requests.Response = RawAdapter.request(self, method, url, raise_exception=False, **kwargs)
                 if response.status_code >= 300:
                     _unused = response.content  # read it here, so that a lost connection is not reported as a bug
             except (requests.RequestException, OSError) as caught:
                 timeout = kwargs.get("timeout", self._kwargs["timeout"])
-                error, never_sent = from_exception(caught, method, self.where, url, timeout, bool(self.proxy))
+                error, never_sent = from_exception(caught, method, self.endpoint, url, timeout, bool(self.proxy))
                 repeatable = isinstance(error, VaultUnreachableError) and is_transient(caught)
-                if budget <= 0 or not repeatable or not (never_sent or method in SAFE_METHODS):
+                if retries_left <= 0 or not repeatable or not (never_sent or method in SAFE_METHODS):
                     raise error from caught
             else:
                 if response.status_code < 300 or not raise_exception:
                     return response
-                error = from_response(response, method, self.where, url)
-                # 412: the node lags behind. 429 and 502-504: the node is overloaded, or a leader election is in
-                # progress.
-                if method not in SAFE_METHODS or response.status_code not in (412, 429, 502, 503, 504) or budget <= 0:
+                error = from_response(response, method, self.endpoint, url)
+                # 412: the node lags behind. 429 and 502-504: the node is overloaded, or an election is in progress.
+                if (
+                    method not in SAFE_METHODS
+                    or response.status_code not in (412, 429, 502, 503, 504)
+                    or retries_left <= 0
+                ):
                     raise error
                 if isinstance(error, VaultSealedError):
                     raise error
@@ -224,7 +227,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
 
 
 class VaultClient:
-    """Client for one Vault node with the token of one user.
+    """Client that sends requests to one Vault node with one token.
 
     Attributes:
         connection: connection options of the node.
@@ -260,14 +263,14 @@ class VaultClient:
             )
         self._transport.token = value
 
-    def at(self, url: str) -> VaultClient:
+    def for_node(self, url: str) -> VaultClient:
         """Return a client with the same token for another node of the cluster."""
         return VaultClient(replace(self.connection, url=url), self.token, self._sleep)
 
     def request(self, method: str, path: str, **kwargs: Any) -> dict[str, Any]:
         """Send a request to ``/v1/<path>``.
 
-        Return the JSON object of the response, or empty if it has no body. Raises VaultError.
+        Return the JSON object of the response, or an empty dict if there is no body. Raises VaultError.
         """
         response = self._transport.send(method, f"/v1/{path}", **kwargs)
         try:
@@ -276,7 +279,7 @@ class VaultClient:
             body = None
         if not isinstance(body, dict):
             raise VaultUnreachableError(
-                f"{method} {path} at {self._transport.where} returned HTTP {response.status_code} without Vault's "
+                f"{method} {path} at {self._transport.endpoint} returned HTTP {response.status_code} without Vault's "
                 "JSON. Check that the address is that of a Vault server, and not of a proxy or load balancer."
             )
         return body
@@ -286,14 +289,14 @@ class VaultClient:
         response = self._transport.send("GET", f"/v1/{path}", raise_exception=False)
         if response.status_code == 400:
             # Go's HTTP server returns this for a plain HTTP request on a TLS port.
-            raise from_response(response, "GET", self._transport.where, path)
+            raise from_response(response, "GET", self._transport.endpoint, path)
         try:
             body = response.json()
         except ValueError:
             body = None
         return response.status_code, body if isinstance(body, dict) else {}
 
-    def optional(self, path: str) -> Optional[dict[str, Any]]:
+    def get_optional(self, path: str) -> Optional[dict[str, Any]]:
         """Return the response, or None if the server version, token or state does not allow the request."""
         try:
             return self.request("GET", path)
@@ -310,7 +313,7 @@ class VaultClient:
         leader = self.request("GET", "sys/leader")
         if leader.get("is_self") or leader.get("ha_enabled") is False:
             return self.connection.url
-        address = str(leader.get("leader_address") or "") or self.redirected_leader()
+        address = str(leader.get("leader_address") or "") or self.leader_from_redirect()
         if not address:
             raise VaultUnreachableError(
                 f"{self.connection.url} reports no leader: an election is in progress, or the cluster has lost its "
@@ -324,7 +327,7 @@ class VaultClient:
             )
         return address
 
-    def redirected_leader(self) -> str:
+    def leader_from_redirect(self) -> str:
         """Return the API address to which a standby redirects a request. Empty if there is no redirect.
 
         A listener with ``redact_addresses`` empties ``leader_address`` in ``sys/leader``, so an empty value there does
@@ -340,10 +343,10 @@ class VaultClient:
         location = str(response.headers.get("Location") or "") if response.status_code == 307 else ""
         return location.rpartition(path)[0]
 
-    def at_leader(self) -> VaultClient:
+    def for_leader(self) -> VaultClient:
         """Return a client with the same token for the active node. Raises the same errors as `leader_address`."""
         address = self.leader_address()
-        return self if address.rstrip("/") == self.connection.url.rstrip("/") else self.at(address)
+        return self if address.rstrip("/") == self.connection.url.rstrip("/") else self.for_node(address)
 
     @contextmanager
     def download(self, path: str, first_byte_timeout: float) -> Iterator[Iterator[bytes]]:
@@ -361,9 +364,9 @@ class VaultClient:
         headers = {"Accept-Encoding": "identity"}
         response = self._transport.send("GET", f"/v1/{path}", headers=headers, stream=True, timeout=timeout)
         try:
-            context = f"GET {path} at {self._transport.where}"
+            context = f"GET {path} at {self._transport.endpoint}"
             encoding = str(response.headers.get("Content-Encoding") or "identity")
-            yield decoded(self._chunks(response, path, timeout), encoding, context)
+            yield decode_chunks(self._chunks(response, path, timeout), encoding, context)
         finally:
             response.close()
 
@@ -376,7 +379,7 @@ class VaultClient:
                 yield chunk
         except Exception as caught:
             if isinstance(caught, (OSError, requests.RequestException)) or "urllib3" in type(caught).__module__:
-                raise from_exception(caught, "GET", self._transport.where, path, timeout)[0] from caught
+                raise from_exception(caught, "GET", self._transport.endpoint, path, timeout)[0] from caught
             raise
 
     def upload(self, path: str, body: Any, timeout: float) -> None:
@@ -387,7 +390,7 @@ class VaultClient:
             body: open binary file. Its size is the Content-Length.
             timeout: seconds to wait for the response after the upload.
         """
-        self._transport.send("POST", f"/v1/{path}", data=body, timeout=(UPLOAD_STALL, timeout))
+        self._transport.send("POST", f"/v1/{path}", data=body, timeout=(UPLOAD_STALL_TIMEOUT, timeout))
 
     def logout(self) -> None:
         """Revoke the token if this client created it with a login. Ignores a failure, because the token expires."""

@@ -25,8 +25,8 @@ from .health import CANNOT_DECRYPT, PERMANENT_NON_VOTERS, NodeHealth, read_autop
 GOALS = ("reachable", "unsealed", "serving", "redundant")
 """States to wait for, from the weakest to the strongest. The vault_cluster_info module documents them."""
 
-KEYS_SETTLE = 15.0
-"""Seconds after which a node with the old keys is considered to have missed the restored keys permanently."""
+KEY_RELOAD_TIMEOUT = 15.0
+"""Seconds that a node has to load the restored keys. After that, it is assumed to have missed them."""
 
 
 @dataclass(frozen=True)
@@ -87,10 +87,10 @@ def read_cluster(clients: Sequence[VaultClient], goal: Optional[str] = None) -> 
         state = ClusterState(nodes, peers, read_autopilot(active))
     if goal is None:
         return state
-    return ClusterState(state.nodes, state.peers, state.autopilot, missing_for(state, goal))
+    return ClusterState(state.nodes, state.peers, state.autopilot, unmet_conditions(state, goal))
 
 
-def missing_for(state: ClusterState, goal: str) -> list[str]:
+def unmet_conditions(state: ClusterState, goal: str) -> list[str]:
     """Return the reasons why the cluster has not reached the goal (one of GOALS). Empty if it has."""
     missing = [node.problem or f"{node.url} is not responding" for node in state.nodes if not node.reachable]
     if goal == "reachable" or missing:
@@ -169,8 +169,8 @@ def wait_for(
         interval: seconds between two queries.
 
     Raises:
-        VaultMissedRestoreError: a node missed the restored keys, after KEYS_SETTLE or the timeout; or a node cannot
-            reach the leader, after the timeout.
+        VaultMissedRestoreError: a node still has the old keys after KEY_RELOAD_TIMEOUT or `timeout`, or still cannot
+            reach the leader after `timeout`.
         VaultUnreachableError: the timeout has expired. The message includes the reasons from the last query.
         VaultConfigError: an address or the CA certificate is invalid.
     """
@@ -180,12 +180,12 @@ def wait_for(
         if not state.waiting_for:
             return state
         elapsed, stale = monotonic() - start_time, _has_stale_node(state)
-        if elapsed >= timeout or (elapsed >= KEYS_SETTLE and stale):
+        if elapsed >= timeout or (elapsed >= KEY_RELOAD_TIMEOUT and stale):
             advice = (
                 "Read the logs of these nodes, fix the cause, and run this again. If a log has 'tls: unrecognized "
                 "name', first restart Vault on all nodes simultaneously: that node has lost its Raft connection."
             )
-            if goal == "redundant" and not missing_for(state, "serving"):
+            if goal == "redundant" and not unmet_conditions(state, "serving"):
                 advice = (
                     "The nodes already serve requests. Run 'vault operator raft autopilot state' until it reports a "
                     "healthy cluster."
@@ -204,9 +204,9 @@ def wait_for_peers(
     sleep: Callable[[float], None] = time.sleep,
     monotonic: Callable[[], float] = time.monotonic,
 ) -> None:
-    """Wait until the Raft configuration has this number of peers, including non-voters.
+    """Wait until the Raft configuration has at least `count` peers, including non-voters.
 
-    This queries only one node, because a node that is joining does not respond for seconds.
+    This queries only one node, because a node that is joining does not respond for several seconds.
 
     Args:
         timeout: timeout in seconds. 0 reads the state once.

@@ -14,7 +14,7 @@ CHUNK = 256 * 1024
 """Maximum number of bytes to read from the socket at a time."""
 
 
-def decoded(chunks: Iterable[bytes], encoding: str, context: str) -> Iterator[bytes]:
+def decode_chunks(chunks: Iterable[bytes], encoding: str, context: str) -> Iterator[bytes]:
     """Yield the decoded body, in chunks of at most CHUNK bytes.
 
     Args:

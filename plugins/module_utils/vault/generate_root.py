@@ -15,13 +15,13 @@ from typing import Any, Optional
 
 from .client import VaultClient
 from .errors import VaultApiError, VaultConfigError, VaultError, VaultPermissionError
-from .operator import reason
+from .operator import format_errors
 from .products import refuses_generate_root
 
 ATTEMPT = "sys/generate-root/attempt"
 
 REMEDY = (
-    "Log in instead (vault_recovery_auth). Or allow it in the configuration of every node and restart Vault: "
+    "Set vault_recovery_auth to log in instead, or enable root token generation on every node and restart Vault: "
     "disable_unauthed_generate_root_endpoints = false in OpenBao's listener, "
     'enable_unauthenticated_access = ["generate-root"] in Vault 2.'
 )
@@ -44,7 +44,7 @@ def is_allowed(client: VaultClient) -> Optional[bool]:
     return False if status in (403, 405) else None
 
 
-def problem(
+def refusal_reason(
     nodes: Sequence[Mapping[str, Any]], allowed: Optional[bool], enabled: bool, remedy: str = REMEDY
 ) -> Optional[str]:
     """Return the reason why a root token cannot be generated from key shares. None if no reason is known.
@@ -52,7 +52,7 @@ def problem(
     Args:
         nodes: health of the nodes, as returned by `NodeHealth.to_dict`.
         allowed: result of `is_allowed`.
-        enabled: the operator confirmed that the configuration of the nodes allows it.
+        enabled: the operator confirmed that the node configuration allows root token generation.
         remedy: advice for the operator.
     """
     if allowed or (enabled and allowed is None):
@@ -103,7 +103,8 @@ def generate_root(client: VaultClient, key_shares: Sequence[str], cancel_existin
                 )
             except VaultApiError as error:
                 raise VaultConfigError(
-                    f"{client.connection.url} refused key share {number} of {len(key_shares)} ({reason(error)}). "
+                    f"{client.connection.url} refused key share {number} of {len(key_shares)} "
+                    f"({format_errors(error)}). "
                     "Check that they are the recovery key shares (with an auto-unseal) or the unseal key shares (with "
                     "Shamir) of this cluster."
                 ) from None

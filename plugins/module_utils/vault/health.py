@@ -14,7 +14,7 @@ from typing import Any, Optional
 
 from .client import VaultClient
 from .errors import VaultError, VaultUnreachableError
-from .products import product_of, seal_type
+from .products import detect_product, seal_type
 
 HEALTH_CODES = {
     200: "active",
@@ -110,11 +110,11 @@ def read_health(client: VaultClient) -> NodeHealth:
                     "address is that of a Vault server, and not of a proxy or load balancer."
                 ),
             )
-        seal = client.optional("sys/seal-status") or {}
-        leader = client.optional("sys/leader") or {}
+        seal = client.get_optional("sys/seal-status") or {}
+        leader = client.get_optional("sys/leader") or {}
         address = leader.get("leader_address") or None
         if leader.get("ha_enabled") and not leader.get("is_self") and status in SERVING:
-            address = address or client.redirected_leader() or None
+            address = address or client.leader_from_redirect() or None
     except VaultUnreachableError as error:
         return NodeHealth(url=url, reachable=False, problem=str(error))
 
@@ -133,7 +133,7 @@ def read_health(client: VaultClient) -> NodeHealth:
         standby=health.get("standby"),
         removed_from_cluster=status == REMOVED or get_field("removed_from_cluster"),
         version=get_field("version"),
-        product=product_of(get_field("version"), health),
+        product=detect_product(get_field("version"), health),
         cluster_name=get_field("cluster_name"),
         cluster_id=get_field("cluster_id"),
         leader_address=address,
@@ -163,7 +163,7 @@ def _parse_seal_status(response: dict[str, Any]) -> Optional[dict[str, Any]]:
 def read_autopilot(client: VaultClient) -> Optional[dict[str, Any]]:
     """Return the state of Raft autopilot, or None if the token cannot read it or the version does not have it."""
     try:
-        response = client.optional("sys/storage/raft/autopilot/state")
+        response = client.get_optional("sys/storage/raft/autopilot/state")
     except VaultError:
         return None
     data = (response or {}).get("data") or response

@@ -126,23 +126,24 @@ def unseal(
             status = client.request("PUT", "sys/unseal", json={"key": share, "migrate": migrate})
         except VaultApiError as error:
             raise VaultConfigError(
-                f"{client.connection.url} refused key share {number} of {len(key_shares)} ({reason(error)}). Check "
+                f"{client.connection.url} refused key share {number} of {len(key_shares)} "
+                f"({format_errors(error)}). Check "
                 "that they belong to this cluster and to the current seal of the node, that there are enough, and "
                 "that none is a duplicate."
             ) from None
-        # If there is no progress after a key share, the node has enough of them. A joining node is unsealed a second
-        # later, and another key share would start a new round.
+        # Vault resets the progress to 0 when it has enough key shares. A joining node stays sealed for another
+        # second, and another key share would start a new round.
         if not status.get("sealed") or not status.get("progress"):
             break
     return seal_status(client)
 
 
-def reason(error: VaultApiError) -> str:
+def format_errors(error: VaultApiError) -> str:
     """Return Vault's error messages in one line."""
     return "; ".join(" ".join(item.split()) for item in error.errors) or f"HTTP {error.status}"
 
 
-def is_valid(client: VaultClient) -> bool:
+def is_token_valid(client: VaultClient) -> bool:
     """Return whether the client's token is valid. Raises VaultError if the server cannot be queried."""
     try:
         client.request("GET", "auth/token/lookup-self")
@@ -191,7 +192,7 @@ def step_down(
     while True:
         response = client.request("GET", "sys/leader")
         if not response.get("is_self"):
-            address = str(response.get("leader_address") or "") or client.redirected_leader()
+            address = str(response.get("leader_address") or "") or client.leader_from_redirect()
             if address and address.rstrip("/") != old_leader.rstrip("/"):
                 return address
         if monotonic() >= deadline:

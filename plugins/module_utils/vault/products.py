@@ -21,9 +21,10 @@ OpenBao 2.6.2 returns 405 (tested), and Vault 2 returns 403.
 """
 
 STANDBY_READS_SINCE = {OPENBAO: (2, 5)}
-"""First versions whose standbys serve reads unless disable_standby_reads is set (reading it requires a token).
+"""First versions whose standbys serve reads unless disable_standby_reads is set.
 
-After a restore, they have the old mounts until a restart, and return 404 for some tokens (tested with 2.6.2).
+Reading that setting requires a token. After a restore, these standbys keep the old mounts until they restart,
+and return 404 for some tokens (tested with 2.6.2).
 """
 
 SEAL_TYPE_SINCE = {OPENBAO: (2, 4), VAULT: (1, 15)}
@@ -33,7 +34,7 @@ In older versions, an initialized node with an auto-unseal reports the type of i
 """
 
 
-def numbers(version: Optional[str]) -> tuple[int, ...]:
+def parse_version(version: Optional[str]) -> tuple[int, ...]:
     """Return the first three numbers of a version, ignoring any ``+`` suffix: ``2.0.1+ent`` is (2, 0, 1).
 
     For None and for a string without numbers, the tuple is empty and sorts before all versions.
@@ -41,7 +42,7 @@ def numbers(version: Optional[str]) -> tuple[int, ...]:
     return tuple(int(number) for number in re.findall(r"\d+", (version or "").partition("+")[0])[:3])
 
 
-def product_of(version: Optional[str], health: Mapping[str, Any]) -> Optional[str]:
+def detect_product(version: Optional[str], health: Mapping[str, Any]) -> Optional[str]:
     """Return VAULT or OPENBAO, or None if neither the version nor the field ``enterprise`` is reported.
 
     OpenBao began with 2.0, as a fork of Vault 1.14. Vault has reported ``enterprise`` in sys/health since 1.16, which
@@ -56,19 +57,19 @@ def product_of(version: Optional[str], health: Mapping[str, Any]) -> Optional[st
 
 
 def refuses_generate_root(product: Optional[str], version: Optional[str]) -> bool:
-    """Return whether the server refuses by default to generate a root token without a token."""
-    return _is_since(GENERATE_ROOT_REFUSED_SINCE, product, version)
+    """Return whether the server refuses unauthenticated root token generation by default."""
+    return _is_at_least(GENERATE_ROOT_REFUSED_SINCE, product, version)
 
 
-def answers_reads_on_standby(product: Optional[str], version: Optional[str]) -> bool:
+def serves_reads_on_standby(product: Optional[str], version: Optional[str]) -> bool:
     """Return whether standby nodes serve reads by default."""
-    return _is_since(STANDBY_READS_SINCE, product, version)
+    return _is_at_least(STANDBY_READS_SINCE, product, version)
 
 
 def reports_seal_type(version: Optional[str]) -> bool:
     """Return whether a server of this version reports the type of its seal. True for an unknown version."""
-    version_numbers = numbers(version)
-    product = product_of(version, {})
+    version_numbers = parse_version(version)
+    product = detect_product(version, {})
     return not version_numbers or product is None or version_numbers >= SEAL_TYPE_SINCE[product]
 
 
@@ -78,6 +79,6 @@ def seal_type(response: Mapping[str, Any]) -> Optional[str]:
     return None if kind == "shamir" and response.get("recovery_seal") else kind
 
 
-def _is_since(versions: Mapping[str, tuple[int, ...]], product: Optional[str], version: Optional[str]) -> bool:
+def _is_at_least(versions: Mapping[str, tuple[int, ...]], product: Optional[str], version: Optional[str]) -> bool:
     first_version = versions.get(product or "")
-    return first_version is not None and numbers(version) >= first_version
+    return first_version is not None and parse_version(version) >= first_version

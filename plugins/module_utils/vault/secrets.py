@@ -14,7 +14,7 @@ from .errors import VaultApiError, VaultError, VaultPermissionError
 
 
 @dataclass(frozen=True)
-class SecretProof:
+class SecretCheck:
     """Result of the verification of a secret.
 
     Attributes:
@@ -42,7 +42,7 @@ class SecretProof:
     version: Optional[int] = None
 
 
-def prove(client: VaultClient, path: str, values: bool = False, revoke_lease: bool = True) -> SecretProof:
+def check_secret(client: VaultClient, path: str, values: bool = False, revoke_lease: bool = True) -> SecretCheck:
     """Read a path as an application does. Revoke a lease that this creates.
 
     Args:
@@ -67,14 +67,14 @@ def prove(client: VaultClient, path: str, values: bool = False, revoke_lease: bo
             read_path = path if relative_path.startswith("data/") else f"{prefix}data/{relative_path}"
         response = client.request("GET", read_path)
     except VaultPermissionError as error:
-        return SecretProof(path, False, problem=str(error))
+        return SecretCheck(path, False, problem=str(error))
     except VaultApiError as error:
         if error.status == 307:
             # The standby has no connection to the leader yet, for example just after startup.
             raise
         if error.status == 404:
-            return SecretProof(path, False, problem=f"The secret {path} does not exist at {client.connection.url}.")
-        return SecretProof(path, False, problem=str(error))
+            return SecretCheck(path, False, problem=f"The secret {path} does not exist at {client.connection.url}.")
+        return SecretCheck(path, False, problem=str(error))
     data = response.get("data") or {}
     version = None
     if kv2:
@@ -82,7 +82,7 @@ def prove(client: VaultClient, path: str, values: bool = False, revoke_lease: bo
         data = data.get("data") or {}
     lease = response.get("lease_id") or None
     revoked = _revoke(client, lease) if lease and revoke_lease else None
-    return SecretProof(
+    return SecretCheck(
         path,
         readable=bool(data),
         problem=None

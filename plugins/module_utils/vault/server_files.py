@@ -43,7 +43,7 @@ Run = Callable[[Sequence[str]], tuple[int, str, str]]
 
 
 class Account(NamedTuple):
-    """The user that runs Vault. Attributes: name; uid and gid, -1 if the user does not exist in check mode."""
+    """The user that runs Vault. In check mode, `uid` and `gid` are -1 if the user does not exist."""
 
     name: str
     uid: int
@@ -53,16 +53,16 @@ class Account(NamedTuple):
 class Folder(NamedTuple):
     """A folder.
 
-    Its group is the group of Vault's user. Attributes: path; mode; own, whether that user owns it instead of root.
+    The folder belongs to Vault's group. Its owner is Vault's user if `owned_by_vault` is set, and root otherwise.
     """
 
     path: str
     mode: int
-    own: bool
+    owned_by_vault: bool
 
 
 class Certificate(NamedTuple):
-    """A file owned by root and Vault's group. Attributes: name, in the temporary folder; path; content; mode."""
+    """A file owned by root and Vault's group. `name` is its file name in the temporary folder."""
 
     name: str
     path: str
@@ -70,14 +70,14 @@ class Certificate(NamedTuple):
     mode: int
 
 
-class Text(NamedTuple):
-    """A file and its content. Attributes: path; content."""
+class TextFile(NamedTuple):
+    """The path and content of a text file."""
 
     path: str
     content: str
 
 
-class Wanted(NamedTuple):
+class DesiredState(NamedTuple):
     """The desired files and folders.
 
     Attributes:
@@ -87,7 +87,7 @@ class Wanted(NamedTuple):
         certificates: the CA certificate, the server's certificate and its private key.
         environment: environment file for systemd, with secrets. Only root can read it.
         config: configuration of Vault.
-        trial: configuration for the validation, with `STAGE` as the path of the temporary folder.
+        validation_config: configuration for the validation, with `STAGE` as the path of the temporary folder.
         unit: systemd unit.
     """
 
@@ -95,14 +95,14 @@ class Wanted(NamedTuple):
     user: Account
     folders: Sequence[Folder]
     certificates: Sequence[Certificate]
-    environment: Text
-    config: Text
-    trial: str
-    unit: Text
+    environment: TextFile
+    config: TextFile
+    validation_config: str
+    unit: TextFile
 
 
 class Outcome(NamedTuple):
-    """Result of a run. Attributes: changed, paths that were or would be changed; diff of each file, without secrets."""
+    """The paths that were or would be changed, and a diff of each file with secrets hidden."""
 
     changed: list[str]
     diff: list[dict[str, str]]
@@ -118,14 +118,14 @@ class ServerFiles:
     """The Vault server files on this host.
 
     Args:
-        wanted: the desired files and folders.
+        desired: the desired files and folders.
         run: function that runs a program.
         root: uid and gid of root.
         check: True for check mode, which validates the files but changes nothing.
     """
 
-    def __init__(self, wanted: Wanted, run: Run, root: tuple[int, int] = (0, 0), *, check: bool = False) -> None:
-        self._wanted, self._run, self._root, self._check = wanted, run, root, check
+    def __init__(self, desired: DesiredState, run: Run, root: tuple[int, int] = (0, 0), *, check: bool = False) -> None:
+        self._desired, self._run, self._root, self._check = desired, run, root, check
 
     def apply(self) -> Outcome:
         """Validate everything, then write the files that differ. The systemd unit is written last.
@@ -135,15 +135,15 @@ class ServerFiles:
         files = list(self._files())
         before = {file.path: read(file.path, MAX_FILE_BYTES) for file in files}
         pending_files = [file for file in files if before[file.path] != file.content]
-        if self._wanted.user.uid >= 0 and os.path.exists(self._wanted.program):
+        if self._desired.user.uid >= 0 and os.path.exists(self._desired.program):
             with self._stage() as stage:
                 self._check_config(stage)
-                if any(file.path == self._wanted.unit.path for file in pending_files):
+                if any(file.path == self._desired.unit.path for file in pending_files):
                     self._check_unit(stage)
-        changed = [folder.path for folder in self._wanted.folders if self._differs(folder)]
+        changed = [folder.path for folder in self._desired.folders if self._differs(folder)]
         if not self._check:
-            for folder in self._wanted.folders:
-                self._make(folder)
+            for folder in self._desired.folders:
+                self._create_folder(folder)
             for file in pending_files:
                 put(file.path, file.content)
         return Outcome(
@@ -156,21 +156,21 @@ class ServerFiles:
 
         The time of `started_file` only counts if root owns the file. Otherwise Vault's user could prevent restarts.
         """
-        wanted = self._wanted
-        paths = (wanted.program, wanted.environment.path, wanted.config.path, wanted.unit.path)
+        desired = self._desired
+        paths = (desired.program, desired.environment.path, desired.config.path, desired.unit.path)
         changed = max((status.st_ctime for status in map(_lstat, paths) if status), default=0.0)
         started = _lstat(started_file)
         return changed > (started.st_mtime if started and started.st_uid == self._root[0] else 0.0)
 
     def _files(self) -> Iterator[_File]:
-        wanted, (uid, gid) = self._wanted, self._root
-        for certificate in wanted.certificates:
+        desired, (uid, gid) = self._desired, self._root
+        for certificate in desired.certificates:
             yield _File(
-                certificate.path, Content(certificate.content.encode(), certificate.mode, uid, wanted.user.gid), True
+                certificate.path, Content(certificate.content.encode(), certificate.mode, uid, desired.user.gid), True
             )
-        yield _File(wanted.environment.path, Content(wanted.environment.content.encode(), 0o600, uid, gid), True)
-        yield _File(wanted.config.path, Content(wanted.config.content.encode(), 0o640, uid, wanted.user.gid), False)
-        yield _File(wanted.unit.path, Content(wanted.unit.content.encode(), 0o644, uid, gid), False)
+        yield _File(desired.environment.path, Content(desired.environment.content.encode(), 0o600, uid, gid), True)
+        yield _File(desired.config.path, Content(desired.config.content.encode(), 0o640, uid, desired.user.gid), False)
+        yield _File(desired.unit.path, Content(desired.unit.content.encode(), 0o644, uid, gid), False)
 
     def _differs(self, folder: Folder) -> bool:
         status = _lstat(folder.path)
@@ -180,9 +180,9 @@ class ServerFiles:
         return owner != self._owner(folder) or stat.S_IMODE(status.st_mode) != folder.mode
 
     def _owner(self, folder: Folder) -> tuple[int, int]:
-        return (self._wanted.user.uid if folder.own else self._root[0]), self._wanted.user.gid
+        return (self._desired.user.uid if folder.owned_by_vault else self._root[0]), self._desired.user.gid
 
-    def _make(self, folder: Folder) -> None:
+    def _create_folder(self, folder: Folder) -> None:
         try:
             os.makedirs(folder.path, mode=0o755, exist_ok=True)
             # Use a descriptor, because the owner of the parent folder could replace the path.
@@ -200,16 +200,16 @@ class ServerFiles:
     @contextmanager
     def _stage(self) -> Iterator[str]:
         """Create the temporary folder for the validation. Only root can write to it, and Vault's user can read it."""
-        wanted, user = self._wanted, self._wanted.user
+        desired, user = self._desired, self._desired.user
         stage = tempfile.mkdtemp(prefix="vault-check-")
         try:
             os.chown(stage, self._root[0], user.gid)
             os.chmod(stage, 0o750)  # noqa: S103 - Vault's group reads it
             os.mkdir(f"{stage}/data", 0o700)
             os.chown(f"{stage}/data", user.uid, user.gid)
-            texts = {certificate.name: (certificate.content, user.gid, 0o640) for certificate in wanted.certificates}
-            texts["vault.hcl"] = (wanted.trial.replace(STAGE, stage), user.gid, 0o640)
-            texts["vault.env"] = (wanted.environment.content, self._root[1], 0o600)
+            texts = {certificate.name: (certificate.content, user.gid, 0o640) for certificate in desired.certificates}
+            texts["vault.hcl"] = (desired.validation_config.replace(STAGE, stage), user.gid, 0o640)
+            texts["vault.env"] = (desired.environment.content, self._root[1], 0o600)
             for name, (text, gid, mode) in texts.items():
                 put(f"{stage}/{name}", Content(text.encode(), mode, self._root[0], gid))
             yield stage
@@ -218,25 +218,25 @@ class ServerFiles:
 
     def _check_config(self, stage: str) -> None:
         # This runs as Vault's user. The seal's credentials are not on the command line.
-        transient = ["systemd-run", "--quiet", "--collect", "--wait", "--pipe", f"--uid={self._wanted.user.name}"]
+        transient = ["systemd-run", "--quiet", "--collect", "--wait", "--pipe", f"--uid={self._desired.user.name}"]
         environment = [f"--property=EnvironmentFile={stage}/vault.env", "--"]
-        diagnose = [self._wanted.program, "operator", "diagnose", *(f"-skip={name}" for name in _SKIPPED_CHECKS)]
+        diagnose = [self._desired.program, "operator", "diagnose", *(f"-skip={name}" for name in _SKIPPED_CHECKS)]
         code, out, err = self._run([*transient, *environment, *diagnose, f"-config={stage}/vault.hcl"])
         # Exit code 2: there are only warnings.
         if code not in (0, 2) or _UNKNOWN_OPTION in out:
-            output = "; ".join(problems(out)) or (out + err).strip()
+            output = "; ".join(parse_problems(out)) or (out + err).strip()
             raise VaultConfigError(
-                f"Vault refuses the new configuration {self._wanted.config.path}: {output.replace(stage, 'STAGE')}. "
+                f"Vault refuses the new configuration {self._desired.config.path}: {output.replace(stage, 'STAGE')}. "
                 "The current configuration was not touched."
             )
 
     def _check_unit(self, stage: str) -> None:
         # The file needs the same suffix, because systemd depends on it.
-        unit = f"{stage}/{os.path.basename(self._wanted.unit.path)}"
-        put(unit, Content(self._wanted.unit.content.encode(), 0o644, *self._root))
+        unit = f"{stage}/{os.path.basename(self._desired.unit.path)}"
+        put(unit, Content(self._desired.unit.content.encode(), 0o644, *self._root))
         code, out, err = self._run(["systemd-analyze", "verify", unit])
         if code != 0:
-            output = (out + err).strip().replace(unit, self._wanted.unit.path)
+            output = (out + err).strip().replace(unit, self._desired.unit.path)
             raise VaultConfigError(f"systemd refuses the new unit: {output[-1500:]} Nothing was changed.")
 
 
@@ -255,14 +255,14 @@ def account(name: str, *, check: bool = False) -> Account:
         ) from None
 
 
-def octal(mode: str) -> int:
+def parse_mode(mode: str) -> int:
     """Convert an octal mode to a number. Raises VaultConfigError."""
     if not re.fullmatch("0?[0-7]{3}", mode):
         raise VaultConfigError(f"{mode!r} is not a valid mode. Nothing was changed. Use octal digits, such as '0640'.")
     return int(mode, 8)
 
 
-def problems(output: str) -> list[str]:
+def parse_problems(output: str) -> list[str]:
     """Return the problems in the output of ``vault operator diagnose``, one for each line."""
     lines = (_COLOR.sub("", line) for line in output.splitlines())
     return [line.strip(" .") for line in lines if _PROBLEM.search(line) and "HCP link" not in line]

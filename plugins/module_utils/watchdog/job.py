@@ -18,8 +18,8 @@ from contextlib import suppress
 from datetime import datetime, timezone
 from typing import Any, NamedTuple, Optional
 
-from ..detection.findings import Finding, Scan, found
-from ..detection.memory import Memory, utc
+from ..detection.findings import Finding, Scan, create_finding
+from ..detection.scan_state import ScanState, format_utc
 from ..errors import ConfigError
 from ..host.files import FileError
 from ..host.options import read
@@ -31,7 +31,7 @@ MAX_STEP_SECONDS = 60.0
 REPORTED = 1e9
 """Sentinel duration for a reported failure. It is kept until the target is healthy, even if the problem changes."""
 
-Fetch = Callable[..., transport.Answer]
+Fetch = Callable[..., transport.Response]
 
 _SERVER: dict[str, tuple[type, Any]] = {"name": (str, ...), "url": (str, ...), "ca_cert": (str, None)}
 _OPTIONS: dict[str, tuple[type, Any]] = {
@@ -48,7 +48,7 @@ _OPTIONS: dict[str, tuple[type, Any]] = {
 
 
 class Target(NamedTuple):
-    """A server to check. Attributes: kind, prometheus or alertmanager; name; url, without an API path; ca_cert."""
+    """A server to check. `kind` is prometheus or alertmanager. `url` is the base URL, without an API path."""
 
     kind: str
     name: str
@@ -72,7 +72,7 @@ class Settings(NamedTuple):
             minute. After a restart the first attempt precedes Alertmanager discovery (tested), which may leave a
             gap of more than two minutes.
         timeout: request timeout in seconds.
-        reminder: seconds after which an ongoing failure is reported again.
+        reminder_seconds: seconds after which an ongoing failure is reported again.
         delivery: webhooks to notify.
     """
 
@@ -82,11 +82,11 @@ class Settings(NamedTuple):
     grace_period: float
     heartbeat_age: float
     timeout: float
-    reminder: float
+    reminder_seconds: float
     delivery: delivery.Options
 
     @property
-    def memory(self) -> str:
+    def state_file(self) -> str:
         """Path of the state that is kept between runs."""
         return os.path.join(self.state_directory, "state.json")
 
@@ -124,21 +124,27 @@ class Settings(NamedTuple):
         )
 
 
-def _parse_target(kind: str, entry: Any, where: str) -> Target:
-    server = read(entry, where, _SERVER)
-    transport.parse_url(server["url"], f"{where}.url")
+def _parse_target(kind: str, entry: Any, option_path: str) -> Target:
+    server = read(entry, option_path, _SERVER)
+    transport.parse_url(server["url"], f"{option_path}.url")
     return Target(kind, server["name"], server["url"].rstrip("/"), server["ca_cert"])
 
 
 class Health(NamedTuple):
-    """State of a target. Attributes: trouble, a sentence; allowed, seconds it may last; blind, why it is unknown."""
+    """The result of checking a target.
 
-    trouble: str = ""
-    allowed: float = 0.0
-    blind: str = ""
+    Attributes:
+        problem: a description of the failure; empty if none was found.
+        grace_period: seconds that the failure may last before it is reported.
+        check_error: the reason why the target could not be checked.
+    """
+
+    problem: str = ""
+    grace_period: float = 0.0
+    check_error: str = ""
 
 
-def check(target: Target, settings: Settings, now: float, fetch: Fetch = transport.fetch) -> Health:
+def check_target(target: Target, settings: Settings, now: float, fetch: Fetch = transport.fetch) -> Health:
     """Check one server now."""
     path = "/-/ready" if target.kind == "prometheus" else f"/api/v2/alerts?filter=alertname%3D%22{settings.alert}%22"
     title = f"{target.kind.capitalize()} {target.name}"
@@ -146,7 +152,7 @@ def check(target: Target, settings: Settings, now: float, fetch: Fetch = transpo
         response = fetch(target.url + path, target.ca_cert, settings.timeout)
     except transport.HttpError as error:
         if error.kind == "ca":
-            return Health(blind=f"{title} could not be checked: {error}")
+            return Health(check_error=f"{title} could not be checked: {error}")
         return Health(f"{title} cannot be reached: {error}", settings.grace_period)
     if response.status != 200:
         return Health(f"{title} is not ready (HTTP {response.status}).", settings.grace_period)
@@ -157,7 +163,7 @@ def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) ->
     """Check that each Prometheus has recently sent the alert (by its label), and that the alert is not silenced."""
     try:
         alerts = [
-            (alert["status"]["state"], _seconds(alert["updatedAt"]), alert.get("labels", {}).get("prometheus"))
+            (alert["status"]["state"], _parse_timestamp(alert["updatedAt"]), alert.get("labels", {}).get("prometheus"))
             for alert in json.loads(body)
         ]
     except (ValueError, KeyError, TypeError, AttributeError) as error:
@@ -183,7 +189,7 @@ def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) ->
     return Health()
 
 
-def _seconds(stamp: str) -> float:
+def _parse_timestamp(stamp: str) -> float:
     """Parse an RFC 3339 time. Ignore its fraction, because Python before 3.11 cannot parse nine digits."""
     match = re.fullmatch(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.\d+)?(Z|[+-]\d\d:\d\d)", stamp)
     if match is None:
@@ -192,48 +198,48 @@ def _seconds(stamp: str) -> float:
     return datetime.fromisoformat(match[1] + zone).astimezone(timezone.utc).timestamp()
 
 
-def judge(
-    before: Mapping[str, float], elapsed: float, results: Mapping[Target, Health]
+def evaluate_results(
+    previous: Mapping[str, float], elapsed: float, results: Mapping[Target, Health]
 ) -> tuple[dict[str, float], Scan]:
     """Return the duration of each failure in seconds by target key, and the findings.
 
     Args:
-        before: the durations from the last run. A failing target with no previous entry is reported immediately.
+        previous: the durations from the last run. A failing target with no previous entry is reported immediately.
         elapsed: seconds since the last run.
         results: check results by target.
     """
-    failing: dict[str, float] = {}
+    durations: dict[str, float] = {}
     findings: list[Finding] = []
     for target, health in results.items():
-        if health.blind:
-            failing[target.key] = before.get(target.key, 0.0)
-        elif not health.trouble:
-            failing[target.key] = 0.0
+        if health.check_error:
+            durations[target.key] = previous.get(target.key, 0.0)
+        elif not health.problem:
+            durations[target.key] = 0.0
         else:
             step = min(max(elapsed, 0.0), MAX_STEP_SECONDS)
-            failing[target.key] = before[target.key] + step if target.key in before else health.allowed
-            if failing[target.key] >= health.allowed:
-                failing[target.key] = REPORTED
+            durations[target.key] = previous[target.key] + step if target.key in previous else health.grace_period
+            if durations[target.key] >= health.grace_period:
+                durations[target.key] = REPORTED
                 address = transport.parse_url(target.url, "url").address
                 findings.append(
-                    found(
+                    create_finding(
                         "heartbeat.missing",
                         target.name,
-                        health.trouble,
+                        health.problem,
                         {"address": address},
                         (target.kind, target.name),
                     )
                 )
-    return failing, Scan(findings, [health.blind for health in results.values() if health.blind])
+    return durations, Scan(findings, [health.check_error for health in results.values() if health.check_error])
 
 
-def _list_refusals(memory: Memory, delivery_report: Mapping[str, Any]) -> list[str]:
-    """Return the permanent refusals by destinations, which no other alert reports.
+def _list_refusals(memory: ScanState, delivery_report: Mapping[str, Any]) -> list[str]:
+    """Return a message for each destination that permanently refused alerts. No other alert reports this failure.
 
-    They are returned in the run of the refusal, and in each run during an outage. Afterwards nothing is left to
-    deliver.
+    A refusal is reported in the run where it occurs, and in every later run until the outage ends. After the outage,
+    there is nothing left to deliver.
     """
-    if not delivery_report.get("rejected") and not delivery_report.get("dropped") and not memory.active():
+    if not delivery_report.get("rejected") and not delivery_report.get("dropped") and not memory.list_open_findings():
         return []
     return [problem.summary for problem in spool.problems(memory.delivery)]
 
@@ -243,7 +249,7 @@ def run(
     version: str,
     clock: Callable[[], float] = time.time,
     fetch: Fetch = transport.fetch,
-    post: Callable[..., transport.Answer] = transport.post,
+    post: Callable[..., transport.Response] = transport.post,
 ) -> dict[str, Any]:
     """Check the targets, save the state, notify, and return the report. Its `problem` is None if everything succeeded.
 
@@ -253,17 +259,19 @@ def run(
     """
     start_time = time.monotonic()
     with locked(settings.state_directory, "watchdog run"):
-        memory, now = Memory.load(settings.memory), clock()
-        results = {target: check(target, settings, now, fetch) for target in settings.targets}
+        memory, now = ScanState.load(settings.state_file), clock()
+        results = {target: check_target(target, settings, now, fetch) for target in settings.targets}
         last_run = memory.last_run
-        failing, scan = judge(last_run.get("failing", {}), now - last_run.get("looked", now), results)
-        memory.update({"heartbeat": scan}, now, os.uname().nodename, settings.reminder)
+        durations, scan = evaluate_results(
+            last_run.get("failure_seconds", {}), now - last_run.get("checked_at", now), results
+        )
+        memory.update({"heartbeat": scan}, now, os.uname().nodename, settings.reminder_seconds)
         report: dict[str, Any] = {
             "version": version,
-            "started": utc(now),
-            "looked": now,
-            "failing": failing,
-            "blind": scan.blind,
+            "started": format_utc(now),
+            "checked_at": now,
+            "failure_seconds": durations,
+            "blind_spots": scan.blind_spots,
             "delivery": {},
             "problem": None,
         }
@@ -271,7 +279,7 @@ def run(
         problems: list[str] = []
 
         def save() -> None:
-            memory.save(settings.memory)
+            memory.save(settings.state_file)
 
         # Save the failure before sending. If the disk is full, send anyway.
         try:
@@ -291,4 +299,4 @@ def run(
             save()
         except FileError as error:
             report["problem"] = str(error)
-        return {**report, "findings": memory.active()}
+        return {**report, "findings": memory.list_open_findings()}

@@ -2,14 +2,14 @@
 # Alertmanager does not start with an invalid peer.
 - name: Check that every peer has the form HOST:PORT
   ansible.builtin.assert:
-    that: __alertmanager_routes_invalid | length == 0
+    that: __alertmanager_routes_invalid_peers | length == 0
     fail_msg: >-
-      alertmanager_routes_peers has invalid peers: {{ __alertmanager_routes_invalid | join(', ') }}. Use HOST:PORT, such as
+      alertmanager_routes_peers has invalid peers: {{ __alertmanager_routes_invalid_peers | join(', ') }}. Use HOST:PORT, such as
       mon-2:9094, or [ADDRESS]:PORT for an IPv6 address. Nothing was changed.
     quiet: true
   when: alertmanager_routes_install | bool and alertmanager_routes_state == 'present'
   vars:
-    __alertmanager_routes_invalid: "{{ alertmanager_routes_peers | reject('match', __alertmanager_routes_peer) }}"
+    __alertmanager_routes_invalid_peers: "{{ alertmanager_routes_peers | reject('match', __alertmanager_routes_peer_pattern) }}"
 
 - name: Install Alertmanager
   ansible.builtin.package:

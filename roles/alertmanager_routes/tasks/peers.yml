@@ -34,21 +34,21 @@
         path: "{{ __alertmanager_routes_drop_in | dirname }}"
         state: directory
         mode: "0755"
-      when: __alertmanager_routes_peered
+      when: __alertmanager_routes_has_peers
 
     - name: Write the drop-in with the peers
       ansible.builtin.template:
         src: peers.conf.j2
         dest: "{{ __alertmanager_routes_drop_in }}"
         mode: "0644"
-      when: __alertmanager_routes_peered
+      when: __alertmanager_routes_has_peers
       register: __alertmanager_routes_drop_in_written
 
     - name: Remove the drop-in with the peers
       ansible.builtin.file:
         path: "{{ __alertmanager_routes_drop_in }}"
         state: absent
-      when: not __alertmanager_routes_peered
+      when: not __alertmanager_routes_has_peers
       register: __alertmanager_routes_drop_in_removed
 
     - name: Restart Alertmanager with the new peers
@@ -70,8 +70,8 @@
         status_code: [200, 401]
       retries: 30
       delay: 1
-      register: __alertmanager_routes_answer
-      until: __alertmanager_routes_answer is success
+      register: __alertmanager_routes_readiness
+      until: __alertmanager_routes_readiness is success
       when: __alertmanager_routes_restarted is changed and alertmanager_routes_reload | bool and not ansible_check_mode # noqa: no-handler
   rescue:
     - name: Restore the previous drop-in

@@ -1,12 +1,12 @@
 ---
 __alertmanager_routes_package: prometheus-alertmanager
 __alertmanager_routes_drop_in: "/etc/systemd/system/{{ alertmanager_routes_service }}.d/custodes-peers.conf"
-__alertmanager_routes_peer: '(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):[0-9]{1,5}$'
+__alertmanager_routes_peer_pattern: '(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):[0-9]{1,5}$'
 __alertmanager_routes_pid: "{{ __alertmanager_routes_unit.stdout | regex_search('(?m)^MainPID=(\\d+)$', '\\1') | default(['0'], true) | first }}"
 __alertmanager_routes_peers_changed: "{{ __alertmanager_routes_drop_in_written is changed or __alertmanager_routes_drop_in_removed is changed }}"
 __alertmanager_routes_arguments: "{{ (__alertmanager_routes_cmdline.content | default('') | b64decode).split('\0') }}"
 __alertmanager_routes_peers_stale: >-
   {{ 'NeedDaemonReload=yes' in __alertmanager_routes_unit.stdout
-  or (__alertmanager_routes_peered and __alertmanager_routes_pid != '0'
+  or (__alertmanager_routes_has_peers and __alertmanager_routes_pid != '0'
   and alertmanager_routes_peers | map('regex_replace', '^', '--cluster.peer=') | difference(__alertmanager_routes_arguments) | length > 0) }}
-__alertmanager_routes_peered: "{{ alertmanager_routes_peers | length > 0 and alertmanager_routes_state == 'present' }}"
+__alertmanager_routes_has_peers: "{{ alertmanager_routes_peers | length > 0 and alertmanager_routes_state == 'present' }}"

@@ -13,7 +13,7 @@ ca_rotation_common_name: ""
 ca_rotation_ttl: 87600h
 ca_rotation_key_type: rsa
 
-# With files: the roots as PEM files on the controller.
+# For the files provider: the roots as PEM files on the controller.
 ca_rotation_old_file: ""
 ca_rotation_new_file: ""
 

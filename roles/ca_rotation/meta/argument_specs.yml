@@ -68,7 +68,7 @@ argument_specs:
         default: /etc/ssl/certs/ca-certificates.crt
       ca_rotation_trust_role:
         description:
-          - Role that updates the trust store of a host. It takes C(trust_store_roots) and C(trust_store_census).
+          - Role that updates the trust store of a host. It takes C(trust_store_roots) and C(trust_store_endpoint_scan).
           - Set your own role if another tool distributes roots.
         type: str
         default: custodes.security_dr.trust_store
@@ -174,7 +174,7 @@ argument_specs:
     short_description: Reissue cert-manager certificates
     description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options
-  census:
+  scan_endpoints:
     short_description: Verify that no client rejects a server
     description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options

@@ -24,18 +24,18 @@
   loop: "{{ ca_rotation_probes if ca_rotation_provider == 'vault_pki' else [] }}"
   loop_control:
     label: "{{ item.role }}"
-  register: __ca_rotation_probed
+  register: __ca_rotation_probe_results
   # This is only a test, and the private key is discarded.
   changed_when: false
 
 - name: Fail if a Vault role does not issue from the new root
   ansible.builtin.assert:
-    that: __ca_rotation_roots.new in item.issuer_fingerprints
+    that: __ca_rotation_fingerprints.new in item.issuer_fingerprints
     fail_msg: >-
       Vault's role {{ item.item.mount | default(ca_rotation_mount) }}/{{ item.item.role }} issues from
       {{ item.issuer }}, not from {{ ca_rotation_new }}. All hosts trust the new root, and the old root was not removed, so no connection is affected. Set
       issuer_ref of the role to default, or have the new root sign the intermediate. Then run the playbook again.
     quiet: true
-  loop: "{{ __ca_rotation_probed.results }}"
+  loop: "{{ __ca_rotation_probe_results.results }}"
   loop_control:
     label: "{{ item.item.role }}"

@@ -3,9 +3,9 @@
 # when its Secret is missing (see the cert-manager documentation, "Certificate resource"). Running pods keep the mounted
 # certificate meanwhile.
 - name: Reissue the certificates unless they are already from the new root
-  when: __ca_rotation_due
+  when: __ca_rotation_needs_reissue
   vars:
-    __ca_rotation_state_file: "{{ __ca_rotation_files }}/certificate-{{ item.namespace }}_{{ item.name }}.reissued"
+    __ca_rotation_state_file: "{{ __ca_rotation_folder }}/certificate-{{ item.namespace }}_{{ item.name }}.reissued"
   block:
     - name: Read the Certificate resource
       kubernetes.core.k8s_info: &certificate
@@ -42,4 +42,4 @@
       delay: 2
 
     - name: Record that the certificates were reissued
-      ansible.builtin.include_tasks: reissued.yml
+      ansible.builtin.include_tasks: record_reissue.yml

@@ -1,7 +1,7 @@
 ---
 - name: Create the directory for the roots
   ansible.builtin.file:
-    path: "{{ __ca_rotation_files }}"
+    path: "{{ __ca_rotation_folder }}"
     state: directory
     mode: "0700"
   check_mode: false
@@ -9,41 +9,41 @@
 - name: Write the roots to the directory
   ansible.builtin.copy:
     content: "{{ item.value | trim }}\n"
-    dest: "{{ __ca_rotation_files }}/{{ item.key }}.pem"
+    dest: "{{ __ca_rotation_folder }}/{{ item.key }}.pem"
     mode: "0600"
   check_mode: false
   loop: "{{ __ca_rotation_pem | combine({'both': __ca_rotation_pem.values() | map('trim') | join('\n')}) | dict2items }}"
   loop_control:
     label: "{{ item.key }}.pem"
   vars:
-    __ca_rotation_kept: "{{ __ca_rotation_files }}/{{ item.key }}.pem"
+    __ca_rotation_root_file: "{{ __ca_rotation_folder }}/{{ item.key }}.pem"
   # A lookup is cheaper than the module, and the files already exist in a resumed run.
-  when: __ca_rotation_kept is not ansible.builtin.file or lookup('ansible.builtin.file', __ca_rotation_kept) != item.value | trim
+  when: __ca_rotation_root_file is not ansible.builtin.file or lookup('ansible.builtin.file', __ca_rotation_root_file) != item.value | trim
 
 - name: Verify the roots
   custodes.security_dr.tls_endpoint_info:
-    files: "{{ [__ca_rotation_files] | product(__ca_rotation_pem | map('regex_replace', '$', '.pem')) | map('path_join') | list }}"
-    ca_cert: "{{ __ca_rotation_files }}/both.pem"
-  register: __ca_rotation_checked
+    files: "{{ [__ca_rotation_folder] | product(__ca_rotation_pem | map('regex_replace', '$', '.pem')) | map('path_join') | list }}"
+    ca_cert: "{{ __ca_rotation_folder }}/both.pem"
+  register: __ca_rotation_root_check
 
 - name: Check whether the old root has expired
   ansible.builtin.set_fact:
-    __ca_rotation_old_expired: "{{ __ca_rotation_first.not_after | default(__ca_rotation_first.checked_at) < __ca_rotation_first.checked_at }}"
+    __ca_rotation_old_expired: "{{ __ca_rotation_first_root.not_after | default(__ca_rotation_first_root.checked_at) < __ca_rotation_first_root.checked_at }}"
   vars:
-    __ca_rotation_first: "{{ __ca_rotation_checked.certificates[0] }}"
+    __ca_rotation_first_root: "{{ __ca_rotation_root_check.certificates[0] }}"
 
 - name: Fail if a root is invalid, except for an expired old root
   ansible.builtin.assert:
     that:
-      - __ca_rotation_checked.certificates[-1].good
-      - __ca_rotation_checked.certificates[0].good or __ca_rotation_old_expired
-    fail_msg: "{{ __ca_rotation_checked.problems | join(' ') }} No host was changed."
+      - __ca_rotation_root_check.certificates[-1].valid
+      - __ca_rotation_root_check.certificates[0].valid or __ca_rotation_old_expired
+    fail_msg: "{{ __ca_rotation_root_check.problems | join(' ') }} No host was changed."
     quiet: true
 
 - name: Record the fingerprints of the roots
   ansible.builtin.set_fact:
-    __ca_rotation_roots: >-
-      {{ dict(__ca_rotation_pem | zip(__ca_rotation_checked.certificates | map(attribute='fingerprint_sha256'))) }}
+    __ca_rotation_fingerprints: >-
+      {{ dict(__ca_rotation_pem | zip(__ca_rotation_root_check.certificates | map(attribute='fingerprint_sha256'))) }}
 
 - name: Add the hosts that have to trust the roots to a group
   ansible.builtin.add_host:
@@ -61,15 +61,15 @@
 - name: Find the servers that do not chain to the new root yet
   custodes.security_dr.tls_endpoint_info:
     endpoints: "{{ ca_rotation_endpoints }}"
-    ca_cert: "{{ __ca_rotation_files }}/new.pem"
-  register: __ca_rotation_survey
+    ca_cert: "{{ __ca_rotation_folder }}/new.pem"
+  register: __ca_rotation_initial_scan
 
 - name: Fail if the new root expires before the old root
   ansible.builtin.assert:
-    that: __ca_rotation_checked.certificates[-1].not_after >= __ca_rotation_checked.certificates[0].not_after
+    that: __ca_rotation_root_check.certificates[-1].not_after >= __ca_rotation_root_check.certificates[0].not_after
     fail_msg: >-
-      {{ ca_rotation_new }} expires on {{ __ca_rotation_checked.certificates[-1].not_after }}, before
+      {{ ca_rotation_new }} expires on {{ __ca_rotation_root_check.certificates[-1].not_after }}, before
       {{ ca_rotation_old }}. No host was changed. Create a root with another name and a longer lifetime.
     quiet: true
   # A root that servers already use is accepted: the successor of a lost root may have a shorter lifetime.
-  when: __ca_rotation_survey.certificates | selectattr('verifies', 'defined') | selectattr('verifies') | length == 0
+  when: __ca_rotation_initial_scan.certificates | selectattr('chain_valid', 'defined') | selectattr('chain_valid') | length == 0

@@ -5,8 +5,8 @@
       - ca_rotation_new | length > 0 and ca_rotation_endpoints | length > 0
       - ca_rotation_provider == 'vault_pki' or ca_rotation_new_file | length > 0
     fail_msg: >-
-      Options are missing. Nothing was changed. Set ca_rotation_new to the name of the root (in Vault, of the issuer),
-      and ca_rotation_endpoints to all servers of this authority. With ca_rotation_provider 'files', also set
+      Options are missing. Nothing was changed. Set ca_rotation_new to the name of the root (the issuer name in Vault),
+      and ca_rotation_endpoints to all servers that use this CA. With ca_rotation_provider 'files', also set
       ca_rotation_new_file.
     quiet: true
 
@@ -20,19 +20,19 @@
 - name: Find the active issuer
   ansible.builtin.set_fact:
     __ca_rotation_pem:
-      new: "{{ __ca_rotation_signing[0].certificate | default('') }}"
+      new: "{{ __ca_rotation_signing_issuer[0].certificate | default('') }}"
   vars:
-    __ca_rotation_active: "{{ __ca_rotation_issuers.issuers | selectattr('state', 'eq', 'active') }}"
-    __ca_rotation_signing: >-
-      {{ __ca_rotation_active | selectattr('id', 'eq', ca_rotation_new) | list
-      + __ca_rotation_active | selectattr('name', 'eq', ca_rotation_new) | list }}
+    __ca_rotation_active_issuers: "{{ __ca_rotation_issuers.issuers | selectattr('state', 'eq', 'active') }}"
+    __ca_rotation_signing_issuer: >-
+      {{ __ca_rotation_active_issuers | selectattr('id', 'eq', ca_rotation_new) | list
+      + __ca_rotation_active_issuers | selectattr('name', 'eq', ca_rotation_new) | list }}
   when: ca_rotation_provider == 'vault_pki'
 
 - name: Fail if the new root is not the active issuer
   ansible.builtin.assert:
     that: __ca_rotation_pem.new | length > 0
     fail_msg: >-
-      {{ ca_rotation_new }} is not the default issuer of {{ ca_rotation_mount }}, which has:
+      {{ ca_rotation_new }} is not the default issuer of {{ ca_rotation_mount }}. Available issuers:
       {{ __ca_rotation_issuer_names }}. Nothing was changed. Set ca_rotation_new to the default issuer, or prepare and
       activate this one with ca_issuer.
     quiet: true

@@ -1,6 +1,6 @@
 ---
 - name: Reissue the certificates unless they are already from the new root
-  when: __ca_rotation_due
+  when: __ca_rotation_needs_reissue
   block:
     - name: Run the operator's tasks to renew the certificates
       ansible.builtin.include_tasks: "{{ ca_rotation_reissue_tasks }}"
@@ -13,4 +13,4 @@
       loop: "{{ ca_rotation_reissue_services }}"
 
     - name: Record that the certificates were reissued
-      ansible.builtin.include_tasks: reissued.yml
+      ansible.builtin.include_tasks: record_reissue.yml

@@ -20,7 +20,7 @@
       when: ca_rotation_provider == 'vault_pki'
 
     - name: Check the servers again, now that the old root cannot sign
-      ansible.builtin.include_tasks: census.yml
+      ansible.builtin.include_tasks: scan_endpoints.yml
 
     - name: Select all hosts for the removal of the old root
       ansible.builtin.add_host:

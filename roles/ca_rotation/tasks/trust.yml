@@ -2,10 +2,10 @@
 - name: Fetch the trust store of this host to check whether it has the old root
   ansible.builtin.fetch:
     src: "{{ ca_rotation_bundle }}"
-    dest: "{{ __ca_rotation_files }}/{{ inventory_hostname }}.bundle.pem"
+    dest: "{{ __ca_rotation_folder }}/{{ inventory_hostname }}.bundle.pem"
     flat: true
     fail_on_missing: false
-  register: __ca_rotation_before
+  register: __ca_rotation_initial_bundle
   # The host is not changed.
   changed_when: false
   check_mode: false
@@ -15,7 +15,7 @@
   ansible.builtin.include_role:
     name: "{{ ca_rotation_trust_role }}"
   vars:
-    trust_store_roots: "{{ __ca_rotation_others + __ca_rotation_wanted | rejectattr('name', 'in', __ca_rotation_left_out) | list }}"
+    trust_store_roots: "{{ __ca_rotation_other_roots + __ca_rotation_desired_roots | rejectattr('name', 'in', __ca_rotation_excluded_names) | list }}"
   # When the old root is being removed, hosts that have the new root need no changes. Only hosts that were added later need
   # this step. If an interrupted run removed the old root from some stores only, the last steps of the playbook remove
   # the rest.

@@ -2,19 +2,19 @@
 - name: Fetch the trust store of this host
   ansible.builtin.fetch:
     src: "{{ ca_rotation_bundle }}"
-    dest: "{{ __ca_rotation_files }}/{{ inventory_hostname }}.bundle.pem"
+    dest: "{{ __ca_rotation_folder }}/{{ inventory_hostname }}.bundle.pem"
     flat: true
-  register: __ca_rotation_read
+  register: __ca_rotation_fetched_bundle
   # The host is not changed.
   changed_when: false
 
 - name: Verify that this host trusts every required root
   custodes.security_dr.tls_endpoint_info:
-    files: "{{ [__ca_rotation_files] | product(['new.pem'] if __ca_rotation_skip_old else __ca_rotation_required) | map('path_join') | list }}"
-    ca_cert: "{{ __ca_rotation_read.dest }}"
+    files: "{{ [__ca_rotation_folder] | product(['new.pem'] if __ca_rotation_skip_old else __ca_rotation_required_files) | map('path_join') | list }}"
+    ca_cert: "{{ __ca_rotation_fetched_bundle.dest }}"
     required: true
   delegate_to: localhost
   become: false
-  register: __ca_rotation_proof
+  register: __ca_rotation_trust_check
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"

@@ -37,8 +37,8 @@ dr_drill_alertmanager_options: {}
 dr_drill_abort_labels: {severity: critical}
 dr_drill_abort_ignore: [Watchdog, DR_DRILL_TEST]
 # Seconds to wait for alerts caused by the drill to resolve before the next part starts.
-dr_drill_settle: 180
-# Options of the module alert_receiver_info, to check that an alert arrived.
+dr_drill_alert_resolve_wait: 180
+# Options for the alert_receiver_info module, which checks that an alert arrived.
 dr_drill_receiver: {}
 
 dr_drill_vault_hosts: "{{ groups['vault_dr'] | default([]) }}"

@@ -128,7 +128,7 @@ argument_specs:
         type: list
         elements: str
         default: ["Watchdog", "DR_DRILL_TEST"]
-      dr_drill_settle:
+      dr_drill_alert_resolve_wait:
         description:
           - Seconds to wait for alerts caused by the drill to resolve before the next part starts. An alert that keeps
             firing aborts the drill.

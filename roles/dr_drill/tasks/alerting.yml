@@ -23,19 +23,19 @@
   custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine(__dr_drill_search) }}"
   vars:
     __dr_drill_search: {marker: "{{ __dr_drill_marker }}", since: "{{ __dr_drill_sent.sent }}", wait: "{{ dr_drill_alerting_objective }}"}
-  register: __dr_drill_arrived
+  register: __dr_drill_delivery
   when: not __dr_drill_rehearsal
 
 - name: Fail if DR_DRILL_TEST did not arrive
   ansible.builtin.fail:
     msg: >-
       DR_DRILL_TEST did not arrive at the {{ dr_drill_receiver.type }} within {{ dr_drill_alerting_objective }} s, although Alertmanager has the alert.
-      {{ __dr_drill_arrived.problem }} Check the log and the routes of Alertmanager (docs/guides/alert-routes.md).
-  when: not __dr_drill_rehearsal and not __dr_drill_arrived.arrived
+      {{ __dr_drill_delivery.problem }} Check Alertmanager's log and routes (docs/guides/alert-routes.md).
+  when: not __dr_drill_rehearsal and not __dr_drill_delivery.arrived
 
 - name: Record the result of the alerting part
   custodes.security_dr.drill_part:
-    result: "{{ 'alert' | custodes.security_dr.drill_result(since=__dr_drill_sent.sent, arrived=__dr_drill_arrived, description='DR_DRILL_TEST') }}"
+    result: "{{ 'alert' | custodes.security_dr.drill_result(since=__dr_drill_sent.sent, delivery=__dr_drill_delivery, description='DR_DRILL_TEST') }}"
   when: not __dr_drill_rehearsal
 
 - name: Wait until a person acknowledges DR_DRILL_TEST

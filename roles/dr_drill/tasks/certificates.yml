@@ -14,9 +14,10 @@
 - name: Renew a certificate while the CA is down, and again after its restart
   when: not __dr_drill_rehearsal
   vars:
-    __dr_drill_old: "{{ __dr_drill_before.certificates | map(attribute='serial') }}"
-    __dr_drill_served: "{{ __dr_drill_after.certificates | default([]) | selectattr('serial', 'defined') | map(attribute='serial') | list }}"
-    __dr_drill_new: "{{ __dr_drill_served | difference(__dr_drill_old) if __dr_drill_after.problems | default(['none']) | length == 0 else [] }}"
+    __dr_drill_old_serials: "{{ __dr_drill_before.certificates | map(attribute='serial') }}"
+    __dr_drill_served_serials: "{{ __dr_drill_after.certificates | default([]) | selectattr('serial', 'defined') | map(attribute='serial') | list }}"
+    __dr_drill_new_serials: >-
+      {{ __dr_drill_served_serials | difference(__dr_drill_old_serials) if __dr_drill_after.problems | default(['none']) | length == 0 else [] }}
   block:
     - name: Try to renew the certificate without the CA
       ansible.builtin.command:
@@ -41,7 +42,7 @@
 
     - name: Save the time at which the CA is available again, from the controller's clock
       ansible.builtin.set_fact:
-        __dr_drill_since: "{{ now().timestamp() }}"
+        __dr_drill_start_time: "{{ now().timestamp() }}"
 
     - name: Renew the certificate
       ansible.builtin.command:
@@ -56,7 +57,7 @@
         endpoints: "{{ dr_drill_certificates_endpoints }}"
         ca_cert: "{{ dr_drill_certificates_ca_cert | default(omit, true) }}"
       register: __dr_drill_after
-      until: __dr_drill_new | length > 0
+      until: __dr_drill_new_serials | length > 0
       failed_when: false
       retries: "{{ (dr_drill_certificates_objective | int / 2) | int }}"
       delay: 2
@@ -67,7 +68,7 @@
           {{ dr_drill_certificates_renew.host }} renewed its certificate, but after {{ dr_drill_certificates_objective }} s no endpoint has a new certificate,
           or an endpoint has an invalid one. {{ (__dr_drill_after.problems | default([__dr_drill_after.msg | default('')])) | join(' ') }} Check that the
           command of dr_drill_certificates_renew reloads the server.
-      when: __dr_drill_new | length == 0
+      when: __dr_drill_new_serials | length == 0
 
     - name: Record the result of the certificates part
       custodes.security_dr.drill_part:
@@ -77,4 +78,4 @@
           before: "{{ __dr_drill_before.certificates }}"
           failed_renewal: "{{ __dr_drill_failed_renewal }}"
           after: "{{ __dr_drill_after.certificates }}"
-          seconds: "{{ now().timestamp() - (__dr_drill_since | float) }}"
+          seconds: "{{ now().timestamp() - (__dr_drill_start_time | float) }}"

@@ -8,7 +8,7 @@
 
 - name: Save the time of the fault, from the controller's clock
   ansible.builtin.set_fact:
-    __dr_drill_since: "{{ now().timestamp() }}"
+    __dr_drill_start_time: "{{ now().timestamp() }}"
     __dr_drill_injected: "{{ not __dr_drill_rehearsal or __dr_drill_injected | default(false) }}"
   when: __dr_drill_state == 'injected'
 

@@ -10,9 +10,9 @@
 # Never sign other unsigned records: an attacker may have written them.
 - name: Sign the record, and the record of a killed drill
   custodes.security_dr.drill_signature: "{{ {'path': item} | combine(dr_drill_signature) }}"
-  loop: "{{ [__dr_drill_record.record_file] + __dr_drill_killed }}"
+  loop: "{{ [__dr_drill_record.record_file] + __dr_drill_killed_records }}"
   vars:
-    __dr_drill_killed: "{{ [__dr_drill_folder] | product([__dr_drill_begun.killed_record] | select) | map('path_join') | list }}"
+    __dr_drill_killed_records: "{{ [__dr_drill_folder] | product([__dr_drill_start_result.killed_record] | select) | map('path_join') | list }}"
   register: __dr_drill_signed
   # An unsigned record is still valid. The task below reports the error.
   failed_when: false
@@ -23,7 +23,7 @@
     folder: "{{ __dr_drill_folder }}"
     html: "{{ __dr_drill_folder }}/report.html"
     markdown: "{{ __dr_drill_folder }}/report.md"
-  register: __dr_drill_reported
+  register: __dr_drill_report_result
   failed_when: false
   when: dr_drill_reports | bool and not ansible_check_mode
 
@@ -48,9 +48,9 @@
       {{ __dr_drill_errors | join(' ') }} The record {{ __dr_drill_record.record_file }} was written. Sign an unsigned record with the module
       drill_signature (docs/guides/dr-drill-records.md). The next drill writes the report and the metrics again.
   vars:
-    __dr_drill_unsigned: "{{ __dr_drill_signed.results | default([]) | map(attribute='msg', default='') | select | unique | list }}"
+    __dr_drill_signing_errors: "{{ __dr_drill_signed.results | default([]) | map(attribute='msg', default='') | select | unique | list }}"
     __dr_drill_errors: >-
-      {{ [__dr_drill_unsigned | join(' '), __dr_drill_reported.msg | default(''), __dr_drill_record.metrics_problem | default('')]
+      {{ [__dr_drill_signing_errors | join(' '), __dr_drill_report_result.msg | default(''), __dr_drill_record.metrics_problem | default('')]
       | select | list }}
   when: __dr_drill_errors | length > 0
 
@@ -58,10 +58,11 @@
   ansible.builtin.fail:
     msg: >-
       The {{ dr_drill_mode }} {{ 'was aborted' if __dr_drill_abort_reason else 'completed' }} and has not passed.
-      {{ __dr_drill_open | map(attribute='text') | join(' ') }}
+      {{ __dr_drill_open_findings | map(attribute='text') | join(' ') }}
       {{ 'Reason: ' ~ (__dr_drill_abort_reason | regex_replace('[.]$', '')) ~ '.' if __dr_drill_abort_reason else '' }}
       The record is {{ __dr_drill_record.record_file }}.
   vars:
-    __dr_drill_failed: "{{ __dr_drill_record.record.parts | rejectattr('verdict', 'equalto', 'passed') | map(attribute='name') | list }}"
-    __dr_drill_open: "{{ __dr_drill_record.record.findings | selectattr('status', 'equalto', 'open') | selectattr('part', 'in', __dr_drill_failed) | list }}"
+    __dr_drill_failed_parts: "{{ __dr_drill_record.record.parts | rejectattr('verdict', 'equalto', 'passed') | map(attribute='name') | list }}"
+    __dr_drill_open_findings: >-
+      {{ __dr_drill_record.record.findings | selectattr('status', 'equalto', 'open') | selectattr('part', 'in', __dr_drill_failed_parts) | list }}
   when: not ansible_check_mode and __dr_drill_record.record.verdict != 'passed'

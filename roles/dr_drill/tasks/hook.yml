@@ -12,14 +12,14 @@
     timeout: 10
   # The headers and the URL contain secrets.
   no_log: true
-  register: __dr_drill_called
+  register: __dr_drill_hook_response
   # An unavailable incident tool must not fail the drill.
   failed_when: false
   when: not ansible_check_mode
 
 - name: Warn if the webhook request failed
   ansible.builtin.debug:
-    msg: "The webhook request failed with status {{ __dr_drill_called.status | default('none') }}. This does not affect the drill. Check dr_drill_hooks."
+    msg: "The webhook request failed with status {{ __dr_drill_hook_response.status | default('none') }}. This does not affect the drill. Check dr_drill_hooks."
   when:
     - not ansible_check_mode
-    - __dr_drill_called.status | default(0) not in [200, 201, 202, 204]
+    - __dr_drill_hook_response.status | default(0) not in [200, 201, 202, 204]

@@ -38,7 +38,7 @@
 
     - name: Save the start time of the simulated miner
       ansible.builtin.set_fact:
-        __dr_drill_since: "{{ now().timestamp() }}"
+        __dr_drill_start_time: "{{ now().timestamp() }}"
 
     - name: Scan the host, as its timer does every five minutes
       ansible.builtin.command:
@@ -48,24 +48,24 @@
     - name: Wait until the alert is at the emergency receiver
       custodes.security_dr.alert_receiver_info: "{{ dr_drill_host_detection_receiver | combine(__dr_drill_search) }}"
       vars:
-        __dr_drill_search: {marker: "{{ __dr_drill_marker }}", since: "{{ __dr_drill_since | float }}", wait: "{{ dr_drill_host_detection_objective }}"}
+        __dr_drill_search: {marker: "{{ __dr_drill_marker }}", since: "{{ __dr_drill_start_time | float }}", wait: "{{ dr_drill_host_detection_objective }}"}
       delegate_to: localhost
       become: false
-      register: __dr_drill_arrived
+      register: __dr_drill_delivery
 
     - name: Fail if the alert did not reach the emergency receiver
       ansible.builtin.fail:
         msg: >-
           {{ dr_drill_host_detection_host }} ran a program named xmrig, but after {{ dr_drill_host_detection_objective }} s the
-          {{ dr_drill_host_detection_receiver.type }} has no alert about it. {{ __dr_drill_arrived.problem }} On the host, check the output of
+          {{ dr_drill_host_detection_receiver.type }} has no alert about it. {{ __dr_drill_delivery.problem }} On the host, check the output of
           custodes detect --last and of journalctl -u custodes-detection.service.
-      when: not __dr_drill_arrived.arrived
+      when: not __dr_drill_delivery.arrived
 
     - name: Record the result of the host detection part
       custodes.security_dr.drill_part:
         result: "{{ 'alert' | custodes.security_dr.drill_result(**__dr_drill_values) }}"
       vars:
         __dr_drill_values:
-          since: "{{ __dr_drill_since | float }}"
-          arrived: "{{ __dr_drill_arrived }}"
+          since: "{{ __dr_drill_start_time | float }}"
+          delivery: "{{ __dr_drill_delivery }}"
           description: "xmrig on {{ dr_drill_host_detection_host }} at the {{ dr_drill_host_detection_receiver.type }}"

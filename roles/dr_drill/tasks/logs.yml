@@ -12,7 +12,7 @@
 
 - name: Record the result of the logs part
   custodes.security_dr.drill_part:
-    result: "{{ 'logs' | custodes.security_dr.drill_result(markers=__dr_drill_markers, found=__dr_drill_found, backend=__dr_drill_backend) }}"
+    result: "{{ 'logs' | custodes.security_dr.drill_result(markers=__dr_drill_markers, searches=__dr_drill_search_results, backend=__dr_drill_backend) }}"
   vars:
     __dr_drill_backend: "{{ dr_drill_logs_secondary.name }}"
   when: not __dr_drill_rehearsal
@@ -38,9 +38,9 @@
 - name: Record how long the primary backend took to catch up
   custodes.security_dr.drill_part:
     result:
-      measurements: {backlog_seconds: "{{ __dr_drill_complete.measured }}"}
-      evidence: "{{ __dr_drill_complete.evidence }}"
+      measurements: {backlog_seconds: "{{ __dr_drill_backlog_result.measured }}"}
+      evidence: "{{ __dr_drill_backlog_result.evidence }}"
   vars:
-    __dr_drill_values: {markers: "{{ __dr_drill_markers }}", found: "{{ __dr_drill_backlog.results }}", backend: "{{ dr_drill_logs_primary.name }}"}
-    __dr_drill_complete: "{{ 'logs' | custodes.security_dr.drill_result(**__dr_drill_values) }}"
+    __dr_drill_values: {markers: "{{ __dr_drill_markers }}", searches: "{{ __dr_drill_backlog.results }}", backend: "{{ dr_drill_logs_primary.name }}"}
+    __dr_drill_backlog_result: "{{ 'logs' | custodes.security_dr.drill_result(**__dr_drill_values) }}"
   when: not __dr_drill_rehearsal

@@ -1,9 +1,9 @@
 ---
-# Input: __dr_drill_host. Adds to __dr_drill_markers and __dr_drill_found. The hosts run one after another, each with its own start
+# Input: __dr_drill_host. Adds to __dr_drill_markers and __dr_drill_search_results. The hosts run one after another, each with its own start
 # time. With a common start time, the measured value of the last host would include the time of all other hosts.
 - name: Save the time before the line is logged, from the controller's clock
   ansible.builtin.set_fact:
-    __dr_drill_since: "{{ now().timestamp() }}"
+    __dr_drill_start_time: "{{ now().timestamp() }}"
 
 - name: Log a unique line on the host
   custodes.security_dr.log_marker:
@@ -20,7 +20,7 @@
 - name: Find the line in the secondary backend
   custodes.security_dr.log_marker_info:
     marker: "{{ __dr_drill_logged.marker }}"
-    since: "{{ __dr_drill_since | float }}"
+    since: "{{ __dr_drill_start_time | float }}"
     backends: "{{ [dr_drill_logs_secondary] if not __dr_drill_rehearsal else [dr_drill_logs_secondary, dr_drill_logs_primary] }}"
     wait: "{{ dr_drill_logs_objective }}"
   register: __dr_drill_search_result
@@ -28,5 +28,5 @@
 - name: Save the line and its search result
   ansible.builtin.set_fact:
     __dr_drill_markers: >-
-      {{ __dr_drill_markers | default([]) + [{'item': __dr_drill_host, 'marker': __dr_drill_logged.marker, 'since': __dr_drill_since | float}] }}
-    __dr_drill_found: "{{ __dr_drill_found | default([]) + [__dr_drill_search_result] }}"
+      {{ __dr_drill_markers | default([]) + [{'item': __dr_drill_host, 'marker': __dr_drill_logged.marker, 'since': __dr_drill_start_time | float}] }}
+    __dr_drill_search_results: "{{ __dr_drill_search_results | default([]) + [__dr_drill_search_result] }}"

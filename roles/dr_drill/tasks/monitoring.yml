@@ -15,14 +15,14 @@
 
 - name: Search the receiver for an earlier alert
   custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine({'marker': dr_drill_monitoring_labels.alertname, 'wait': 0}) }}"
-  register: __dr_drill_earlier
+  register: __dr_drill_earlier_alert
 
 - name: Fail if there is an earlier alert
   ansible.builtin.fail:
     msg: >-
       {{ dr_drill_monitoring_labels.alertname }} is already firing, or the {{ dr_drill_receiver.type }} still has an earlier alert of this name. The drill
       cannot distinguish it from its own alert. Nothing was injected. Wait until the alert has resolved, and delete old alerts from the receiver.
-  when: __dr_drill_before.alerts | length > 0 or __dr_drill_earlier.arrived
+  when: __dr_drill_before.alerts | length > 0 or __dr_drill_earlier_alert.arrived
 
 - name: Stop the primary Prometheus server, or check in a rehearsal that it can be stopped
   ansible.builtin.include_tasks: fault.yml
@@ -54,22 +54,22 @@
       vars:
         __dr_drill_search:
           marker: "{{ dr_drill_monitoring_labels.alertname }}"
-          since: "{{ __dr_drill_since | float }}"
+          since: "{{ __dr_drill_start_time | float }}"
           wait: "{{ dr_drill_monitoring_objective }}"
-      register: __dr_drill_arrived
+      register: __dr_drill_delivery
 
     - name: Fail if the alert did not reach the receiver
       ansible.builtin.fail:
         msg: >-
           Alertmanager has the alert {{ dr_drill_monitoring_labels.alertname }}, but it did not arrive at the {{ dr_drill_receiver.type }} within
-          {{ dr_drill_monitoring_objective }} s. {{ __dr_drill_arrived.problem }} Check the log and the routes of Alertmanager (docs/guides/alert-routes.md).
-      when: not __dr_drill_arrived.arrived
+          {{ dr_drill_monitoring_objective }} s. {{ __dr_drill_delivery.problem }} Check Alertmanager's log and routes (docs/guides/alert-routes.md).
+      when: not __dr_drill_delivery.arrived
 
     - name: Record the result of the monitoring part
       custodes.security_dr.drill_part:
         result: "{{ 'alert' | custodes.security_dr.drill_result(**__dr_drill_values) }}"
       vars:
         __dr_drill_values:
-          since: "{{ __dr_drill_since | float }}"
-          arrived: "{{ __dr_drill_arrived }}"
+          since: "{{ __dr_drill_start_time | float }}"
+          delivery: "{{ __dr_drill_delivery }}"
           description: "{{ dr_drill_monitoring_labels.alertname }} since {{ (__dr_drill_alert.alerts | first).startsAt }}"

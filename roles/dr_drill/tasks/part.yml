@@ -1,5 +1,5 @@
 ---
-# PART.yml records its result with drill_part, or fails with a message. fault.yml and clear_PART.yml then roll back its changes. Both
+# PART.yml records its result with drill_part, or fails with a message. fault.yml and cleanup_PART.yml then roll back its changes. Both
 # are safe to run twice.
 - name: Check whether a real alert is firing
   custodes.security_dr.alertmanager_alert_info:
@@ -8,7 +8,7 @@
     ignore: "{{ dr_drill_abort_ignore }}"
     # Wait until the alerts caused by the faults of this drill have resolved. An alert that keeps firing is real.
     absent: true
-    wait: "{{ dr_drill_settle if __dr_drill_injected | default(false) else 0 }}"
+    wait: "{{ dr_drill_alert_resolve_wait if __dr_drill_injected | default(false) else 0 }}"
     ca_cert: "{{ dr_drill_alertmanager_options.ca_cert | default(omit) }}"
     url_username: "{{ dr_drill_alertmanager_options.url_username | default(omit) }}"
     url_password: "{{ dr_drill_alertmanager_options.url_password | default(omit) }}"
@@ -27,7 +27,7 @@
       maximum: "{{ __dr_drill_part_details[dr_drill_part].maximum }}"
     window_end: "{{ dr_drill_window.end if __dr_drill_affects_production else omit }}"
     firing: "{{ __dr_drill_firing }}"
-  register: __dr_drill_started
+  register: __dr_drill_part_start
 
 - name: Run the part, roll back its changes, and record its result
   module_defaults:
@@ -37,7 +37,7 @@
   block:
     - name: Run the tasks of the part
       ansible.builtin.include_tasks: "{{ dr_drill_part }}.yml"
-      when: __dr_drill_started.runs
+      when: __dr_drill_part_start.should_run
   rescue:
     - name: Record the reason for the failure
       custodes.security_dr.drill_part:
@@ -47,15 +47,15 @@
       ansible.builtin.include_tasks: fault.yml
       vars:
         __dr_drill_state: rolled_back
-      when: __dr_drill_faults[dr_drill_part] is defined and not __dr_drill_rehearsal and __dr_drill_started.runs
+      when: __dr_drill_faults[dr_drill_part] is defined and not __dr_drill_rehearsal and __dr_drill_part_start.should_run
 
     - name: Clean up after the part
-      ansible.builtin.include_tasks: "clear_{{ dr_drill_part }}.yml"
+      ansible.builtin.include_tasks: "cleanup_{{ dr_drill_part }}.yml"
       when:
         - dr_drill_part in ['vault', 'alerting', 'host_detection']
-        - not __dr_drill_rehearsal and __dr_drill_started.runs
-        # If the drill has refused the DR cluster, it must not delete its data.
-        - dr_drill_part != 'vault' or __dr_drill_marked is defined
+        - not __dr_drill_rehearsal and __dr_drill_part_start.should_run
+        # If the DR cluster failed the preflight checks, its data does not belong to the drill and must be kept.
+        - dr_drill_part != 'vault' or __dr_drill_state_file_written is defined
 
     # Unlock the cluster after its data is deleted. Otherwise, a drill from another controller could find production secrets there,
     # or lose its own data.
@@ -74,8 +74,8 @@
           owner: "{{ dr_drill_finding_owner }}"
           due_days: "{{ dr_drill_finding_days }}"
         stop_on_failure: "{{ dr_drill_stop_on_failure }}"
-      register: __dr_drill_finished
+      register: __dr_drill_part_finish
 
     - name: Show the verdict of the part
       ansible.builtin.debug:
-        msg: "{{ __dr_drill_finished.summary }}"
+        msg: "{{ __dr_drill_part_finish.summary }}"

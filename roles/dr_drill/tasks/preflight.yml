@@ -16,9 +16,9 @@
       valid: "{{ dr_drill_operator | trim | length > 0 }}"
       msg: "Set dr_drill_operator to the name of the operator."
     - setting: parts
-      valid: "{{ __dr_drill_scope | length > 0 and __dr_drill_scope | difference(__dr_drill_all) | length == 0 }}"
+      valid: "{{ __dr_drill_scope | length > 0 and __dr_drill_scope | difference(__dr_drill_all_parts) | length == 0 }}"
       msg: >-
-        No part is selected, or a selected part does not exist: {{ __dr_drill_scope }}. Select from {{ __dr_drill_all | join(', ') }} with dr_drill_parts
+        No part is selected, or a selected part does not exist: {{ __dr_drill_scope }}. Select from {{ __dr_drill_all_parts | join(', ') }} with dr_drill_parts
         and --tags.
     - setting: confirmation
       valid: "{{ not __dr_drill_affects_production or (dr_drill_environment | length > 0 and dr_drill_confirm == dr_drill_environment) }}"
@@ -32,7 +32,7 @@
         {{ dr_drill_window.end | default('(no end)') }}. Set dr_drill_window, in UTC.
     - setting: abort condition
       valid: "{{ not __dr_drill_affects_production or dr_drill_alertmanagers | length > 0 }}"
-      msg: "Set dr_drill_alertmanagers. The drill asks them for real alerts, and aborts if one fires."
+      msg: "Set dr_drill_alertmanagers. The drill queries them for real alerts, and aborts if one fires."
     - setting: DR cluster
       valid: "{{ 'vault' not in __dr_drill_scope or dr_drill_vault_hosts | intersect(groups['vault'] | default([])) | length == 0 }}"
       msg: >-
@@ -48,15 +48,15 @@
 
 - name: Check that each part has its required variables
   ansible.builtin.assert:
-    that: __dr_drill_missing | length == 0
+    that: __dr_drill_missing_vars | length == 0
     fail_msg: >-
-      The part {{ item }} needs {{ __dr_drill_missing | join(', ') }}. Set these variables (docs/guides/dr-drill.md), or skip the part with
+      The part {{ item }} needs {{ __dr_drill_missing_vars | join(', ') }}. Set these variables (docs/guides/dr-drill.md), or skip the part with
       --skip-tags {{ item }}. The drill was not started.
     quiet: true
   vars:
-    __dr_drill_missing: "{{ __dr_drill_required[item] | reject('in', __dr_drill_set) | list }}"
-    __dr_drill_values: "{{ q('ansible.builtin.vars', *__dr_drill_required[item], default='') }}"
-    __dr_drill_set: "{{ __dr_drill_values | zip(__dr_drill_required[item]) | selectattr(0) | map(attribute=1) | list }}"
+    __dr_drill_missing_vars: "{{ __dr_drill_required_vars[item] | reject('in', __dr_drill_defined_vars) | list }}"
+    __dr_drill_values: "{{ q('ansible.builtin.vars', *__dr_drill_required_vars[item], default='') }}"
+    __dr_drill_defined_vars: "{{ __dr_drill_values | zip(__dr_drill_required_vars[item]) | selectattr(0) | map(attribute=1) | list }}"
   loop: "{{ __dr_drill_scope }}"
 
 - name: Check that each fault has a host and one type
@@ -85,12 +85,12 @@
       environment: "{{ dr_drill_environment }}"
       window: "{{ dr_drill_window.begin ~ ' to ' ~ dr_drill_window.end if __dr_drill_affects_production else '' }}"
     closed_findings: "{{ dr_drill_closed_findings }}"
-  register: __dr_drill_begun
+  register: __dr_drill_start_result
 
 - name: Report a previous drill that was killed
   ansible.builtin.debug:
-    msg: "The previous drill was killed. Its record is {{ __dr_drill_begun.killed_record }}, with the outcome aborted."
-  when: __dr_drill_begun.killed_record is not none
+    msg: "The previous drill was killed. Its record is {{ __dr_drill_start_result.killed_record }}, with the outcome aborted."
+  when: __dr_drill_start_result.killed_record is not none
 
 - name: Call the webhook for the start of the drill
   ansible.builtin.include_tasks: hook.yml

@@ -4,7 +4,7 @@
   ansible.builtin.assert:
     that: dr_drill_schedule_command | length > 0
     fail_msg: >-
-      Set dr_drill_schedule_command to the command of the rehearsal, a list of arguments with absolute paths, such as [/opt/dr/bin/ansible-playbook, -i,
+      Set dr_drill_schedule_command to the rehearsal command, as a list of arguments with absolute paths, such as [/opt/dr/bin/ansible-playbook, -i,
       /opt/dr/inventory, custodes.security_dr.dr_drill, -e, "@/opt/dr/drill.yml", --vault-password-file, /etc/dr/vault-password].
     quiet: true
 

@@ -11,7 +11,7 @@
   loop: "{{ dr_drill_vault_hosts | product((dr_drill_vault_unreachable + __dr_drill_vault_production) | custodes.security_dr.resolved) | list }}"
   loop_control:
     label: "{{ item.0 }} to {{ item.1.address }}:{{ item.1.port }}"
-  register: __dr_drill_reach
+  register: __dr_drill_isolation_check
   check_mode: false
   ignore_unreachable: true
   # A failed connection is the desired result.
@@ -21,21 +21,22 @@
   ansible.builtin.fail:
     msg: >-
       Cannot check whether the DR cluster is isolated: the check did not run on {{ __dr_drill_unchecked | map('first') | unique | join(', ') }}.
-      Nothing was restored. Repair the connection of Ansible to these hosts.
+      Nothing was restored. Make sure that Ansible can connect to these hosts.
   vars:
-    __dr_drill_unchecked: "{{ __dr_drill_reach.results | rejectattr('elapsed', 'defined') | map(attribute='item') | list }}"
+    __dr_drill_unchecked: "{{ __dr_drill_isolation_check.results | rejectattr('elapsed', 'defined') | map(attribute='item') | list }}"
   when: __dr_drill_unchecked | length > 0
 
 - name: Fail if the DR cluster is not isolated
   ansible.builtin.fail:
     msg: >-
-      The DR cluster is not isolated: {{ __dr_drill_reached | join(', ') }}. A restored copy of Vault would revoke leases there that are in
+      The DR cluster is not isolated: {{ __dr_drill_open_routes | join(', ') }}. A restored copy of Vault would revoke production leases that are in
       use, and its nodes would leave their cluster if they reached the production Vault. Nothing was restored. Block these connections in
       the network.
   vars:
-    __dr_drill_open: "{{ __dr_drill_reach.results | selectattr('state', 'defined') | map(attribute='item') | list }}"
-    __dr_drill_reached: "{{ __dr_drill_open | map('first') | zip(__dr_drill_open | map('last') | map(attribute='host')) | map('join', ' reaches ') }}"
-  when: __dr_drill_open | length > 0
+    __dr_drill_connections: "{{ __dr_drill_isolation_check.results | selectattr('state', 'defined') | map(attribute='item') | list }}"
+    __dr_drill_open_routes: >-
+      {{ __dr_drill_connections | map('first') | zip(__dr_drill_connections | map('last') | map(attribute='host')) | map('join', ' reaches ') }}
+  when: __dr_drill_connections | length > 0
 
 # An extra variable would override the variables of the blocks below.
 - name: Check that vault_recovery_nodes is the DR cluster
@@ -58,7 +59,7 @@
     - name: Check that there is a snapshot
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery
-        tasks_from: choose
+        tasks_from: choose_snapshot
         rolespec_validate: false
 
     - name: Check that the DR nodes respond and are empty
@@ -76,32 +77,32 @@
 
 - name: Check whether a killed drill has left restored data
   ansible.builtin.stat:
-    path: "{{ __dr_drill_restored }}"
-  register: __dr_drill_left_over
+    path: "{{ __dr_drill_state_file }}"
+  register: __dr_drill_state_file_stat
 
 - name: Fail if the killed drill used another DR cluster
   ansible.builtin.fail:
     msg: >-
-      A killed drill has left production's secrets on {{ __dr_drill_mark.hosts }}, and the DR cluster is now {{ dr_drill_vault_hosts | join(' ') }}.
+      A killed drill has left production's secrets on {{ __dr_drill_saved_state.hosts }}, and the DR cluster is now {{ dr_drill_vault_hosts | join(' ') }}.
       Nothing was restored or deleted. Run 'vault status' on the previous hosts. If the cluster ID is
-      {{ __dr_drill_mark.cluster_id or 'that of the production cluster' }}, the host has a copy of the production data:
-      delete it. When no host has a copy, remove the file {{ __dr_drill_restored }}.
-  when: __dr_drill_left_over.stat.exists and __dr_drill_mark.hosts != dr_drill_vault_hosts | join(' ')
+      {{ __dr_drill_saved_state.cluster_id or 'that of the production cluster' }}, the host has a copy of the production data:
+      delete it. When no host has a copy, remove the file {{ __dr_drill_state_file }}.
+  when: __dr_drill_state_file_stat.stat.exists and __dr_drill_saved_state.hosts != dr_drill_vault_hosts | join(' ')
 
 - name: Restore the newest snapshot
   vars:
     vault_recovery_nodes: "{{ __dr_drill_vault_nodes }}"
-    vault_recovery_directory: "{{ __dr_drill_folder }}/recovery-{{ __dr_drill_begun.drill.id }}"
-    vault_recovery_objective: "{{ dr_drill_vault_objective }}"
+    vault_recovery_directory: "{{ __dr_drill_folder }}/recovery-{{ __dr_drill_start_result.drill.id }}"
+    vault_recovery_rto: "{{ dr_drill_vault_objective }}"
     vault_recovery_confirm: ""
     # Production is running. The tasks above have checked that the DR cluster does not reach it.
     vault_recovery_origin_isolated: true
     # The copy is deleted after the drill, so it does not have to tolerate the loss of a node.
-    vault_recovery_redundant_timeout: 1
+    vault_recovery_redundancy_timeout: 1
     __vault_recovery_hosts: "{{ dr_drill_vault_hosts }}"
     # The drill deletes the restored data at its end, so it does not keep the lock.
     __vault_recovery_keeps_lock: false
-    # The recovery of each drill has a new folder. With the same lock ID, the lock of a killed drill does not block the next one.
+    # Each drill uses a new recovery folder. All drills share one lock ID, so a killed drill's lock does not block the next drill.
     __vault_recovery_lock_id: "{{ lookup('ansible.builtin.password', __dr_drill_folder ~ '/lock-id', length=8, chars=['digits']) }}"
     __vault_recovery_lock_hosts: "{{ dr_drill_vault_hosts }}"
   when: not __dr_drill_rehearsal
@@ -119,21 +120,21 @@
     - name: Fail if another controller uses the DR cluster
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery
-        tasks_from: locked
+        tasks_from: check_locks
 
     - name: Delete the data that a killed drill has left
-      ansible.builtin.include_tasks: clear_vault.yml
-      when: __dr_drill_left_over.stat.exists
+      ansible.builtin.include_tasks: cleanup_vault.yml
+      when: __dr_drill_state_file_stat.stat.exists
 
     - name: Fail if the data of the killed drill was not deleted
       ansible.builtin.fail:
-        msg: "{{ __dr_drill_not_emptied.result.failure_reason }}"
-      when: __dr_drill_not_emptied.result is defined
+        msg: "{{ __dr_drill_cleanup_failure.result.failure_reason }}"
+      when: __dr_drill_cleanup_failure.result is defined
 
     - name: Choose the snapshot
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery
-        tasks_from: choose
+        tasks_from: choose_snapshot
 
     - name: Check the DR cluster and plan the restore
       ansible.builtin.include_role:
@@ -149,10 +150,10 @@
 
     - name: Mark the DR cluster as used, in case this drill is killed
       ansible.builtin.copy:
-        content: "{{ __dr_drill_new_mark | to_json }}\n"
-        dest: "{{ __dr_drill_restored }}"
+        content: "{{ __dr_drill_initial_state | to_json }}\n"
+        dest: "{{ __dr_drill_state_file }}"
         mode: "0600"
-      register: __dr_drill_marked
+      register: __dr_drill_state_file_written
 
     - name: Initialize a temporary cluster
       ansible.builtin.include_role:
@@ -160,10 +161,10 @@
         tasks_from: initialize
 
     # A node that has production's cluster ID before this point has joined production. Its data must not be deleted.
-    - name: Add the cluster ID of the snapshot to the marker file
+    - name: Add the cluster ID of the snapshot to the state file
       ansible.builtin.copy:
-        content: "{{ __dr_drill_new_mark | combine({'cluster_id': (__dr_drill_snapshot.manifest or {}).cluster_id | default('', true)}) | to_json }}\n"
-        dest: "{{ __dr_drill_restored }}"
+        content: "{{ __dr_drill_initial_state | combine({'cluster_id': (__dr_drill_snapshot.manifest or {}).cluster_id | default('', true)}) | to_json }}\n"
+        dest: "{{ __dr_drill_state_file }}"
         mode: "0600"
 
     - name: Restore the snapshot
@@ -209,25 +210,26 @@
         paths: "{{ __dr_drill_folder }}"
         patterns: "*.snap"
         recurse: true
-      register: __dr_drill_copies
+      register: __dr_drill_snapshot_search
       failed_when: false
 
     - name: Delete the snapshots on the controller
       ansible.builtin.file:
         path: "{{ item }}"
         state: absent
-      loop: "{{ [__dr_drill_copied, (__vault_recovery_fetched | default({})).path | default('')] | flatten | select | unique }}"
+      loop: "{{ [__dr_drill_snapshot_paths, (__vault_recovery_fetched | default({})).path | default('')] | flatten | select | unique }}"
       loop_control:
         label: "{{ item | basename }}"
       vars:
-        __dr_drill_copied: "{{ __dr_drill_copies.files | default([]) | map(attribute='path') | select('match', __dr_drill_recoveries) | list }}"
-        __dr_drill_recoveries: "{{ (__dr_drill_folder ~ '/recovery-') | regex_escape }}"
+        __dr_drill_snapshot_paths: >-
+          {{ __dr_drill_snapshot_search.files | default([]) | map(attribute='path') | select('match', __dr_drill_recovery_prefix) | list }}
+        __dr_drill_recovery_prefix: "{{ (__dr_drill_folder ~ '/recovery-') | regex_escape }}"
       failed_when: false
 
 - name: Record the result of the vault part
   custodes.security_dr.drill_part:
-    result: "{{ 'vault' | custodes.security_dr.drill_result(record=__vault_recovery_record.record, file=__dr_drill_file, tries=__dr_drill_tried) }}"
+    result: "{{ 'vault' | custodes.security_dr.drill_result(record=__vault_recovery_record.record, file=__dr_drill_file, attempts=__dr_drill_attempts) }}"
   vars:
     __dr_drill_file: "{{ __vault_recovery_record.record_files | first }}"
-    __dr_drill_tried: "{{ __dr_drill_reach.results | length }}"
+    __dr_drill_attempts: "{{ __dr_drill_isolation_check.results | length }}"
   when: not __dr_drill_rehearsal

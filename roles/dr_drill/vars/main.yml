@@ -1,8 +1,8 @@
 ---
-__dr_drill_all: [vault, logs, certificates, alerting, host_detection, monitoring]
-__dr_drill_by_tags: >-
+__dr_drill_all_parts: [vault, logs, certificates, alerting, host_detection, monitoring]
+__dr_drill_tagged_parts: >-
   {{ dr_drill_parts if 'all' in ansible_run_tags else dr_drill_parts | select('in', ansible_run_tags) | list }}
-__dr_drill_scope: "{{ __dr_drill_by_tags | reject('in', ansible_skip_tags) | list }}"
+__dr_drill_scope: "{{ __dr_drill_tagged_parts | reject('in', ansible_skip_tags) | list }}"
 __dr_drill_rehearsal: "{{ dr_drill_mode == 'rehearsal' }}"
 # The vault part changes only the isolated DR cluster. It needs no window and no confirmation.
 __dr_drill_affects_production: "{{ __dr_drill_scope | difference(['vault']) | length > 0 and dr_drill_mode == 'drill' }}"
@@ -10,32 +10,34 @@ __dr_drill_affects_production: "{{ __dr_drill_scope | difference(['vault']) | le
 __dr_drill_window: ["{{ (dr_drill_window.begin | default('~'))[:16] }}", "{{ (dr_drill_window.end | default(''))[:16] }}"]
 __dr_drill_now: "{{ now(utc=true, fmt='%Y-%m-%dT%H:%M') }}"
 __dr_drill_folder: "{{ dr_drill_records | custodes.security_dr.controller_path | normpath }}"
-__dr_drill_abort_reason: "{{ __dr_drill_finished.abort_reason | default('') }}"
-# This marker file exists while the DR cluster may contain production secrets.
-__dr_drill_restored: "{{ __dr_drill_folder }}/dr-cluster.restored"
-__dr_drill_mark: "{{ lookup('ansible.builtin.file', __dr_drill_restored) | from_json if __dr_drill_restored is exists else __dr_drill_new_mark }}"
-__dr_drill_new_mark:
+__dr_drill_abort_reason: "{{ __dr_drill_part_finish.abort_reason | default('') }}"
+# This state file exists while the DR cluster may contain production secrets.
+__dr_drill_state_file: "{{ __dr_drill_folder }}/dr-cluster.restored"
+__dr_drill_saved_state: >-
+  {{ lookup('ansible.builtin.file', __dr_drill_state_file) | from_json if __dr_drill_state_file is exists else __dr_drill_initial_state }}
+__dr_drill_initial_state:
   hosts: "{{ dr_drill_vault_hosts | join(' ') }}"
   cluster_id: ""
-  recovery: "recovery-{{ __dr_drill_begun.drill.id }}"
+  recovery: "recovery-{{ __dr_drill_start_result.drill.id }}"
 __dr_drill_snapshot: "{{ __vault_recovery_found if __vault_recovery_fetched is skipped else __vault_recovery_fetched }}"
 # IDs of the clusters that the drill has created: the temporary one, and the restored copy.
-__dr_drill_ids: >-
-  {{ [__dr_drill_mark.cluster_id, (__vault_recovery_restored | default({})).cluster_id | default(''),
-  __dr_drill_temporary.nodes[0].cluster_id if __dr_drill_temporary.peers | default(none, true) is not none else ''] | select | unique | list }}
+__dr_drill_drill_cluster_ids: >-
+  {{ [__dr_drill_saved_state.cluster_id, (__vault_recovery_restored | default({})).cluster_id | default(''),
+  __dr_drill_temporary_cluster.nodes[0].cluster_id if __dr_drill_temporary_cluster.peers | default(none, true) is not none else ''] | select | unique | list }}
 # A node may hold data unless it reports that it is not initialized.
-__dr_drill_full: "{{ __dr_drill_held.results | rejectattr('item', 'in', __dr_drill_fresh) | list }}"
-__dr_drill_fresh: "{{ __dr_drill_held.results | selectattr('initialized', 'defined') | selectattr('initialized', 'false') | map(attribute='item') | list }}"
-__dr_drill_held_ids: "{{ __dr_drill_full | map(attribute='cluster_id', default='') | select | unique | list }}"
+__dr_drill_nonempty_nodes: "{{ __dr_drill_node_health.results | rejectattr('item', 'in', __dr_drill_empty_nodes) | list }}"
+__dr_drill_empty_nodes: >-
+  {{ __dr_drill_node_health.results | selectattr('initialized', 'defined') | selectattr('initialized', 'false') | map(attribute='item') | list }}
+__dr_drill_reported_ids: "{{ __dr_drill_nonempty_nodes | map(attribute='cluster_id', default='') | select | unique | list }}"
 # A sealed node reports no ID. Its data belongs to the drill only if this run initialized the cluster.
-__dr_drill_ours: >-
-  {{ __dr_drill_full | length > 0 and __dr_drill_held_ids | difference(__dr_drill_ids) | length == 0
-  and (__dr_drill_held_ids | length > 0 or (__vault_recovery_initialized | default({})).changed | default(false)) }}
+__dr_drill_owns_data: >-
+  {{ __dr_drill_nonempty_nodes | length > 0 and __dr_drill_reported_ids | difference(__dr_drill_drill_cluster_ids) | length == 0
+  and (__dr_drill_reported_ids | length > 0 or (__vault_recovery_initialized | default({})).changed | default(false)) }}
 # Nodes that may still hold data after the cleanup.
-__dr_drill_left: >-
-  {{ __dr_drill_emptied.results | rejectattr('initialized', 'defined') + __dr_drill_emptied.results | selectattr('initialized', 'defined')
-  | rejectattr('initialized', 'false') if __dr_drill_ours else __dr_drill_full }}
-__dr_drill_marker: "drill-{{ __dr_drill_begun.drill.id }}"
+__dr_drill_uncleaned_nodes: >-
+  {{ __dr_drill_final_health.results | rejectattr('initialized', 'defined') + __dr_drill_final_health.results | selectattr('initialized', 'defined')
+  | rejectattr('initialized', 'false') if __dr_drill_owns_data else __dr_drill_nonempty_nodes }}
+__dr_drill_marker: "drill-{{ __dr_drill_start_result.drill.id }}"
 __dr_drill_vault_nodes: "{{ dr_drill_vault_hosts | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
 __dr_drill_vault_addresses: "{{ groups['vault'] | default([]) | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
 # API and cluster port of every node of the production cluster.
@@ -46,7 +48,7 @@ __dr_drill_faults:
   host_detection: "{{ dr_drill_host_detection_fault }}"
   monitoring: "{{ dr_drill_monitoring_fault }}"
 # Required variables of each part.
-__dr_drill_required:
+__dr_drill_required_vars:
   vault: [dr_drill_vault_hosts, dr_drill_vault_unreachable, vault_recovery_canaries, vault_recovery_snapshot]
   logs: [dr_drill_logs_fault, dr_drill_logs_hosts, dr_drill_logs_primary, dr_drill_logs_secondary]
   certificates:

@@ -63,8 +63,8 @@ groups:
             "custodes detect --last" on {{ $labels.instance }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-finding.md
 
-      - alert: HostDetectionBlind
-        expr: host_detection_blind > 0
+      - alert: HostDetectionBlindSpots
+        expr: host_detection_blind_spots > 0
         for: 15m
         labels:
           severity: warning
@@ -73,7 +73,7 @@ groups:
           description: >-
             Places that the scan cannot read: {{ $value }}. An intruder may hide something there. To list them run
             "custodes detect --last" on {{ $labels.instance }}.
-          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-blind.md
+          runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-blind-spots.md
 
       - alert: HostDetectionUndelivered
         expr: >-

@@ -11,7 +11,7 @@
   loop: "{{ __monitoring_rules_existing.results | map(attribute='stat') | selectattr('exists') }}"
   # A prometheus.yml that the role did not write may contain secrets.
   no_log: true
-  register: __monitoring_rules_before
+  register: __monitoring_rules_previous_files
 
 - name: Create the rules directory
   ansible.builtin.file:
@@ -26,14 +26,14 @@
     dest: "{{ monitoring_rules_directory }}/{{ item }}.yml"
     mode: "0644"
     validate: "{{ monitoring_rules_promtool }} check rules %s"
-  loop: "{{ __monitoring_rules_wanted }}"
+  loop: "{{ __monitoring_rules_enabled_groups }}"
   register: __monitoring_rules_written
 
 - name: Remove the rules of other components
   ansible.builtin.file:
     path: "{{ item }}"
     state: absent
-  loop: "{{ __monitoring_rules_existing.results | selectattr('stat.exists') | map(attribute='item') | select('in', __monitoring_rules_unwanted) }}"
+  loop: "{{ __monitoring_rules_existing.results | selectattr('stat.exists') | map(attribute='item') | select('in', __monitoring_rules_obsolete_paths) }}"
   register: __monitoring_rules_removed
 
 - name: Write the scrape jobs
@@ -62,9 +62,9 @@
     owner: "{{ __monitoring_rules_config_stat.uid }}"
     group: "{{ __monitoring_rules_config_stat.gid }}"
     mode: "{{ __monitoring_rules_config_stat.mode }}"
-  when: __monitoring_rules_present and monitoring_rules_install | bool and __monitoring_rules_config_foreign
+  when: __monitoring_rules_present and monitoring_rules_install | bool and __monitoring_rules_config_unmanaged
   diff: false
-  register: __monitoring_rules_kept
+  register: __monitoring_rules_config_backup
 
 - name: Write the Prometheus configuration
   ansible.builtin.template:
@@ -76,5 +76,5 @@
     validate: "{{ monitoring_rules_promtool }} check config %s"
   when: __monitoring_rules_present and monitoring_rules_install | bool
   # A configuration that the role wrote contains no secrets.
-  diff: "{{ ansible_diff_mode and not __monitoring_rules_config_foreign }}"
+  diff: "{{ ansible_diff_mode and not __monitoring_rules_config_unmanaged }}"
   register: __monitoring_rules_configured

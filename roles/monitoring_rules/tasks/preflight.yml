@@ -4,7 +4,7 @@
     argv: ["{{ monitoring_rules_promtool }}", --version]
   changed_when: false
   check_mode: false
-  register: __monitoring_rules_tool
+  register: __monitoring_rules_promtool_version
   failed_when: false
   when: not monitoring_rules_install | bool
 
@@ -18,7 +18,7 @@
       met: "{{ __monitoring_rules_content['monitoring-health'].groups | length > 0 }}"
       message: There are no rules.
     - name: promtool
-      met: "{{ monitoring_rules_install | bool or (__monitoring_rules_tool.rc | default(1)) == 0 or not __monitoring_rules_present }}"
+      met: "{{ monitoring_rules_install | bool or (__monitoring_rules_promtool_version.rc | default(1)) == 0 or not __monitoring_rules_present }}"
       message: >-
         Cannot run {{ monitoring_rules_promtool }}, which checks the rules before they are installed. It is part of
         Prometheus. Set its path as monitoring_rules_promtool.
@@ -31,7 +31,7 @@
     - name: blackbox_exporter
       met: >-
         {{ monitoring_rules_blackbox | length > 0
-        or __monitoring_rules_scraped | intersect(__monitoring_rules_probed) | length == 0 }}
+        or __monitoring_rules_scrape_jobs | intersect(__monitoring_rules_blackbox_jobs) | length == 0 }}
       message: The jobs vault-health and loki-ready need a blackbox_exporter. Set its address as monitoring_rules_blackbox.
     - name: secrets
       met: >-

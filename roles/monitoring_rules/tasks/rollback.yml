@@ -6,14 +6,14 @@
     owner: "{{ item.item.uid }}"
     group: "{{ item.item.gid }}"
     mode: "{{ item.item.mode }}"
-  loop: "{{ __monitoring_rules_before.results | default([]) | selectattr('source', 'in', __monitoring_rules_changed) }}"
+  loop: "{{ __monitoring_rules_previous_files.results | default([]) | selectattr('source', 'in', __monitoring_rules_changed_paths) }}"
   no_log: true
 
 - name: Remove the files that did not exist before
   ansible.builtin.file:
     path: "{{ item.item }}"
     state: absent
-  loop: "{{ __monitoring_rules_existing.results | rejectattr('stat.exists') | selectattr('item', 'in', __monitoring_rules_changed) }}"
+  loop: "{{ __monitoring_rules_existing.results | rejectattr('stat.exists') | selectattr('item', 'in', __monitoring_rules_changed_paths) }}"
   loop_control:
     label: "{{ item.item }}"
 
@@ -21,13 +21,13 @@
   ansible.builtin.file:
     path: "{{ __monitoring_rules_config_file }}.orig"
     state: absent
-  when: __monitoring_rules_kept is defined and __monitoring_rules_kept is changed
+  when: __monitoring_rules_config_backup is defined and __monitoring_rules_config_backup is changed
 
 # If another file causes the error, Prometheus rejects the reload again, and keeps running with its loaded configuration.
 - name: Reload Prometheus with the previous files
   custodes.security_dr.prometheus_reload: "{{ __monitoring_rules_reload | combine({'force': true}) }}"
   failed_when: false
-  when: __monitoring_rules_changed | length > 0 and not ansible_check_mode
+  when: __monitoring_rules_changed_paths | length > 0 and not ansible_check_mode
 
 - name: Fail with the cause
   ansible.builtin.fail:

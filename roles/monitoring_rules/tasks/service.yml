@@ -12,9 +12,9 @@
 # A reload does not interrupt the monitoring, unlike a restart. The module fails if Prometheus has not loaded the alerts
 # afterwards. In check mode, the package may not be installed yet.
 - name: Reload Prometheus and verify its alerts
-  custodes.security_dr.prometheus_reload: "{{ __monitoring_rules_reload | combine({'force': __monitoring_rules_touched}) }}"
+  custodes.security_dr.prometheus_reload: "{{ __monitoring_rules_reload | combine({'force': __monitoring_rules_files_changed}) }}"
   when: not (ansible_check_mode and monitoring_rules_install | bool)
   vars:
-    __monitoring_rules_touched: >-
+    __monitoring_rules_files_changed: >-
       {{ __monitoring_rules_written is changed or __monitoring_rules_removed is changed or __monitoring_rules_scrape_written is changed
       or __monitoring_rules_scrape_removed is changed or __monitoring_rules_configured is changed }}

@@ -6,39 +6,39 @@ __monitoring_rules_sources:
   vault-snapshot: "{{ __monitoring_rules_root }}/vault_snapshot/files/vault-snapshot.rules.yml"
   host-detection: "{{ __monitoring_rules_root }}/host_detection/files/host-detection.rules.yml"
   dr-drill: "{{ __monitoring_rules_root }}/dr_drill/files/dr-drill.rules.yml"
-__monitoring_rules_elsewhere: {vault_snapshot: vault-snapshot, host_detection: host-detection, dr_drill: dr-drill}
+__monitoring_rules_external_components: {vault_snapshot: vault-snapshot, host_detection: host-detection, dr_drill: dr-drill}
 # Your job names and labels apply to the rules of all roles.
-__monitoring_rules_every:
+__monitoring_rules_all_rules:
   groups: >-
     {{ (lookup('ansible.builtin.file', __monitoring_rules_sources['monitoring-health']) | from_yaml).groups
     + (lookup('ansible.builtin.file', __monitoring_rules_sources['vault-snapshot']) | from_yaml).groups
     + (lookup('ansible.builtin.file', __monitoring_rules_sources['host-detection']) | from_yaml).groups
     + (lookup('ansible.builtin.file', __monitoring_rules_sources['dr-drill']) | from_yaml).groups }}
 __monitoring_rules_selected: >-
-  {{ __monitoring_rules_every | custodes.security_dr.monitoring_rules(monitoring_rules_components
-  | difference(__monitoring_rules_elsewhere), monitoring_rules_name, monitoring_rules_jobs, monitoring_rules_labels) }}
+  {{ __monitoring_rules_all_rules | custodes.security_dr.monitoring_rules(monitoring_rules_components
+  | difference(__monitoring_rules_external_components), monitoring_rules_name, monitoring_rules_jobs, monitoring_rules_labels) }}
 __monitoring_rules_content:
   monitoring-health: {groups: "{{ [__monitoring_rules_selected.groups[0]] }}"}
   vault-snapshot: {groups: "{{ [__monitoring_rules_selected.groups[1]] }}"}
   host-detection: {groups: "{{ [__monitoring_rules_selected.groups[2]] }}"}
   dr-drill: {groups: "{{ [__monitoring_rules_selected.groups[3]] }}"}
-__monitoring_rules_wanted: >-
-  {{ (['monitoring-health'] + __monitoring_rules_elsewhere | dict2items | selectattr('key', 'in', monitoring_rules_components)
+__monitoring_rules_enabled_groups: >-
+  {{ (['monitoring-health'] + __monitoring_rules_external_components | dict2items | selectattr('key', 'in', monitoring_rules_components)
   | map(attribute='value') | list) if __monitoring_rules_present else [] }}
-__monitoring_rules_unwanted: >-
-  {{ __monitoring_rules_paths | reject('in', __monitoring_rules_wanted | map('regex_replace', '^(.*)$', monitoring_rules_directory ~ '/\1.yml')) }}
+__monitoring_rules_obsolete_paths: >-
+  {{ __monitoring_rules_paths | reject('in', __monitoring_rules_enabled_groups | map('regex_replace', '^(.*)$', monitoring_rules_directory ~ '/\1.yml')) }}
 __monitoring_rules_present: "{{ monitoring_rules_state == 'present' }}"
 __monitoring_rules_paths: >-
   {{ __monitoring_rules_sources.keys() | map('regex_replace', '^(.*)$', monitoring_rules_directory ~ '/\1.yml') | list }}
 __monitoring_rules_other_files: >-
   {{ [monitoring_rules_scrape_file] | select | list + ([__monitoring_rules_config_file] if monitoring_rules_install | bool else []) }}
 # The files that this run wrote or removed. Modules return the path as dest or as path.
-__monitoring_rules_done: >-
+__monitoring_rules_changed_results: >-
   {{ ((__monitoring_rules_written | default({})).results | default([]) + (__monitoring_rules_removed | default({})).results | default([])
   + [__monitoring_rules_scrape_written | default({}), __monitoring_rules_scrape_removed | default({}), __monitoring_rules_configured | default({})])
   | selectattr('changed', 'defined') | selectattr('changed') | list }}
-__monitoring_rules_changed: >-
-  {{ ((__monitoring_rules_done | map(attribute='dest', default='')) + (__monitoring_rules_done | map(attribute='path', default='')))
+__monitoring_rules_changed_paths: >-
+  {{ ((__monitoring_rules_changed_results | map(attribute='dest', default='')) + (__monitoring_rules_changed_results | map(attribute='path', default='')))
   | select | unique }}
 
 __monitoring_rules_package: prometheus
@@ -47,12 +47,12 @@ __monitoring_rules_header: "# Written by the role custodes.security_dr.monitorin
 __monitoring_rules_config_stat: >-
   {{ __monitoring_rules_existing.results | map(attribute='stat') | selectattr('exists')
   | selectattr('path', 'equalto', __monitoring_rules_config_file) | first | default({}) }}
-# Whether the configuration is the package's or the operator's, which may contain secrets.
-__monitoring_rules_config_foreign: >-
+# True if the package or the operator wrote the configuration. Such a file may contain secrets.
+__monitoring_rules_config_unmanaged: >-
   {{ __monitoring_rules_config_stat | length > 0
-  and not (__monitoring_rules_before.results | selectattr('source', 'equalto', __monitoring_rules_config_file)
+  and not (__monitoring_rules_previous_files.results | selectattr('source', 'equalto', __monitoring_rules_config_file)
   | map(attribute='content') | first | b64decode).startswith(__monitoring_rules_header) }}
-__monitoring_rules_base:
+__monitoring_rules_base_config:
   global:
     scrape_interval: "{{ __monitoring_rules_scrape_interval }}"
     scrape_timeout: "{{ __monitoring_rules_scrape_timeout }}"
@@ -73,14 +73,14 @@ __monitoring_rules_job_options:
   vault-health: {metrics_path: /probe, params: {module: [vault_health]}}
   loki-ready: {metrics_path: /probe, params: {module: [http_2xx]}}
 # Prometheus scrapes the blackbox_exporter, and passes the target as a parameter.
-__monitoring_rules_probed: [vault-health, loki-ready]
+__monitoring_rules_blackbox_jobs: [vault-health, loki-ready]
 __monitoring_rules_probe_relabeling:
   - {source_labels: [__address__], target_label: __param_target}
   - {source_labels: [__param_target], target_label: instance}
   - {target_label: __address__, replacement: "{{ monitoring_rules_blackbox }}"}
 # Every reader of Prometheus' configuration could read these values. They belong in files.
 __monitoring_rules_inline_secret: '"(password|credentials|bearer_token|client_secret|secret_key)":'
-__monitoring_rules_scraped: "{{ monitoring_rules_targets | dict2items | selectattr('value') | map(attribute='key') | sort }}"
+__monitoring_rules_scrape_jobs: "{{ monitoring_rules_targets | dict2items | selectattr('value') | map(attribute='key') | sort }}"
 __monitoring_rules_reload:
   url: "{{ monitoring_rules_url }}"
   ca_cert: "{{ monitoring_rules_ca_cert | default(omit, true) }}"
@@ -104,4 +104,4 @@ __monitoring_rules_manifest:
     namespace: "{{ monitoring_rules_kubernetes_namespace }}"
     labels: "{{ monitoring_rules_kubernetes_labels }}"
   spec:
-    groups: "{{ __monitoring_rules_wanted | map('extract', __monitoring_rules_content) | map(attribute='groups') | flatten }}"
+    groups: "{{ __monitoring_rules_enabled_groups | map('extract', __monitoring_rules_content) | map(attribute='groups') | flatten }}"

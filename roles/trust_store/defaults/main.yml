@@ -18,6 +18,6 @@ trust_store_configmap: {}
 trust_store_reload_services: []
 
 # Proof that no server needs the absent roots: 'certificates' of tls_endpoint_info for all endpoints.
-trust_store_census: []
+trust_store_endpoint_scan: []
 # Maximum age of the endpoint scan, in seconds.
-trust_store_census_max_age: 3600
+trust_store_endpoint_scan_max_age: 3600

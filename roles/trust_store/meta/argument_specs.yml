@@ -59,14 +59,14 @@ argument_specs:
         type: list
         elements: str
         default: []
-      trust_store_census:
+      trust_store_endpoint_scan:
         description: >-
           Endpoint scan results. Pass the C(certificates) value that C(tls_endpoint_info) returns for all endpoints,
           verified against a bundle of all roots. Required to remove a trusted root.
         type: list
         elements: dict
         default: []
-      trust_store_census_max_age:
+      trust_store_endpoint_scan_max_age:
         description: Maximum age of the endpoint scan, in seconds.
         type: float
         default: 3600

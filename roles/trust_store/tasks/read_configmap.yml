@@ -9,4 +9,4 @@
   delegate_to: localhost
   become: false
   run_once: true
-  register: __trust_store_found
+  register: __trust_store_configmap_info

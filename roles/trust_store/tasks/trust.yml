@@ -9,8 +9,8 @@
     keytool: "{{ trust_store_keytool }}"
     bundles: "{{ trust_store_bundles }}"
     external_bundle: "{{ __trust_store_external_bundle }}"
-    census: "{{ trust_store_census }}"
-    census_max_age: "{{ trust_store_census_max_age }}"
+    endpoint_scan: "{{ trust_store_endpoint_scan }}"
+    endpoint_scan_max_age: "{{ trust_store_endpoint_scan_max_age }}"
     reload_marker: "{{ __trust_store_marker if trust_store_reload_services | length > 0 else omit }}"
   register: __trust_store_result
 

@@ -7,8 +7,8 @@
     keytool: "{{ trust_store_keytool }}"
     bundles: "{{ trust_store_bundles }}"
   check_mode: true
-  register: __trust_store_remaining
-  failed_when: __trust_store_remaining is failed or __trust_store_remaining is changed
+  register: __trust_store_pending_changes
+  failed_when: __trust_store_pending_changes is failed or __trust_store_pending_changes is changed
 
 - name: Check that no service has failed
   ansible.builtin.command: # noqa: command-instead-of-module

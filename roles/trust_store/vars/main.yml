@@ -5,4 +5,5 @@ __trust_store_marker: /run/custodes-trust-store.reload
 __trust_store_key: "{{ trust_store_configmap.key | default('ca.crt') }}"
 __trust_store_namespace: "{{ trust_store_configmap.namespace | default('default') }}"
 # Current content of the ConfigMap; empty without a ConfigMap.
-__trust_store_external_bundle: "{{ ((__trust_store_found.resources | default([]) | first | default({})).data | default({}))[__trust_store_key] | default('') }}"
+__trust_store_external_bundle: >-
+  {{ ((__trust_store_configmap_info.resources | default([]) | first | default({})).data | default({}))[__trust_store_key] | default('') }}

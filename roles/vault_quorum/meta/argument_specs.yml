@@ -6,7 +6,7 @@ argument_specs:
       - This entry point always fails. Use the playbook, which runs the role's steps in order. The options are
         documented under the other entry points.
     options: {}
-  survey:
+  read_raft_data:
     short_description: Read the data folder of a node
     description:
       - The first step. C(playbooks/recover_vault_quorum.yml) runs the entry points of this role in the right order.
@@ -53,15 +53,15 @@ argument_specs:
     short_description: Check that the quorum is lost
     description: A step of C(playbooks/recover_vault_quorum.yml).
     options: *options
-  aside:
+  move_data:
     short_description: Move the data of a lost node aside
     description: A step of C(playbooks/recover_vault_quorum.yml).
     options: *options
-  peers:
+  write_peers:
     short_description: Write peers.json on a survivor
     description: A step of C(playbooks/recover_vault_quorum.yml).
     options: *options
-  serve:
+  wait_for_leader:
     short_description: Wait until the surviving nodes serve requests
     description: A step of C(playbooks/recover_vault_quorum.yml).
     options: *options

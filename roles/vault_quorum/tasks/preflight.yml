@@ -4,15 +4,15 @@
     state: started
     directory: "{{ __vault_quorum_directory }}"
     nodes: "{{ __vault_quorum_nodes | map(attribute='url') | list }}"
-  register: __vault_quorum_begun
+  register: __vault_quorum_run
 
 - name: Check that the quorum is lost and plan the recovery
   custodes.security_dr.vault_quorum_preflight:
     nodes: "{{ __vault_quorum_nodes }}"
     lost: "{{ vault_quorum_lost }}"
-    earlier_plan: "{{ __vault_quorum_begun.journal.quorum | default(omit) }}"
-    survivors_served: "{{ __vault_quorum_begun.journal.serves | default(false) }}"
-    proof_by_shares: "{{ vault_recovery_auth | default({}) | length == 0 }}"
+    earlier_plan: "{{ __vault_quorum_run.journal.quorum | default(omit) }}"
+    survivors_served: "{{ __vault_quorum_run.journal.survivors_served | default(false) }}"
+    verify_with_key_shares: "{{ vault_recovery_auth | default({}) | length == 0 }}"
     generate_root_enabled: "{{ vault_recovery_generate_root_enabled | default(false) }}"
     timeout: 10
     retries: 1
@@ -20,14 +20,17 @@
 
 - name: Show the planned steps
   ansible.builtin.debug:
-    msg: "{{ {'nothing': __vault_quorum_none, 'rejoin': __vault_quorum_joins, 'recover': __vault_quorum_all}[__vault_quorum_plan.action] }}"
+    msg: >-
+      {{ {'nothing': __vault_quorum_no_steps, 'rejoin': __vault_quorum_rejoin_steps,
+      'recover': __vault_quorum_recover_steps}[__vault_quorum_plan.action] }}
   vars:
-    __vault_quorum_none: [Every node is serving requests. There is nothing to recover.]
-    __vault_quorum_joins: >-
-      {{ __vault_quorum_plan.remarks + ['Let these lost nodes join: ' ~ (__vault_quorum_plan.rejoin | join(', ') or 'none, their hosts are unreachable')] }}
-    __vault_quorum_all: >-
-      {{ ['Move the data aside on these lost nodes: ' ~ (__vault_quorum_plan.aside | join(', ') or 'none, their hosts are unreachable'),
-      'Create a cluster of these survivors: ' ~ (__vault_quorum_plan.survivors | join(', '))] + __vault_quorum_joins }}
+    __vault_quorum_no_steps: [Every node is serving requests. There is nothing to recover.]
+    __vault_quorum_rejoin_steps: >-
+      {{ __vault_quorum_plan.follow_ups
+      + ['Let these lost nodes join: ' ~ (__vault_quorum_plan.to_rejoin | join(', ') or 'none, their hosts are unreachable')] }}
+    __vault_quorum_recover_steps: >-
+      {{ ['Move the data aside on these lost nodes: ' ~ (__vault_quorum_plan.to_reset | join(', ') or 'none, their hosts are unreachable'),
+      'Create a cluster of these survivors: ' ~ (__vault_quorum_plan.survivors | join(', '))] + __vault_quorum_rejoin_steps }}
 
 # This is the last play that can ask the operator. With Shamir, the shares unseal the nodes. Without vault_recovery_auth,
 # they generate the root token that reads the canaries.
@@ -58,12 +61,12 @@
     step: Preflight
     directory: "{{ __vault_quorum_directory }}"
     facts:
-      quorum: "{{ dict(['survivors', 'lost', 'peers', 'seal_type'] | zip(__vault_quorum_noted)) | combine({'stamp': __vault_quorum_stamp}) }}"
+      quorum: "{{ dict(['survivors', 'lost', 'peers', 'seal_type'] | zip(__vault_quorum_plan_values)) | combine({'timestamp': __vault_quorum_timestamp}) }}"
     detail:
       action: "{{ __vault_quorum_plan.action }}"
       lost: "{{ __vault_quorum_plan.lost | join(' ') }}"
   vars:
-    __vault_quorum_noted: "{{ ['survivors', 'lost', 'peers', 'seal_type'] | map('extract', __vault_quorum_plan) }}"
+    __vault_quorum_plan_values: "{{ ['survivors', 'lost', 'peers', 'seal_type'] | map('extract', __vault_quorum_plan) }}"
   when: __vault_quorum_plan.action != 'nothing'
 
 - name: Add the hosts to the groups of the next plays
@@ -78,7 +81,7 @@
     __vault_quorum_groups:
       - group: survivors
         hosts: "{{ __vault_quorum_plan.survivors if __vault_quorum_plan.action == 'recover' else [] }}"
-      - group: aside
-        hosts: "{{ __vault_quorum_plan.aside }}"
-      - group: rejoin
-        hosts: "{{ __vault_quorum_plan.rejoin }}"
+      - group: to_reset
+        hosts: "{{ __vault_quorum_plan.to_reset }}"
+      - group: to_rejoin
+        hosts: "{{ __vault_quorum_plan.to_rejoin }}"

@@ -4,7 +4,7 @@
   vars:
     vault_recovery_nodes: "{{ __vault_quorum_survivor_urls + __vault_quorum_rejoin_urls }}"
     __vault_recovery_directory: "{{ __vault_quorum_directory }}"
-    __vault_recovery_holder: "{{ __vault_quorum_begun.holder }}"
+    __vault_recovery_holder: "{{ __vault_quorum_run.holder }}"
     __vault_recovery_plan:
       action: verify
       seal_type: "{{ __vault_quorum_plan.seal_type }}"
@@ -27,8 +27,8 @@
         facts:
           redundant: false
         detail:
-          problem: "{{ __vault_quorum_plan.remarks | join(' ') }}"
-      when: __vault_quorum_plan.lost | difference(__vault_quorum_plan.rejoin) | length > 0
+          problem: "{{ __vault_quorum_plan.follow_ups | join(' ') }}"
+      when: __vault_quorum_plan.lost | difference(__vault_quorum_plan.to_rejoin) | length > 0
 
     - name: Write the recovery record
       ansible.builtin.import_role:

@@ -16,7 +16,7 @@ vault_recovery_snapshot_candidates: 3
 vault_recovery_seal: ""
 
 # Set to true to restore a Vault snapshot on OpenBao, or vice versa. Test that pair of versions first.
-vault_recovery_other_product: false
+vault_recovery_allow_other_product: false
 
 # Name of the cluster whose data may be replaced. Confirms that the operator wants to replace it.
 vault_recovery_confirm: ""
@@ -43,10 +43,10 @@ vault_recovery_dynamic_canaries: []
 
 # Recovery time objective and recovery point objective, in seconds. The default RPO matches the VaultSnapshotStale alert
 # threshold. The record shows whether the objectives were met. A missed objective does not fail the recovery.
-vault_recovery_objective: 900
-vault_recovery_rpo_objective: 93600
+vault_recovery_rto: 900
+vault_recovery_rpo: 93600
 vault_recovery_wait_timeout: 120
-vault_recovery_redundant_timeout: 120
+vault_recovery_redundancy_timeout: 120
 
 # Folder on the controller for the journal, the lock, the temporary keys and the records. Each cluster needs its own
 # folder.

@@ -48,7 +48,7 @@ argument_specs:
             which nodes without a seal stanza can use if the KMS is unavailable.
         type: str
         default: ""
-      vault_recovery_other_product:
+      vault_recovery_allow_other_product:
         description: Whether to restore a Vault snapshot on OpenBao, or vice versa. Test that pair of versions first.
         type: bool
         default: false
@@ -114,13 +114,13 @@ argument_specs:
         type: list
         elements: str
         default: []
-      vault_recovery_objective:
+      vault_recovery_rto:
         description: >-
           Recovery time objective in seconds. The record shows whether the objective was met. Missing it does not fail
           the recovery.
         type: int
         default: 900
-      vault_recovery_rpo_objective:
+      vault_recovery_rpo:
         description:
           - Recovery point objective in seconds. This is the maximum acceptable age of the snapshot when the recovery
             starts. The default is 26 hours, the threshold of the C(VaultSnapshotStale) alert.
@@ -131,7 +131,7 @@ argument_specs:
         description: Timeout in seconds for each task that waits for the nodes.
         type: int
         default: 120
-      vault_recovery_redundant_timeout:
+      vault_recovery_redundancy_timeout:
         description: Maximum number of seconds to wait until the cluster tolerates the loss of a node. V(0) does not wait.
         type: int
         default: 120
@@ -175,7 +175,7 @@ argument_specs:
     short_description: Lock the nodes for this recovery
     description: A step of C(playbooks/recover-vault.yml).
     options: *options
-  locked:
+  check_locks:
     short_description: Fail if another controller is recovering this cluster
     description: A step of C(playbooks/recover-vault.yml).
     options: *options
@@ -183,7 +183,7 @@ argument_specs:
     short_description: Unlock the nodes
     description: A step of C(playbooks/recover-vault.yml).
     options: *options
-  choose:
+  choose_snapshot:
     short_description: Choose the snapshot
     description: A step of C(playbooks/recover-vault.yml).
     options: *options
@@ -199,7 +199,7 @@ argument_specs:
     short_description: Initialize a temporary cluster
     description: A step of C(playbooks/recover-vault.yml).
     options: *options
-  safety:
+  safety_snapshot:
     short_description: Take a safety snapshot of the cluster to replace
     description: A step of C(playbooks/recover-vault.yml).
     options: *options

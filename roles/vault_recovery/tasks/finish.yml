@@ -3,8 +3,8 @@
   custodes.security_dr.vault_recovery_record:
     state: finished
     directory: "{{ __vault_recovery_directory }}"
-    objective: "{{ vault_recovery_objective }}"
-    rpo_objective: "{{ vault_recovery_rpo_objective }}"
+    objective: "{{ vault_recovery_rto }}"
+    rpo_objective: "{{ vault_recovery_rpo }}"
     versions:
       ansible: "{{ ansible_version.full }}"
   register: __vault_recovery_record

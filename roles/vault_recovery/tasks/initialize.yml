@@ -46,7 +46,7 @@
     token: "{{ __vault_recovery_init.root_token }}"
     wait_for: serving
     wait_timeout: "{{ vault_recovery_wait_timeout }}"
-  register: __vault_recovery_temporary
+  register: __vault_recovery_temporary_cluster
 
 # Only the cluster that this recovery initialized accepts this token. The restore compares the cluster ID again.
 - name: Fail if the first node is not in the temporary cluster
@@ -56,7 +56,7 @@
       {{ __vault_recovery_plan.init_file }}, so the node is not in the cluster that this recovery initialized. Its
       cluster ID is {{ __vault_recovery_temporary_id | default('not reported', true) }}. Nothing was restored, and no
       data was changed. Find out how the node joined that cluster before you run the playbook again.
-  when: __vault_recovery_temporary.peers is none or not __vault_recovery_temporary_id
+  when: __vault_recovery_temporary_cluster.peers is none or not __vault_recovery_temporary_id
 
 - name: Check that Vault can generate a root token from key shares
   custodes.security_dr.vault_generate_root:
@@ -64,15 +64,15 @@
     key_shares: "{{ __vault_recovery_key_shares }}"
   check_mode: true
   no_log: true
-  register: __vault_recovery_generates
+  register: __vault_recovery_root_check
   failed_when: false
   when: vault_recovery_auth | length == 0
 
 # no_log also hides the reason for the failure.
 - name: Fail if Vault cannot generate a root token from key shares
   ansible.builtin.fail:
-    msg: "{{ __vault_recovery_generates.msg }} Nothing was restored: the nodes have an empty temporary cluster."
-  when: __vault_recovery_generates.msg is defined
+    msg: "{{ __vault_recovery_root_check.msg }} Nothing was restored: the nodes have an empty temporary cluster."
+  when: __vault_recovery_root_check.msg is defined
 
 - name: Record the ID of the temporary cluster
   custodes.security_dr.vault_recovery_record:

@@ -12,7 +12,7 @@
   vars:
     ansible_python_interpreter: "{{ hostvars[item].ansible_python_interpreter | default('auto') }}"
   loop: "{{ __vault_recovery_node_hosts }}"
-  register: __vault_recovery_asked
+  register: __vault_recovery_node_queries
   ignore_unreachable: true
   failed_when: false
 
@@ -20,6 +20,6 @@
   custodes.security_dr.vault_origin_info:
     urls: "{{ __vault_recovery_origin_urls }}"
     ca_certificates: "{{ __vault_recovery_ca | default(omit, true) }}"
-  register: __vault_recovery_asked_here
+  register: __vault_recovery_controller_query
   failed_when: false
-  when: __vault_recovery_asked.results | default([]) | selectattr('answers', 'defined') | length == 0
+  when: __vault_recovery_node_queries.results | default([]) | selectattr('responses', 'defined') | length == 0

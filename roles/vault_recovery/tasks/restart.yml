@@ -10,17 +10,17 @@
     nodes: "{{ __vault_recovery_nodes }}"
     wait_for: serving
     wait_timeout: "{{ vault_recovery_wait_timeout }}"
-  register: __vault_recovery_keys
-  failed_when: __vault_recovery_keys.error_type | default('') not in ['', 'VaultMissedRestoreError']
+  register: __vault_recovery_key_check
+  failed_when: __vault_recovery_key_check.error_type | default('') not in ['', 'VaultMissedRestoreError']
   # With Shamir, no node can miss the restored keys, and the nodes are still sealed. In other cases the check would cost
   # half a second of every recovery.
   when:
     - __vault_recovery_plan.seal_type | default('shamir') != 'shamir'
-    - __vault_recovery_plan.action == 'verify' or __vault_recovery_unread | default(false)
+    - __vault_recovery_plan.action == 'verify' or __vault_recovery_read_failed | default(false)
 
 - name: Restart Vault on every node if the restore requires it
   when:
-    - __vault_recovery_why | length > 0
+    - __vault_recovery_restart_reason | length > 0
     - __vault_recovery_node_hosts | length == __vault_recovery_nodes | length
   # The play runs with the local connection. A node's ansible_connection overrides this.
   connection: ssh
@@ -41,6 +41,6 @@
     - name: Record the restart
       custodes.security_dr.vault_recovery_record:
         state: step
-        step: "Restart Vault on every node: {{ __vault_recovery_why }}"
+        step: "Restart Vault on every node: {{ __vault_recovery_restart_reason }}"
         directory: "{{ __vault_recovery_directory }}"
       register: __vault_recovery_restart

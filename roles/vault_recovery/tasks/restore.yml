@@ -1,6 +1,6 @@
 ---
 - name: Check that the origin cluster has not returned since the preflight
-  ansible.builtin.include_tasks: origin_again.yml
+  ansible.builtin.include_tasks: recheck_origin.yml
   when:
     - __vault_recovery_origin_urls | length > 0 and not vault_recovery_origin_isolated | bool
     # A cluster that is replaced with its own snapshot is the origin.
@@ -15,16 +15,16 @@
     directory: "{{ __vault_recovery_directory }}"
     facts:
       restore: begun
-      snapshot: "{{ __vault_recovery_chosen }}"
+      snapshot: "{{ __vault_recovery_chosen_snapshot }}"
 
 # With Shamir, the other nodes join after the restore, when they are unsealed.
 - name: Wait for the Raft peers and restore the snapshot on the leader
   custodes.security_dr.vault_raft_restore:
     url: "{{ __vault_recovery_leader }}"
-    token: "{{ __vault_recovery_target if __vault_recovery_plan.action == 'replace' else __vault_recovery_init.root_token }}"
-    path: "{{ __vault_recovery_chosen.path }}"
+    token: "{{ __vault_recovery_replace_token if __vault_recovery_plan.action == 'replace' else __vault_recovery_init.root_token }}"
+    path: "{{ __vault_recovery_chosen_snapshot.path }}"
     force: true
-    lock: "{{ __vault_recovery_begun.lock | default(omit) }}"
+    lock: "{{ __vault_recovery_run.lock | default(omit) }}"
     # While the playbook waited for key shares, nodes may have joined another cluster.
     cluster_id: "{{ __vault_recovery_plan.cluster_id if __vault_recovery_plan.action == 'replace' else __vault_recovery_temporary_id }}"
     nodes: "{{ __vault_recovery_nodes[:1] if __vault_recovery_plan.seal_type == 'shamir' else __vault_recovery_nodes }}"

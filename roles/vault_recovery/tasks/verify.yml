@@ -28,13 +28,13 @@
       {{ vault_recovery_auth | default({'token': __vault_recovery_root.token | default(omit)}, true) }}
     # On a node that missed the key change, every read fails (OpenBao), or every login fails with a specific error
     # (Vault). Wrong credentials fail on all nodes, and a restart does not help.
-    __vault_recovery_unread: >-
+    __vault_recovery_read_failed: >-
       {{ (__vault_recovery_canaries.msg is defined and __vault_recovery_canaries.error_type | default('') != 'VaultAuthError')
       or not __vault_recovery_canaries.readable | default(true) }}
-    __vault_recovery_last: "{{ '__vault_recovery_canaries' ~ ('_retry' if __vault_recovery_unread else '') }}"
-    __vault_recovery_reads: ["{{ __vault_recovery_last }}", __vault_recovery_dynamic]
+    __vault_recovery_last_read_var: "{{ '__vault_recovery_canaries' ~ ('_retry' if __vault_recovery_read_failed else '') }}"
+    __vault_recovery_read_vars: ["{{ __vault_recovery_last_read_var }}", __vault_recovery_dynamic_reads]
     __vault_recovery_secrets: >-
-      {{ q('ansible.builtin.vars', *__vault_recovery_reads, default={}) | selectattr('secrets', 'defined') | map(attribute='secrets') | flatten }}
+      {{ q('ansible.builtin.vars', *__vault_recovery_read_vars, default={}) | selectattr('secrets', 'defined') | map(attribute='secrets') | flatten }}
     __vault_recovery_readable: "{{ __vault_recovery_secrets | rejectattr('readable') | length == 0 }}"
   block:
     - name: Read every canary at every node
@@ -56,7 +56,7 @@
 
     - name: Check whether a node missed the key change if a canary could not be read
       ansible.builtin.include_tasks: restart.yml
-      when: __vault_recovery_unread
+      when: __vault_recovery_read_failed
 
     - name: Read every canary at every node again
       custodes.security_dr.vault_secret_info:
@@ -65,7 +65,7 @@
         namespace: "{{ vault_recovery_namespace }}"
         wait_timeout: "{{ vault_recovery_wait_timeout }}"
       register: __vault_recovery_canaries_retry
-      when: __vault_recovery_unread
+      when: __vault_recovery_read_failed
 
     - name: Record the results of the canaries
       custodes.security_dr.vault_recovery_record:
@@ -80,7 +80,7 @@
         url: "{{ __vault_recovery_nodes | first }}"
         path: "{{ vault_recovery_dynamic_canaries }}"
         namespace: "{{ vault_recovery_namespace }}"
-      register: __vault_recovery_dynamic
+      register: __vault_recovery_dynamic_reads
       when: vault_recovery_dynamic_canaries | length > 0
 
     - name: Record the results of the dynamic canaries
@@ -97,7 +97,7 @@
       custodes.security_dr.vault_cluster_info:
         nodes: "{{ __vault_recovery_nodes }}"
         wait_for: redundant
-        wait_timeout: "{{ vault_recovery_redundant_timeout }}"
+        wait_timeout: "{{ vault_recovery_redundancy_timeout }}"
       register: __vault_recovery_redundant
       # The secrets are already readable, so a timeout is only a warning in the record.
       failed_when: false
@@ -111,11 +111,11 @@
         facts:
           redundant: "{{ __vault_recovery_tolerance | int > 0 }}"
         detail:
-          problem: "{{ __vault_recovery_redundant.msg | default(__vault_recovery_too_few if __vault_recovery_tolerance | int == 0 else '') }}"
+          problem: "{{ __vault_recovery_redundant.msg | default(__vault_recovery_voter_warning if __vault_recovery_tolerance | int == 0 else '') }}"
       vars:
         __vault_recovery_tolerance: "{{ (__vault_recovery_redundant.autopilot | default({}, true)).failure_tolerance | default(0) }}"
         __vault_recovery_voters: "{{ (__vault_recovery_redundant.autopilot | default({}, true)).voters | default([]) }}"
-        __vault_recovery_too_few: "the number of voters is {{ __vault_recovery_voters | length }}, and three are needed"
+        __vault_recovery_voter_warning: "the number of voters is {{ __vault_recovery_voters | length }}, and three are needed"
       when: __vault_recovery_readable
 
     - name: Fail if a canary cannot be read

@@ -17,57 +17,57 @@ __vault_recovery_key_shares: >-
 # A path overrides the store, so one variables file covers both cases.
 __vault_recovery_from_store: "{{ vault_recovery_store | length > 0 and '/' not in vault_recovery_snapshot }}"
 # The chosen snapshot, with the snapshots that were rejected before it.
-__vault_recovery_chosen: "{{ __vault_recovery_fetched if __vault_recovery_from_store else __vault_recovery_found }}"
-__vault_recovery_failed: "{{ ansible_failed_result.results | default([ansible_failed_result]) }}"
+__vault_recovery_chosen_snapshot: "{{ __vault_recovery_fetched if __vault_recovery_from_store else __vault_recovery_found }}"
+__vault_recovery_task_results: "{{ ansible_failed_result.results | default([ansible_failed_result]) }}"
 # Relative paths are relative to the folder in which ansible-playbook was started. Modules would use the playbook's
 # folder.
 __vault_recovery_directory: "{{ vault_recovery_directory | custodes.security_dr.controller_path }}"
 __vault_recovery_snapshot: "{{ vault_recovery_snapshot | custodes.security_dr.controller_path }}"
 __vault_recovery_ca_cert: "{{ vault_recovery_ca_cert | custodes.security_dr.controller_path }}"
-__vault_recovery_origin_id: "{{ (__vault_recovery_chosen.manifest or {}).cluster_id | default('', true) }}"
+__vault_recovery_origin_id: "{{ (__vault_recovery_chosen_snapshot.manifest or {}).cluster_id | default('', true) }}"
 # Addresses at which the origin cluster may still run: the node that the snapshot was taken from, and every host in the
 # group `vault`.
 __vault_recovery_origin_urls: >-
-  {{ ([(__vault_recovery_chosen.manifest | default({}, true)).node | default('', true)]
+  {{ ([(__vault_recovery_chosen_snapshot.manifest | default({}, true)).node | default('', true)]
   + (groups['vault'] | default([]) | map('extract', hostvars) | map(attribute='vault_api_addr', default='') | list))
   | map('regex_replace', '/+$', '') | select | unique | difference(__vault_recovery_nodes) }}
 # The leader, as listed in vault_recovery_nodes. The leader address that a node reports may belong to another cluster.
 __vault_recovery_leader: "{{ __vault_recovery_plan.leader or __vault_recovery_nodes | first }}"
 # Token of the cluster that is replaced: the operator's, or one that was generated from key shares.
-__vault_recovery_target: "{{ vault_recovery_target_token | default(__vault_recovery_target_root.token, true) }}"
+__vault_recovery_replace_token: "{{ vault_recovery_target_token | default(__vault_recovery_target_root.token, true) }}"
 # Keys of the temporary cluster.
 __vault_recovery_init: "{{ lookup('ansible.builtin.file', __vault_recovery_plan.init_file) | from_json }}"
 # ID of the cluster that this recovery initialized, as its leader reports it.
 __vault_recovery_temporary_id: >-
-  {{ __vault_recovery_temporary.nodes | selectattr('http_status', 'eq', 200) | map(attribute='cluster_id') | first | default('', true) }}
+  {{ __vault_recovery_temporary_cluster.nodes | selectattr('http_status', 'eq', 200) | map(attribute='cluster_id') | first | default('', true) }}
 # Nodes of the cluster that are not part of this recovery and join later.
-__vault_recovery_left_out: "{{ __vault_recovery_addresses | select | difference(__vault_recovery_nodes) }}"
+__vault_recovery_excluded_nodes: "{{ __vault_recovery_addresses | select | difference(__vault_recovery_nodes) }}"
 # Whether a node missed the restored keys.
-__vault_recovery_missed: >-
-  {{ __vault_recovery_restored.missed_restore | default(false) or __vault_recovery_keys.error_type | default('') == 'VaultMissedRestoreError' }}
-__vault_recovery_joins: "{{ __vault_recovery_left_out | length > 0 and __vault_recovery_plan.seal_type | default('shamir') != 'shamir' }}"
-# The other two reasons for a restart need only one restart after the restore.
+__vault_recovery_missed_keys: >-
+  {{ __vault_recovery_restored.missed_restore | default(false) or __vault_recovery_key_check.error_type | default('') == 'VaultMissedRestoreError' }}
+__vault_recovery_has_late_joiners: "{{ __vault_recovery_excluded_nodes | length > 0 and __vault_recovery_plan.seal_type | default('shamir') != 'shamir' }}"
+# Whether Vault has restarted since the restore. One restart is enough, unless a node missed the restored keys.
 __vault_recovery_restarted: >-
-  {{ (__vault_recovery_restart is defined and __vault_recovery_restart is not skipped) or __vault_recovery_begun.journal.restore | default('') == 'done' and
-  __vault_recovery_begun.journal.steps | selectattr('name', 'match', 'Restart Vault on every node') | length > 0 }}
-# Why Vault must restart on every node after the restore. Empty if it does not.
-__vault_recovery_why: >-
-  {{ 'a node missed the key change' if __vault_recovery_missed else '' if __vault_recovery_restarted
+  {{ (__vault_recovery_restart is defined and __vault_recovery_restart is not skipped) or __vault_recovery_run.journal.restore | default('') == 'done' and
+  __vault_recovery_run.journal.steps | selectattr('name', 'match', 'Restart Vault on every node') | length > 0 }}
+# Why Vault must restart on every node after the restore. Empty if no restart is needed.
+__vault_recovery_restart_reason: >-
+  {{ 'a node missed the key change' if __vault_recovery_missed_keys else '' if __vault_recovery_restarted
   else 'standbys answer reads' if __vault_recovery_plan.standby_reads | default(false)
-  else 'a node that was left out joins later' if __vault_recovery_joins and __vault_recovery_plan.standby_reads is defined else '' }}
+  else 'a node that was left out joins later' if __vault_recovery_has_late_joiners and __vault_recovery_plan.standby_reads is defined else '' }}
 __vault_recovery_ca: "{{ lookup('ansible.builtin.file', __vault_recovery_ca_cert) if vault_recovery_ca_cert | length > 0 else '' }}"
 # Each response, with the host that sent the query.
-__vault_recovery_origin_answers: >-
-  {%- set answers = [] -%}
-  {%- for result in (__vault_recovery_asked | default({})).results | default([]) if result.answers is defined -%}
-  {%- set _ = answers.extend(result.answers | map('combine', {'from': result.item})) -%}
+__vault_recovery_origin_responses: >-
+  {%- set responses = [] -%}
+  {%- for result in (__vault_recovery_node_queries | default({})).results | default([]) if result.responses is defined -%}
+  {%- set _ = responses.extend(result.responses | map('combine', {'from': result.item})) -%}
   {%- endfor -%}
-  {%- set _ = answers.extend((__vault_recovery_asked_here | default({})).answers | default([]) | map('combine', {'from': 'the controller'})) -%}
-  {{ answers }}
+  {%- set _ = responses.extend((__vault_recovery_controller_query | default({})).responses | default([]) | map('combine', {'from': 'the controller'})) -%}
+  {{ responses }}
 # ID of the locks on the nodes. If it is empty, the ID is in the journal.
 __vault_recovery_lock_id: ""
 # Identity of this recovery in the locks on the nodes.
-__vault_recovery_holder: "{{ hostvars['localhost'].__vault_recovery_begun.holder }}"
+__vault_recovery_holder: "{{ hostvars['localhost'].__vault_recovery_run.holder }}"
 # If a recovery fails after it changed a node, only a run with the same folder can resume it. Therefore, the nodes stay locked.
 __vault_recovery_keeps_lock: "{{ (__vault_recovery_record | default({})).keeps_lock | default(false) }}"
 # The hosts to lock. In a play on the nodes, each host locks itself, so all are locked in parallel.
@@ -79,7 +79,7 @@ __vault_recovery_locks: >-
 # A run that resumes a recovery may leave out nodes that an earlier run has locked.
 __vault_recovery_earlier_locks: >-
   {%- set locks = [] -%}
-  {%- if (__vault_recovery_begun | default({})).resumed | default(false) -%}
+  {%- if (__vault_recovery_run | default({})).resumed | default(false) -%}
   {%- for host in __vault_recovery_hosts | difference(__vault_recovery_node_hosts) -%}
   {%- set _ = locks.append({'item': host, 'path': hostvars[host].vault_recovery_lock_path | default(vault_recovery_lock_path)}) -%}
   {%- endfor -%}

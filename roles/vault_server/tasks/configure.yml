@@ -15,7 +15,7 @@
     user: "{{ vault_server_user }}"
     config_file: "{{ __vault_server_config_file }}"
     config: "{{ lookup('ansible.builtin.template', 'vault.hcl.j2') }}"
-    trial_config: "{{ lookup('ansible.builtin.template', 'vault.hcl.j2', template_vars={'__vault_server_stage': '@STAGE@'}) }}"
+    validation_config: "{{ lookup('ansible.builtin.template', 'vault.hcl.j2', template_vars={'__vault_server_stage': '@STAGE@'}) }}"
     environment_file: "{{ __vault_server_environment_file }}"
     environment_content: "{{ lookup('ansible.builtin.template', 'vault.env.j2') }}"
     unit_file: "{{ __vault_server_unit_file }}"
@@ -35,7 +35,7 @@
       # Other programs, such as the snapshot agent, read the CA certificate in this folder.
       - {path: "{{ vault_server_config_directory }}", mode: "0755"}
       - {path: "{{ vault_server_config_directory }}/tls", mode: "0750"}
-      - {path: "{{ vault_server_data_path }}", mode: "0700", own: true}
-      - {path: "{{ vault_server_log_directory }}", mode: "0750", own: true}
+      - {path: "{{ vault_server_data_path }}", mode: "0700", user_owned: true}
+      - {path: "{{ vault_server_log_directory }}", mode: "0750", user_owned: true}
     started_file: "{{ __vault_server_started_file }}"
   register: __vault_server_written

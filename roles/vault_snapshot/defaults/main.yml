@@ -12,8 +12,8 @@ vault_snapshot_destinations:
     retention:
       max_age_days: 30
       min_count: 7
-# Secrets, keyed by name. To use a secret as the option X above, set X_credential to its name. Keep the secrets in Ansible
-# Vault.
+# Secrets, keyed by name. To use a secret in an option above, append _credential to the option name, as in
+# secret_key_credential: NAME. Keep the secrets in Ansible Vault.
 vault_snapshot_credentials: {}
 
 # The timer starts at the same time on every node of the cluster, and only the leader takes the snapshot.
@@ -57,7 +57,7 @@ vault_snapshot_kubernetes_namespace: vault
 vault_snapshot_kubernetes_schedule: "0 2 * * *"
 # Timeout for each run in seconds.
 vault_snapshot_kubernetes_deadline: 14400
-# Secret with the credentials, keyed by the same names.
+# Secret with the credentials, keyed by the names that the *_credential options refer to.
 vault_snapshot_kubernetes_secret: ""
 # ConfigMap with Vault's CA certificate as ca.pem, mounted at /etc/vault.d.
 vault_snapshot_kubernetes_ca_configmap: ""

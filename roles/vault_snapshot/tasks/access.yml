@@ -7,10 +7,10 @@
 - name: Create the policy and the AppRole in Vault
   custodes.security_dr.vault_snapshot_access:
     policy: "{{ vault_snapshot_policy }}"
-    role: "{{ vault_snapshot_approle if __vault_snapshot_makes_approle else omit }}"
+    role: "{{ vault_snapshot_approle if __vault_snapshot_creates_approle else omit }}"
     approle_mount: "{{ vault_snapshot_approle_mount }}"
     bound_cidrs: "{{ vault_snapshot_bound_cidrs }}"
-    new_secret_id: "{{ __vault_snapshot_makes_approle and not __vault_snapshot_secret_id.stat.exists }}"
+    new_secret_id: "{{ __vault_snapshot_creates_approle and not __vault_snapshot_secret_id.stat.exists }}"
   module_defaults:
     group/custodes.security_dr.vault: "{{ {'url': vault_snapshot_vault.url} | combine(vault_snapshot_admin) }}"
   vars:

@@ -11,7 +11,7 @@ __vault_snapshot_packages:
   RedHat: [python3, python3-packaging]
 
 __vault_snapshot_uses_approle: "{{ (vault_snapshot_vault.auth_method | default('approle')) == 'approle' }}"
-__vault_snapshot_makes_approle: >-
+__vault_snapshot_creates_approle: >-
   {{ __vault_snapshot_uses_approle and vault_snapshot_vault.role_id is not defined and vault_snapshot_admin | length > 0 }}
 __vault_snapshot_approle_options:
   auth_method: approle
@@ -19,12 +19,12 @@ __vault_snapshot_approle_options:
   role_id: "{{ (__vault_snapshot_access | default({})).role_id | default('', true) }}"
   secret_id_credential: vault-secret-id
 __vault_snapshot_credential_names: >-
-  {{ (vault_snapshot_credentials.keys() | list + (['vault-secret-id'] if __vault_snapshot_makes_approle else [])) | sort }}
+  {{ (vault_snapshot_credentials.keys() | list + (['vault-secret-id'] if __vault_snapshot_creates_approle else [])) | sort }}
 __vault_snapshot_folders: >-
   {{ vault_snapshot_destinations | selectattr('type', 'equalto', 'filesystem') | map(attribute='path') | list }}
 __vault_snapshot_metrics_file: "{{ (vault_snapshot_metrics_directory ~ '/vault_snapshot.prom') if vault_snapshot_metrics_directory | length > 0 else none }}"
 __vault_snapshot_config:
-  vault: "{{ (__vault_snapshot_approle_options if __vault_snapshot_makes_approle else {}) | combine(vault_snapshot_vault) }}"
+  vault: "{{ (__vault_snapshot_approle_options if __vault_snapshot_creates_approle else {}) | combine(vault_snapshot_vault) }}"
   destinations: "{{ vault_snapshot_destinations }}"
   state_directory: "{{ vault_snapshot_state_directory }}"
   metrics_file: "{{ __vault_snapshot_metrics_file }}"

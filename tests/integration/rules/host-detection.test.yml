@@ -12,7 +12,7 @@ tests:
       - {series: 'host_detection_findings{job="node", instance="app-1", severity="critical", rule=""}', values: 0x300}
       - {series: 'host_detection_findings{job="node", instance="app-1", severity="high", rule=""}', values: 0x300}
       - {series: 'host_detection_findings{job="node", instance="app-1", severity="low", rule="listener.unexpected_loopback"}', values: 3x300}
-      - {series: 'host_detection_blind{job="node", instance="app-1"}', values: 0x300}
+      - {series: 'host_detection_blind_spots{job="node", instance="app-1"}', values: 0x300}
       - {series: 'host_detection_delivery_waiting{job="node", instance="app-1"}', values: 0x60 7x10 0x230}
       - {series: 'host_detection_delivery_rejected{job="node", instance="app-1"}', values: 0x300}
       - {series: 'host_detection_delivery_dropped{job="node", instance="app-1"}', values: 0x300}
@@ -26,8 +26,8 @@ tests:
       - {eval_time: 5h, alertname: HostDetectionFailed}
       - {eval_time: 70m, alertname: HostDetectionFinding}
       - {eval_time: 5h, alertname: HostDetectionFinding}
-      - {eval_time: 70m, alertname: HostDetectionBlind}
-      - {eval_time: 5h, alertname: HostDetectionBlind}
+      - {eval_time: 70m, alertname: HostDetectionBlindSpots}
+      - {eval_time: 5h, alertname: HostDetectionBlindSpots}
       - {eval_time: 70m, alertname: HostDetectionUndelivered}
       - {eval_time: 5h, alertname: HostDetectionUndelivered}
       - {eval_time: 70m, alertname: HostDetectionRebaselined}
@@ -119,11 +119,11 @@ tests:
   - name: The detection cannot read its sources
     interval: 1m
     input_series:
-      - {series: 'host_detection_blind{job="node", instance="app-1"}', values: 0x10 2x30}
+      - {series: 'host_detection_blind_spots{job="node", instance="app-1"}', values: 0x10 2x30}
     alert_rule_test:
-      - {eval_time: 20m, alertname: HostDetectionBlind}
+      - {eval_time: 20m, alertname: HostDetectionBlindSpots}
       - eval_time: 30m
-        alertname: HostDetectionBlind
+        alertname: HostDetectionBlindSpots
         exp_alerts:
           - exp_labels: {severity: warning, instance: app-1, job: node}
             exp_annotations:
@@ -131,7 +131,7 @@ tests:
               description: >-
                 Places that the scan cannot read: 2. An intruder may hide something there. To list them run
                 "custodes detect --last" on app-1.
-              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-blind.md
+              runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-blind-spots.md
 
   - name: No webhook accepts the pending alerts
     interval: 1m

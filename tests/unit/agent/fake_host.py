@@ -37,16 +37,16 @@ class FakeHost:
     Attributes:
         calls: Programs that were started.
         problem: Problem that the next run reports.
-        refuses: Programs that fail.
-        says: Text that each program writes to standard error.
+        failures: Programs that fail.
+        stderr_by_program: Text that each program writes to standard error.
     """
 
     def __init__(self, root: Path) -> None:
         self.root = root
         self.calls: list[str] = []
-        self.seen: dict[str, str] = {}
-        self.refuses: dict[str, str] = {}
-        self.says: dict[str, str] = {}
+        self.validated_files: dict[str, str] = {}
+        self.failures: dict[str, str] = {}
+        self.stderr_by_program: dict[str, str] = {}
         self.problem: str | None = None
         self.kill_at: str | None = None
         self.active = self.enabled = self.activating = False
@@ -64,16 +64,16 @@ class FakeHost:
         self.calls.append(line)
         if self.kill_at is not None and self.kill_at in line:
             raise Killed(line)
-        for fragment, text in self.refuses.items():
+        for fragment, text in self.failures.items():
             if fragment in line:
                 return 1, "", text
         if "--check-config" in line:
-            self.seen["config"] = Path(command[-1]).read_text()
+            self.validated_files["config"] = Path(command[-1]).read_text()
             folder = Path(environment["CREDENTIALS_DIRECTORY"])
-            self.seen["credentials"] = " ".join(sorted(path.name for path in folder.iterdir()))
+            self.validated_files["credentials"] = " ".join(sorted(path.name for path in folder.iterdir()))
         if line.startswith("systemd-analyze"):
-            self.seen["service"] = Path(next(name for name in command if name.endswith(SERVICE))).read_text()
-            return 0, "", self.says.get("systemd-analyze", "")
+            self.validated_files["service"] = Path(next(name for name in command if name.endswith(SERVICE))).read_text()
+            return 0, "", self.stderr_by_program.get("systemd-analyze", "")
         if "sys.version_info" in line:
             return 0, "True\n", ""
         if "--last" in line:
@@ -84,7 +84,7 @@ class FakeHost:
 
     def _systemctl(self, verb: str, *names: str) -> tuple[int, str, str]:
         if verb == "show":
-            return 0, "\n".join(self._shown(name) for name in names[1:]), ""
+            return 0, "\n".join(self._format_properties(name) for name in names[1:]), ""
         if verb == "daemon-reload":
             self._load()
         if verb in ("enable", "disable"):
@@ -120,7 +120,7 @@ class FakeHost:
             "baseline": {"state": "written", "written": None, "items": 7},
             "findings": [{"rule": "baseline.written", "severity": "info", "subject": "x", "summary": "y"}],
             "counts": COUNTS,
-            "blind": [],
+            "blind_spots": [],
             "log_store": "unconfigured",
             "problem": self.problem,
         }
@@ -129,7 +129,7 @@ class FakeHost:
     def _unit(self, name: str) -> Path:
         return self.file(f"/etc/systemd/system/{name}")
 
-    def _shown(self, name: str) -> str:
+    def _format_properties(self, name: str) -> str:
         exists = self._unit(name).exists()
         text = self._unit(name).read_text() if exists else ""
         stale = name in self.loaded and self.loaded[name] != text
@@ -153,7 +153,7 @@ class FakeHost:
         }
 
 
-def age(host: FakeHost, seconds: int) -> None:
+def backdate(host: FakeHost, seconds: int) -> None:
     """Backdate the last run and every file on the host."""
     for path in host.root.rglob("*"):
         if path.is_file():

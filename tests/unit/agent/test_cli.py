@@ -24,7 +24,7 @@ SNAPSHOT = {"name": "prod-20261124T020000Z.snap", "size": 4096, "index": 77, "ke
 def make_upload(label: str, **overrides: Any) -> dict[str, Any]:
     defaults = {
         "verified": True,
-        "proof": "checksum",
+        "verification_method": "checksum",
         "problem": None,
         "kept": 7,
         "pruned": ["old"],
@@ -34,11 +34,11 @@ def make_upload(label: str, **overrides: Any) -> dict[str, Any]:
 
 
 class Agent:
-    """The command line with its own configuration. `given` holds the arguments passed to the run."""
+    """The command line with its own configuration. `received_configs` holds the arguments passed to the run."""
 
     def __init__(self, folder: Path) -> None:
         self.file = folder / "snapshot.json"
-        self.given: list[dict[str, Any]] = []
+        self.received_configs: list[dict[str, Any]] = []
         self.report = Report("success", "2026-11-24T02:00:00+00:00")
         self.write(
             vault={"url": "https://vault-1:8200"},
@@ -60,7 +60,7 @@ def agent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Agent:
     agent = Agent(tmp_path)
 
     def run(config: dict[str, Any], environ: dict[str, str]) -> Report:
-        agent.given.append(config)
+        agent.received_configs.append(config)
         return agent.report
 
     monkeypatch.setattr(job, "run_job", run)
@@ -99,14 +99,14 @@ def test_exit_code_and_json_report(agent: Agent, result: str, code: int) -> None
 def test_flagged_snapshot_is_accepted_only_on_request(agent: Agent) -> None:
     agent("--once")
     agent("--once", "--accept-flagged")
-    assert [config.get("accept_flagged", False) for config in agent.given] == [False, True]
+    assert [config.get("accept_flagged", False) for config in agent.received_configs] == [False, True]
 
 
 def test_runs_as_the_owner_of_its_folder(agent: Agent, monkeypatch: pytest.MonkeyPatch) -> None:
     """Root would follow links that the owner created, and leave files that the next run cannot write."""
     calls: list[tuple[str, int]] = []
-    target = f"{cli.__name__.rpartition('.')[0]}.snapshot.become_owner"
-    monkeypatch.setattr(target, lambda folder: calls.append((folder, len(agent.given))))
+    target = f"{cli.__name__.rpartition('.')[0]}.snapshot.switch_to_folder_owner"
+    monkeypatch.setattr(target, lambda folder: calls.append((folder, len(agent.received_configs))))
     agent("--once")
     assert calls == [(str(agent.file.with_name("state")), 0)]
 
@@ -117,7 +117,7 @@ def test_configuration_is_validated_without_a_run(agent: Agent) -> None:
     code, out, err = agent("--check-config")
     assert (code, out) == (2, "")
     assert err.startswith(f"custodes snapshot: {agent.file}: The configuration has no destination")
-    assert agent.given == []
+    assert agent.received_configs == []
 
 
 def test_python_without_hvac_is_reported(agent: Agent, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -156,7 +156,7 @@ def test_recovery_kit_has_the_bucket_and_the_certificates(agent: Agent, tmp_path
     )
     agent.file.chmod(0o600)
     code, out, err = agent("--recovery-kit", str(kit))
-    assert (code, err, secret in out, agent.given) == (0, "", False, [])
+    assert (code, err, secret in out, agent.received_configs) == (0, "", False, [])
     text = (kit / "recovery.yml").read_text()
     assert yaml.safe_load(text.replace("secret_key: !unsafe", "secret_key:"))["vault_recovery_store"] == bucket
     assert "!unsafe" in text

@@ -58,7 +58,7 @@ def test_manual_run_uses_the_folder_next_to_the_file(tmp_path: Path, credentials
     assert read_config(path, {})["vault"] == {"token": SECRET}
 
 
-@pytest.mark.parametrize("name", sorted(config.SECRETS))
+@pytest.mark.parametrize("name", sorted(config.SECRET_OPTIONS))
 @pytest.mark.parametrize("where", ["vault", "destinations"])
 def test_file_with_a_secret_must_not_be_world_readable(tmp_path: Path, name: str, where: str) -> None:
     section: Any = {name: SECRET}
@@ -92,7 +92,7 @@ def test_error_identifies_the_invalid_configuration(
         read_config(path, {"CREDENTIALS_DIRECTORY": str(credentials)})
 
 
-class TestBecomeOwner:
+class TestSwitchToFolderOwner:
     @pytest.fixture
     def calls(self, monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, ...]]:
         """Simulate root and record the system calls that switch the user."""
@@ -104,7 +104,7 @@ class TestBecomeOwner:
             )
         return recorded_calls
 
-    def owned(self, monkeypatch: pytest.MonkeyPatch, uid: int) -> None:
+    def set_owner(self, monkeypatch: pytest.MonkeyPatch, uid: int) -> None:
         real = os.stat
         monkeypatch.setattr(
             config.os, "stat", lambda path, **kwargs: SimpleNamespace(st_uid=uid, st_mode=real(path, **kwargs).st_mode)
@@ -113,25 +113,25 @@ class TestBecomeOwner:
     def test_root_sets_the_groups_before_switching_to_the_owner(
         self, tmp_path: Path, calls: list[tuple[str, ...]], monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        self.owned(monkeypatch, 977)
+        self.set_owner(monkeypatch, 977)
         user = SimpleNamespace(pw_name="custodes-snapshot", pw_uid=977, pw_gid=978)
         monkeypatch.setattr(config.pwd, "getpwuid", {977: user}.__getitem__)
-        config.become_owner(str(tmp_path))
+        config.switch_to_folder_owner(str(tmp_path))
         assert calls == [("initgroups", "custodes-snapshot", "978"), ("setgid", "978"), ("setuid", "977")]
 
     def test_root_stays_root_for_its_own_or_a_missing_folder(
         self, tmp_path: Path, calls: list[tuple[str, ...]], monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        self.owned(monkeypatch, 0)
-        config.become_owner(str(tmp_path))
-        config.become_owner(str(tmp_path / "missing"))
-        config.become_owner(None)
+        self.set_owner(monkeypatch, 0)
+        config.switch_to_folder_owner(str(tmp_path))
+        config.switch_to_folder_owner(str(tmp_path / "missing"))
+        config.switch_to_folder_owner(None)
         assert calls == []
 
     def test_owner_without_a_name_is_rejected(
         self, tmp_path: Path, calls: list[tuple[str, ...]], monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        self.owned(monkeypatch, 4_000_000)
+        self.set_owner(monkeypatch, 4_000_000)
         with pytest.raises(ConfigError, match="user ID 4000000"):
-            config.become_owner(str(tmp_path))
+            config.switch_to_folder_owner(str(tmp_path))
         assert calls == []

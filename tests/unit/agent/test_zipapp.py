@@ -115,7 +115,7 @@ def test_imports_in_functions_are_included_and_non_modules_are_ignored() -> None
         except KeyError:
             raise OSError(path) from None
 
-    sources = zipapp.sources(read)
+    sources = zipapp.collect_sources(read)
     assert set(sources) == (set(files) - {"unused.py"}) | {"__init__.py", "agent/__init__.py", "deep/__init__.py"}
     assert sources["deep/er/__init__.py"] == b"# real\n"
 

@@ -15,7 +15,7 @@ import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager import (
     JSM,
     Secrets,
-    configuration,
+    build_alertmanager_config,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 
@@ -38,7 +38,7 @@ GUIDE = ROOT / "docs/guides/alert-routes.md"
 
 def build(secrets: Secrets | None = None, **overrides: Any) -> dict[str, Any]:
     options = {"receivers": RECEIVERS, "default": ["chat"], "critical": ["pager", "jira"], "watchdog": ["beat"]}
-    return configuration({**options, **overrides}, secrets or Secrets(SECRETS, "/secrets"))
+    return build_alertmanager_config({**options, **overrides}, secrets or Secrets(SECRETS, "/secrets"))
 
 
 def with_receiver(**options: Any) -> dict[str, Any]:

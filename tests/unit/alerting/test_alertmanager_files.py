@@ -14,39 +14,39 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_files import (
+    AlertmanagerServer,
     ConfigFiles,
-    Running,
-    hash_of,
-    shown,
-    text_of,
+    compute_config_hash,
+    format_for_diff,
+    serialize_config,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.owned_files import Change, Content
 
 GROUP = grp.getgrgid(os.getgid()).gr_name
-CONFIG = text_of({"receivers": [{"name": "first"}]})
-OTHER = text_of({"receivers": [{"name": "second"}]})
+CONFIG = serialize_config({"receivers": [{"name": "first"}]})
+OTHER = serialize_config({"receivers": [{"name": "second"}]})
 
 
-class Server(Running):
-    """Loads the file on reload, but rejects the content that the test sets in `refuses`."""
+class Server(AlertmanagerServer):
+    """Loads the file on reload, but rejects the content that the test sets in `rejected_content`."""
 
     def __init__(self, file: Path) -> None:
         super().__init__("http://127.0.0.1:1")
         self.file = file
-        self.used = 0
-        self.refuses: bytes | None = None
+        self.loaded_hash = 0
+        self.rejected_content: bytes | None = None
         self.reloads = 0
 
     def config_hash(self) -> int:
-        return self.used
+        return self.loaded_hash
 
     def reload(self) -> None:
         self.reloads += 1
         data = self.file.read_bytes()
-        if data == self.refuses:
+        if data == self.rejected_content:
             raise AlertingError("Alertmanager returned HTTP 500 for /-/reload: no.")
-        self.used = hash_of(data)
+        self.loaded_hash = compute_config_hash(data)
 
 
 class Site:
@@ -56,25 +56,25 @@ class Site:
         self.original = folder / "alertmanager.yml.orig"
         self.server = Server(self.dest)
         self.amtool = (0, "")
-        self.tried: list[str] = []
+        self.validated_configs: list[str] = []
         self.files = ConfigFiles(str(self.dest), GROUP, self.check, self.server)
 
     def check(self, path: str) -> tuple[int, str]:
-        self.tried.append(Path(path).read_text())
+        self.validated_configs.append(Path(path).read_text())
         return self.amtool
 
     def run(self, config: bytes = CONFIG, **secrets: str) -> Sequence[Change]:
-        differences = self.files.wanted(config, secrets)
-        self.files.check(differences)
-        if differences or self.files.stale(differences):
-            self.files.apply(differences)
-        return differences
+        changes = self.files.plan_install(config, secrets)
+        self.files.check(changes)
+        if changes or self.files.needs_reload(changes):
+            self.files.apply(changes)
+        return changes
 
     def remove(self) -> Sequence[Change]:
-        differences = self.files.unwanted()
-        if differences:
-            self.files.apply(differences)
-        return differences
+        changes = self.files.plan_removal()
+        if changes:
+            self.files.apply(changes)
+        return changes
 
     def state(self) -> dict[str, bytes]:
         return {str(path): path.read_bytes() for path in self.dest.parent.rglob("*") if path.is_file()}
@@ -125,7 +125,7 @@ def test_a_configuration_that_amtool_rejects_changes_nothing(site: Site) -> None
     site.amtool = (1, "bad")
     with pytest.raises(AlertingError, match=rf"amtool rejects {site.dest}: bad Nothing was changed"):
         site.run(OTHER, pd="new")
-    assert (site.state(), site.tried[-1]) == (before, OTHER.decode())
+    assert (site.state(), site.validated_configs[-1]) == (before, OTHER.decode())
 
 
 @pytest.mark.parametrize("first", [True, False])
@@ -135,11 +135,13 @@ def test_a_configuration_that_alertmanager_rejects_is_rolled_back(site: Site, fi
     if not first:
         site.run(pd="key")
     before, mode = site.state(), site.dest.stat().st_mode
-    site.server.refuses = OTHER
+    site.server.rejected_content = OTHER
     with pytest.raises(AlertingError, match=r"returned HTTP 500 .* The previous files were restored"):
         site.run(OTHER, pd="new", slack="url")
     assert (site.state(), site.dest.stat().st_mode) == (before, mode)
-    assert site.server.used == hash_of(before[str(site.dest)]), "Alertmanager has reloaded the previous file"
+    assert site.server.loaded_hash == compute_config_hash(before[str(site.dest)]), (
+        "Alertmanager has reloaded the previous file"
+    )
 
 
 def test_an_alertmanager_with_another_config_file_is_detected(site: Site, tmp_path: Path) -> None:
@@ -155,9 +157,9 @@ def test_an_alertmanager_with_another_config_file_is_detected(site: Site, tmp_pa
 
 def test_a_run_interrupted_before_the_reload_is_completed(site: Site) -> None:
     site.run()
-    site.server.used = 1
+    site.server.loaded_hash = 1
     assert site.run() == []
-    assert site.server.used == hash_of(CONFIG)
+    assert site.server.loaded_hash == compute_config_hash(CONFIG)
 
 
 def test_the_previous_configuration_is_kept_and_restored(site: Site) -> None:
@@ -169,7 +171,7 @@ def test_the_previous_configuration_is_kept_and_restored(site: Site) -> None:
     site.remove()
     assert site.state() == {str(site.dest): b"theirs"}
     assert stat.S_IMODE(site.dest.stat().st_mode) == 0o600
-    assert site.server.used == hash_of(b"theirs")
+    assert site.server.loaded_hash == compute_config_hash(b"theirs")
     assert site.remove() == []
 
 
@@ -193,14 +195,16 @@ def test_a_diff_shows_no_secrets() -> None:
         return Content(data, 0o640, 0, 0)
 
     hook = {"name": "x", "webhook_configs": [{"url": "https://u:pw@hc.example.com:8443/token?key=token"}]}
-    text = shown(make_content(text_of({"receivers": [hook]})))
+    text = format_for_diff(make_content(serialize_config({"receivers": [hook]})))
     assert "https://hc.example.com:8443/(not shown)" in text
     assert "token" not in text
     assert "pw" not in text
     hook = {"name": "x", "webhook_configs": [{"url": "https://u:pw@[2001:db8::1]:8443/token"}]}
-    assert '"https://[2001:db8::1]:8443/(not shown)"' in shown(make_content(text_of({"receivers": [hook]})))
-    for data in (b"theirs: token", text_of({"receivers": "token"}), text_of({})[:-3] + b" token"):
-        assert "token" not in shown(make_content(data))
+    assert '"https://[2001:db8::1]:8443/(not shown)"' in format_for_diff(
+        make_content(serialize_config({"receivers": [hook]}))
+    )
+    for data in (b"theirs: token", serialize_config({"receivers": "token"}), serialize_config({})[:-3] + b" token"):
+        assert "token" not in format_for_diff(make_content(data))
 
 
 def test_a_missing_directory_or_group_is_refused(tmp_path: Path) -> None:
@@ -218,7 +222,7 @@ def test_the_module_waits_for_alertmanager_to_start_and_reports_if_it_is_down() 
         delays.append(time)
         now[0] += time
 
-    server = Running("http://127.0.0.1:1", patience=2.0, sleep=sleep, monotonic=lambda: now[0])
+    server = AlertmanagerServer("http://127.0.0.1:1", startup_timeout=2.0, sleep=sleep, monotonic=lambda: now[0])
     with pytest.raises(AlertingError, match=r"Alertmanager is not responding at http://127.0.0.1:1: .*refused"):
         server.config_hash()
     assert sum(delays) == 2.0

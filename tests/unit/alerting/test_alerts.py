@@ -35,7 +35,7 @@ def make_alert(**labels: str) -> dict[str, Any]:
 
 def test_active_alerts_are_listed() -> None:
     server = Server([make_alert(alertname="VaultDown", severity="critical")])
-    (alert_info,) = Alertmanager(server, URL).active()
+    (alert_info,) = Alertmanager(server, URL).list_active_alerts()
     assert alert_info == {
         "labels": {"alertname": "VaultDown", "severity": "critical"},
         "annotations": {},
@@ -47,9 +47,9 @@ def test_active_alerts_are_listed() -> None:
 
 
 @pytest.mark.parametrize("body", ["<html>", "{}", "null"])
-def test_a_response_that_is_not_from_alertmanager(body: str) -> None:
+def test_invalid_alertmanager_response_is_reported(body: str) -> None:
     with pytest.raises(AlertingError, match="without a list of alerts"):
-        Alertmanager(Server(body), URL).active()
+        Alertmanager(Server(body), URL).list_active_alerts()
 
 
 def test_an_alert_is_posted() -> None:
@@ -75,8 +75,8 @@ def test_an_alert_is_posted() -> None:
 
 def test_alerts_are_filtered_by_labels() -> None:
     all_alerts = [make_alert(alertname="A", severity="critical"), make_alert(alertname="B")]
-    assert alerts.matching(all_alerts, {"severity": "critical"}) == [all_alerts[0]]
-    assert alerts.matching(all_alerts, {}) == all_alerts
+    assert alerts.filter_by_labels(all_alerts, {"severity": "critical"}) == [all_alerts[0]]
+    assert alerts.filter_by_labels(all_alerts, {}) == all_alerts
 
 
 @pytest.mark.parametrize(
@@ -90,7 +90,7 @@ def test_alerts_are_filtered_by_labels() -> None:
     ],
 )
 def test_a_delivered_alert_is_found(kind: str, body: Any, acknowledged: bool | None) -> None:
-    alert_info = Receiver(kind, Server(body), URL).arrived(MARKER, 0)
+    alert_info = Receiver(kind, Server(body), URL).find_alert(MARKER, 0)
     assert alert_info == {"id": MARKER if kind == "webhook" else "Q2", "acknowledged": acknowledged}
 
 
@@ -99,21 +99,21 @@ def test_a_delivered_alert_is_found(kind: str, body: Any, acknowledged: bool | N
     [("webhook", "nothing"), ("pagerduty", {"incidents": []}), ("opsgenie", {"data": []}), ("jsm", {"values": []})],
 )
 def test_an_undelivered_alert_is_not_found(kind: str, body: Any) -> None:
-    assert Receiver(kind, Server(body), URL).arrived(MARKER, 0) is None
+    assert Receiver(kind, Server(body), URL).find_alert(MARKER, 0) is None
 
 
 @pytest.mark.parametrize("kind", ["pagerduty", "opsgenie", "jsm"])
-def test_a_response_that_is_not_from_the_receiver(kind: str) -> None:
+def test_invalid_receiver_response_is_reported(kind: str) -> None:
     with pytest.raises(AlertingError, match=r"returned HTTP 401: .*token"):
-        Receiver(kind, Server("no", 401), URL).arrived(MARKER, 0)
+        Receiver(kind, Server("no", 401), URL).find_alert(MARKER, 0)
     with pytest.raises(AlertingError, match="did not return a list"):
-        Receiver(kind, Server({"incidents": 7}), URL).arrived(MARKER, 0)
+        Receiver(kind, Server({"incidents": 7}), URL).find_alert(MARKER, 0)
 
 
 def test_each_receiver_gets_the_token_in_its_own_header() -> None:
-    assert alerts.headers("pagerduty", "k")["Authorization"] == "Token token=k"
-    assert alerts.headers("opsgenie", "k") == {"Authorization": "GenieKey k"}
-    assert alerts.headers("webhook", "") == {}
+    assert alerts.build_auth_headers("pagerduty", "k")["Authorization"] == "Token token=k"
+    assert alerts.build_auth_headers("opsgenie", "k") == {"Authorization": "GenieKey k"}
+    assert alerts.build_auth_headers("webhook", "") == {}
 
 
 def test_wait_for_polls_until_there_is_a_result() -> None:

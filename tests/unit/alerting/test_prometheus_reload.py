@@ -12,12 +12,16 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import (
+    ConfigStatus,
     Http,
-    Loaded,
     Prometheus,
-    duration,
+    parse_duration,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.reload import Reload, alerts_in, newest
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.reload import (
+    Reload,
+    get_latest_mtime,
+    read_alert_names,
+)
 from unit.notify.webserver import serving
 
 PATH = "/etc/prometheus/rules/x.yml"
@@ -26,10 +30,10 @@ PATH = "/etc/prometheus/rules/x.yml"
 class Server:
     """Returns the states in order, then repeats the last one."""
 
-    def __init__(self, *states: Loaded) -> None:
+    def __init__(self, *states: ConfigStatus) -> None:
         self.states = list(states)
 
-    def loaded(self) -> Loaded:
+    def get_config_status(self) -> ConfigStatus:
         return self.states.pop(0) if len(self.states) > 1 else self.states[0]
 
 
@@ -46,62 +50,62 @@ class Clock:
 
 def wait_for_reload(server: Server, expected: dict[str, list[str]], wait: float = 5.0) -> Clock:
     clock = Clock()
-    Reload(server, expected, 0).settle(lambda: None, clock, clock.sleep, wait)
+    Reload(server, expected, 0).trigger_and_wait(lambda: None, clock, clock.sleep, wait)
     return clock
 
 
 @pytest.mark.parametrize(
     ("loaded", "needed"),
     [
-        (Loaded(100, True, {PATH: ["A"]}), False),
-        (Loaded(99, True, {PATH: ["A"]}), True),
-        (Loaded(100, False, {PATH: ["A"]}), True),
-        (Loaded(100, True, {PATH: ["A", "B"]}), True),
-        (Loaded(100, True, {}), True),
-        (Loaded(None, True, {PATH: ["A"]}), False),
+        (ConfigStatus(100, True, {PATH: ["A"]}), False),
+        (ConfigStatus(99, True, {PATH: ["A"]}), True),
+        (ConfigStatus(100, False, {PATH: ["A"]}), True),
+        (ConfigStatus(100, True, {PATH: ["A", "B"]}), True),
+        (ConfigStatus(100, True, {}), True),
+        (ConfigStatus(None, True, {PATH: ["A"]}), False),
     ],
 )
-def test_when_a_reload_is_needed(loaded: Loaded, needed: bool) -> None:
+def test_reload_is_needed_only_if_outdated(loaded: ConfigStatus, needed: bool) -> None:
     assert Reload(Server(loaded), {PATH: ["A"]}, 100.9).is_needed() is needed
 
 
-def test_it_waits_until_the_rules_are_loaded() -> None:
-    before, reading, done = Loaded(900, True), Loaded(1000, True), Loaded(1000, True, {PATH: ["A"]})
+def test_reload_waits_until_the_rules_are_loaded() -> None:
+    before, reading, done = ConfigStatus(900, True), ConfigStatus(1000, True), ConfigStatus(1000, True, {PATH: ["A"]})
     assert wait_for_reload(Server(before, before, reading, done), {PATH: ["A"]}).now == 1001.5
 
 
 def test_a_rejected_configuration_is_reported_immediately() -> None:
-    server = Server(Loaded(900, True), Loaded(900, False))
+    server = Server(ConfigStatus(900, True), ConfigStatus(900, False))
     clock = Clock()
     with pytest.raises(AlertingError, match=r"rejected its configuration\. It keeps running with the previous one"):
-        Reload(server, {}, 0).settle(lambda: None, clock, clock.sleep, 60)
+        Reload(server, {}, 0).trigger_and_wait(lambda: None, clock, clock.sleep, 60)
     assert clock.now == 1000.5
 
 
 def test_a_reload_without_effect_is_reported() -> None:
     with pytest.raises(AlertingError, match="has not reloaded within 5 s"):
-        wait_for_reload(Server(Loaded(900, True)), {})
+        wait_for_reload(Server(ConfigStatus(900, True)), {})
 
 
 def test_a_missing_rule_file_is_reported_with_the_line_to_add() -> None:
     with pytest.raises(AlertingError, match=r"rule_files: /etc/prometheus/rules/\*\.yml"):
-        wait_for_reload(Server(Loaded(1000, True)), {PATH: ["A"]})
+        wait_for_reload(Server(ConfigStatus(1000, True)), {PATH: ["A"]})
     with pytest.raises(AlertingError, match=r"still has the rules from .*, which was removed"):
-        wait_for_reload(Server(Loaded(1000, True, {PATH: ["A"]})), {PATH: []})
+        wait_for_reload(Server(ConfigStatus(1000, True, {PATH: ["A"]})), {PATH: []})
 
 
-def test_the_alert_names_of_a_rule_file(tmp_path: Path) -> None:
+def test_alert_names_are_read_from_a_rule_file(tmp_path: Path) -> None:
     file = tmp_path / "rules.yml"
     file.write_text(
         'groups:\n- rules:\n  - alert: A\n    expr: "alert: no"\n  - expr: x\n    alert: "B"\n  - record: c\n'
     )
-    assert alerts_in(str(file)) == ["A", "B"]
-    assert alerts_in(str(tmp_path / "none")) == []
-    assert newest([str(file), str(tmp_path / "none")]) == file.stat().st_mtime
-    assert newest([]) == 0
+    assert read_alert_names(str(file)) == ["A", "B"]
+    assert read_alert_names(str(tmp_path / "none")) == []
+    assert get_latest_mtime([str(file), str(tmp_path / "none")]) == file.stat().st_mtime
+    assert get_latest_mtime([]) == 0
     file.write_bytes(b"\xff")
     with pytest.raises(AlertingError, match="Cannot read"):
-        alerts_in(str(file))
+        read_alert_names(str(file))
 
 
 def make_prometheus(**answers: Any) -> Prometheus:
@@ -114,16 +118,18 @@ def make_prometheus(**answers: Any) -> Prometheus:
     return Prometheus(http, "http://p")
 
 
-def test_the_loaded_state() -> None:
+def test_config_status_is_parsed() -> None:
     groups = [{"file": PATH, "rules": [{"name": "A"}]}, {"file": PATH, "rules": [{"name": "B"}]}]
     info = {"lastConfigTime": "2026-01-01T00:00:00Z", "reloadConfigSuccess": True}
-    assert make_prometheus(runtimeinfo=info, rules={"groups": groups}).loaded() == Loaded(
+    assert make_prometheus(runtimeinfo=info, rules={"groups": groups}).get_config_status() == ConfigStatus(
         1767225600.0, True, {PATH: ["A", "B"]}
     )
     info["lastConfigTime"] = "2026-01-01T01:00:00.123456789+01:00"
-    assert make_prometheus(runtimeinfo=info, rules={"groups": None}).loaded() == Loaded(1767225600.0, True, {})
+    assert make_prometheus(runtimeinfo=info, rules={"groups": None}).get_config_status() == ConfigStatus(
+        1767225600.0, True, {}
+    )
     info["lastConfigTime"] = "soon"
-    assert make_prometheus(runtimeinfo=info, rules={"groups": []}).loaded().at is None
+    assert make_prometheus(runtimeinfo=info, rules={"groups": []}).get_config_status().loaded_at is None
 
 
 def test_targets_with_a_long_scrape_interval() -> None:
@@ -132,7 +138,7 @@ def test_targets_with_a_long_scrape_interval() -> None:
         {"labels": {"job": "loki"}, "scrapeInterval": "10s"},
         {"labels": {"job": "old"}},
     ]
-    assert make_prometheus(targets={"activeTargets": targets}).slow_scrapes(10) == {"vault": 60}
+    assert make_prometheus(targets={"activeTargets": targets}).find_slow_scrapes(10) == {"vault": 60}
 
 
 @pytest.mark.parametrize(
@@ -145,7 +151,7 @@ def test_targets_with_a_long_scrape_interval() -> None:
         ),
     ],
 )
-def test_a_failed_http_reload(answer: tuple[int, str], message: str) -> None:
+def test_failed_http_reload_is_reported(answer: tuple[int, str], message: str) -> None:
     with pytest.raises(AlertingError, match=message):
         make_prometheus(reload=answer).reload()
 
@@ -155,7 +161,7 @@ def test_another_service_on_the_prometheus_port_is_reported(answer: tuple[int, s
     with pytest.raises(
         AlertingError, match=f"/api/v1/status/flags returned HTTP {answer[0]}, which is not a Prometheus API"
     ):
-        make_prometheus(flags=answer).lifecycle()
+        make_prometheus(flags=answer).is_lifecycle_enabled()
 
 
 def test_invalid_addresses_and_ca_certificates(tmp_path: Path) -> None:
@@ -177,10 +183,10 @@ def test_a_server_without_http_is_reported() -> None:
 
 @pytest.mark.parametrize(("text", "seconds"), [("10s", 10), ("1m30s", 90), ("500ms", 0.5), ("1d", 86400), ("0s", 0)])
 def test_durations(text: str, seconds: float) -> None:
-    assert duration(text) == seconds
+    assert parse_duration(text) == seconds
 
 
 @pytest.mark.parametrize("text", ["", "10", "s", "1x", "10s ", "-1s"])
 def test_invalid_durations(text: str) -> None:
     with pytest.raises(AlertingError, match="is not a valid duration"):
-        duration(text)
+        parse_duration(text)

@@ -62,16 +62,16 @@ def test_labels_are_added_to_alerts_but_not_to_recorded_series() -> None:
 @pytest.mark.parametrize(
     ("given", "message"),
     [
-        ({"wanted": ["valut"]}, "Unknown component 'valut'. Valid values: alertmanager"),
-        ({"renamed": {"vaults": "x"}}, "Unknown job 'vaults'. Valid values: alertmanager"),
-        ({"renamed": {"vault": 'x"} or up{job="y'}}, "is not a valid job name"),
-        ({"renamed": {"vault": ""}}, "is not a valid job name"),
-        ({"renamed": {"vault": 7}}, "is not a valid job name"),
+        ({"enabled_components": ["valut"]}, "Unknown component 'valut'. Valid values: alertmanager"),
+        ({"job_names": {"vaults": "x"}}, "Unknown job 'vaults'. Valid values: alertmanager"),
+        ({"job_names": {"vault": 'x"} or up{job="y'}}, "is not a valid job name"),
+        ({"job_names": {"vault": ""}}, "is not a valid job name"),
+        ({"job_names": {"vault": 7}}, "is not a valid job name"),
         (
-            {"renamed": {"vault-health": "blackbox", "loki-ready": "blackbox"}},
+            {"job_names": {"vault-health": "blackbox", "loki-ready": "blackbox"}},
             "The jobs loki-ready and vault-health would both have the name 'blackbox'",
         ),
-        ({"renamed": {"vault": "node"}}, "The jobs node and vault would both have the name 'node'"),
+        ({"job_names": {"vault": "node"}}, "The jobs node and vault would both have the name 'node'"),
         ({"labels": {"no-good": "x"}}, "'no-good' is not a valid label"),
         ({"labels": {"1st": "x"}}, "is not a valid label"),
         ({"labels": {"__x": "x"}}, "is not a valid label"),
@@ -81,7 +81,7 @@ def test_labels_are_added_to_alerts_but_not_to_recorded_series() -> None:
     ],
 )
 def test_invalid_options_are_refused(given: dict[str, Any], message: str) -> None:
-    options: dict[str, Any] = {"wanted": ALL_COMPONENTS, "renamed": {}, "prometheus": "a", "labels": {}}
+    options: dict[str, Any] = {"enabled_components": ALL_COMPONENTS, "job_names": {}, "prometheus": "a", "labels": {}}
     with pytest.raises(AlertingError, match=message):
         select(SOURCE, **{**options, **given})
 
@@ -97,7 +97,7 @@ def test_components_of_the_role_match_the_source() -> None:
     defaults = yaml.safe_load((ROLE / "defaults" / "main.yml").read_text())
     role_vars = yaml.safe_load((ROLE / "vars" / "main.yml").read_text())
     default_components = set(defaults["monitoring_rules_components"])
-    assert default_components - set(role_vars["__monitoring_rules_elsewhere"]) == ALL_COMPONENTS
+    assert default_components - set(role_vars["__monitoring_rules_external_components"]) == ALL_COMPONENTS
     specs = yaml.safe_load((ROLE / "meta" / "argument_specs.yml").read_text())
     choices = specs["argument_specs"]["main"]["options"]["monitoring_rules_components"]["choices"]
     assert set(choices) == default_components

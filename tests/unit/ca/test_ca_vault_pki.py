@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.authority import NewRoot
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.vault_pki import VaultPki, seconds
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca.vault_pki import VaultPki, parse_duration
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultApiError
 from lab.pki import Authority
 
@@ -24,18 +24,18 @@ def make_root_certificate():
         return Authority(Path(folder)).ca_file.read_text()
 
 
-class Mount:
+class FakePkiMount:
     """Simulated PKI mount that follows Vault's API documentation."""
 
     def __init__(self):
         self.issuers = {"id-old": self.row("id-old", "old")}
         self.default = "id-old"
-        self.follows = False
-        self.keeps = True
+        self.follows_latest = False
+        self.stores_default = True
         self.posts = []
-        self.signs = {}
+        self.issue_response = {}
         self.roles = {}
-        self.hidden = ()
+        self.forbidden_paths = ()
 
     @staticmethod
     def row(key, name, key_id="key"):
@@ -51,7 +51,7 @@ class Mount:
         path = path.removeprefix("pki/")
         if method == "POST":
             self.posts.append((path, json))
-        if path in self.hidden:
+        if path in self.forbidden_paths:
             raise VaultApiError("Permission denied", 403)
         if path == "roles" and not self.roles:
             raise VaultApiError("Not found", 404)
@@ -60,16 +60,16 @@ class Mount:
         if method == "LIST":
             return {"data": {"keys": list(self.issuers)}}
         if path == "config/issuers":
-            if method == "POST" and self.keeps:
+            if method == "POST" and self.stores_default:
                 self.default = json["default"]
-                self.follows = json["default_follows_latest_issuer"]
-            return {"data": {"default": self.default, "default_follows_latest_issuer": self.follows}}
+                self.follows_latest = json["default_follows_latest_issuer"]
+            return {"data": {"default": self.default, "default_follows_latest_issuer": self.follows_latest}}
         if path.startswith("issue/"):
-            return {"data": {"certificate": f"for {json['common_name']}", "issuing_ca": "root", **self.signs}}
+            return {"data": {"certificate": f"for {json['common_name']}", "issuing_ca": "root", **self.issue_response}}
         if path == "root/rotate/internal":
             self.key = json["key_type"], json["key_bits"]
             self.issuers["id-new"] = self.row("id-new", json["issuer_name"])
-            if self.follows:
+            if self.follows_latest:
                 self.default = "id-new"
             return {"data": {"issuer_id": "id-new"}}
         key = path.split("/")[1]
@@ -80,7 +80,7 @@ class Mount:
 
 
 def test_rotation_is_idempotent():
-    mount = Mount()
+    mount = FakePkiMount()
     pki = VaultPki(mount)
     assert pki.prepare(NewRoot("new", "Root 2", "1000h")) == ("id-new", True)
     assert pki.prepare(NewRoot("new", "Root 2", "1000h")) == ("id-new", False)
@@ -93,31 +93,31 @@ def test_rotation_is_idempotent():
 
 
 def test_new_root_does_not_sign_before_activation():
-    mount = Mount()
-    mount.follows = True
+    mount = FakePkiMount()
+    mount.follows_latest = True
     VaultPki(mount).prepare(NewRoot("new", "Root 2", "1000h"))
-    assert (mount.default, mount.follows) == ("id-old", False)
+    assert (mount.default, mount.follows_latest) == ("id-old", False)
 
 
 def test_first_issuer_of_a_mount_becomes_the_default():
-    mount = Mount()
-    mount.issuers, mount.default, mount.follows = {}, "", True
+    mount = FakePkiMount()
+    mount.issuers, mount.default, mount.follows_latest = {}, "", True
     VaultPki(mount).prepare(NewRoot("new", "Root 1", "1000h"))
     assert mount.default == "id-new"
 
 
 def test_key_size_of_a_root():
-    mount = Mount()
+    mount = FakePkiMount()
     VaultPki(mount).prepare(NewRoot("new", "Root 2", "1000h", "ec"))
     assert mount.key == ("ec", 384)
-    mount = Mount()
+    mount = FakePkiMount()
     VaultPki(mount).prepare(NewRoot("new", "Root 2", "1000h"))
     assert mount.key == ("rsa", 4096)
 
 
 @pytest.mark.parametrize(("ttl", "refused"), [("719h", False), ("30d", False), ("61d", True), ("87600h", True)])
 def test_root_with_a_shorter_lifetime_than_requested_fails(ttl, refused):
-    mount = Mount()
+    mount = FakePkiMount()
     if not refused:
         assert VaultPki(mount).prepare(NewRoot("old", "Root 1", ttl)) == ("id-old", False)
         return
@@ -127,46 +127,46 @@ def test_root_with_a_shorter_lifetime_than_requested_fails(ttl, refused):
 
 @pytest.mark.parametrize("ttl", ["", "10y", "-1h", "1.5h", "1h30m", "h"])
 def test_invalid_ttl_fails_before_a_change(ttl):
-    mount = Mount()
+    mount = FakePkiMount()
     with pytest.raises(CaError, match="is not a valid duration"):
         VaultPki(mount).prepare(NewRoot("new", "Root 2", ttl))
     assert mount.posts == []
 
 
 def test_states_of_issuers():
-    mount = Mount()
+    mount = FakePkiMount()
     for key, change in (("a", {}), ("b", {"key_id": ""}), ("c", {"revoked": True}), ("id-old", {})):
         mount.issuers[key] = {**mount.row(key, key), **change}
     states = {issuer["name"]: issuer["state"] for issuer in VaultPki(mount).describe_issuers()}
     assert states == {"id-old": "active", "a": "standby", "b": "trusted", "c": "retired"}
 
 
-def test_seconds():
-    assert [seconds(duration) for duration in ("90", "90s", "2m", "1h", "1d")] == [90, 90, 120, 3600, 86400]
+def test_parse_duration():
+    assert [parse_duration(duration) for duration in ("90", "90s", "2m", "1h", "1d")] == [90, 90, 120, 3600, 86400]
 
 
 def test_dry_run_changes_nothing():
-    mount = Mount()
+    mount = FakePkiMount()
     mount.issuers["id-new"] = mount.row("id-new", "new")
     pki = VaultPki(mount)
-    assert pki.prepare(NewRoot("third", "Root 3", "1h"), dry=True) == (None, True)
-    assert pki.activate("new", dry=True)
+    assert pki.prepare(NewRoot("third", "Root 3", "1h"), dry_run=True) == (None, True)
+    assert pki.activate("new", dry_run=True)
     mount.default = "id-new"
-    assert pki.retire("old", dry=True)
+    assert pki.retire("old", dry_run=True)
     assert mount.posts == []
 
 
 def test_issue_a_certificate():
-    mount = Mount()
+    mount = FakePkiMount()
     assert VaultPki(mount).issue("a.example.com", "servers", "5m") == ["for a.example.com", "root"]
     assert mount.posts == [("issue/servers", {"common_name": "a.example.com", "ttl": "5m"})]
-    mount.signs = {"ca_chain": ["middle", "root"], "private_key": "secret"}
-    assert VaultPki(mount).issue("b.example.com", "servers") == ["for b.example.com", "middle", "root"]
+    mount.issue_response = {"ca_chain": ["intermediate", "root"], "private_key": "secret"}
+    assert VaultPki(mount).issue("b.example.com", "servers") == ["for b.example.com", "intermediate", "root"]
     assert "ttl" not in mount.posts[-1][1]
 
 
 def test_default_issuer_is_not_retired():
-    mount = Mount()
+    mount = FakePkiMount()
     with pytest.raises(CaError, match="still the default"):
         VaultPki(mount).retire("old")
     assert mount.posts == []
@@ -174,43 +174,43 @@ def test_default_issuer_is_not_retired():
 
 @pytest.mark.parametrize("reference", ["old", "id-old"])
 def test_issuer_used_by_a_role_is_not_retired(reference):
-    mount = Mount()
+    mount = FakePkiMount()
     mount.issuers["id-new"] = mount.row("id-new", "new")
     mount.default = "id-new"
     mount.roles = {"web": "default", "mail": reference, "new": "new", "ldap": reference}
-    for dry in (True, False):
+    for dry_run in (True, False):
         with pytest.raises(
             CaError, match=r"from old, so .*: mail, ldap\. .* vault patch pki/roles/mail issuer_ref=default"
         ):
-            VaultPki(mount).retire("old", dry)
+            VaultPki(mount).retire("old", dry_run)
     assert mount.posts == []
     # Roles that the login cannot read are skipped.
-    mount.hidden = ("roles/mail", "roles/ldap")
-    assert VaultPki(mount).retire("old", dry=True)
-    mount.hidden = ("roles",)
+    mount.forbidden_paths = ("roles/mail", "roles/ldap")
+    assert VaultPki(mount).retire("old", dry_run=True)
+    mount.forbidden_paths = ("roles",)
     assert VaultPki(mount).retire("old")
 
 
 @pytest.mark.parametrize(
-    ("change", "words"), [({"key_id": ""}, "has no key in this mount"), ({"revoked": True}, "is revoked")]
+    ("change", "message"), [({"key_id": ""}, "has no key in this mount"), ({"revoked": True}, "is revoked")]
 )
-def test_issuer_that_cannot_sign_is_not_activated(change, words):
-    mount = Mount()
+def test_issuer_that_cannot_sign_is_not_activated(change, message):
+    mount = FakePkiMount()
     mount.issuers["id-new"] = {**mount.row("id-new", "new"), **change}
-    with pytest.raises(CaError, match=words):
+    with pytest.raises(CaError, match=message):
         VaultPki(mount).activate("new")
     assert mount.posts == []
 
 
 def test_fails_if_vault_does_not_store_the_default_issuer():
-    mount = Mount()
+    mount = FakePkiMount()
     mount.issuers["id-new"] = mount.row("id-new", "new")
-    mount.keeps = False
+    mount.stores_default = False
     with pytest.raises(CaError, match="does not return it"):
         VaultPki(mount).activate("new")
 
 
-@pytest.mark.parametrize("answer", [{}, {"data": None}, {"data": []}, {"data": {"issuer_id": "x"}}, "text"])
-def test_unexpected_response_fails(answer):
+@pytest.mark.parametrize("response", [{}, {"data": None}, {"data": []}, {"data": {"issuer_id": "x"}}, "text"])
+def test_unexpected_response_fails(response):
     with pytest.raises(CaError, match=r"1\.11"):
-        VaultPki(lambda *_args, **_kwargs: answer).issuer("default")
+        VaultPki(lambda *_args, **_kwargs: response).issuer("default")

@@ -61,7 +61,7 @@ def test_wrong_password_or_damaged_key_fails() -> None:
 
 
 @pytest.mark.parametrize(
-    ("header", "words"),
+    ("header", "message"),
     [
         ({"alg": "dir"}, "with dir and A256GCM. Only PBES2"),
         ({"enc": "A128CBC-HS256"}, "A128CBC-HS256. Only PBES2"),
@@ -72,8 +72,8 @@ def test_wrong_password_or_damaged_key_fails() -> None:
         ({"p2s": 7}, "is damaged"),
     ],
 )
-def test_unsupported_header_fails(header: dict[str, object], words: str) -> None:
-    with pytest.raises(CaError, match=words):
+def test_unsupported_header_fails(header: dict[str, object], message: str) -> None:
+    with pytest.raises(CaError, match=message):
         decrypt_key(replace_header(provisioner_key("x")[1], **header), "x")
 
 

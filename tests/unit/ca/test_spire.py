@@ -40,14 +40,14 @@ class Server:
 
     def __call__(self, command: Sequence[str]) -> tuple[int, str, str]:
         assert command[0] == "spire-server"
-        words = [word for word in command[1:] if word not in ("-output", "json", "-socketPath", "/s")]
-        text = " ".join(words)
+        args = [arg for arg in command[1:] if arg not in ("-output", "json", "-socketPath", "/s")]
+        text = " ".join(args)
         self.commands.append(text)
         if text == "bundle show":
-            return self.answer({"trust_domain": "spiffe://x", "x509_authorities": list(self.roots.values())})
+            return self.response({"trust_domain": "spiffe://x", "x509_authorities": list(self.roots.values())})
         if text != "localauthority x509 show" and not self.ignores_changes:
-            self.change(words[2], words[-1])
-        return self.answer(self.slots)
+            self.change(args[2], args[-1])
+        return self.response(self.slots)
 
     def change(self, verb: str, key: str) -> None:
         if verb == "prepare":
@@ -60,7 +60,7 @@ class Server:
             assert self.roots.pop(key)["tainted"]
 
     @staticmethod
-    def answer(data: Any) -> tuple[int, str, str]:
+    def response(data: Any) -> tuple[int, str, str]:
         return 0, json.dumps(data), ""
 
 
@@ -76,15 +76,15 @@ def list_changes(server: Server) -> list[str]:
 def test_rotation_is_idempotent(server: Server) -> None:
     spire = Spire(server, socket="/s")
     first = server.slots["active"]["authority_id"]
-    assert spire.prepare(dry=True) == (None, True)
+    assert spire.prepare(dry_run=True) == (None, True)
     second, created = spire.prepare()
     assert second is not None
     assert created
     assert spire.prepare() == (second, False)
     assert [issuer["state"] for issuer in spire.describe_issuers()] == ["active", "standby"]
-    assert [spire.activate(second, dry=True), spire.activate(second), spire.activate(second)] == [True, True, False]
+    assert [spire.activate(second, dry_run=True), spire.activate(second), spire.activate(second)] == [True, True, False]
     assert [issuer["state"] for issuer in spire.describe_issuers()] == ["active", "old"]
-    assert [spire.retire(first, dry=True), spire.retire(first), spire.retire(first)] == [True, True, False]
+    assert [spire.retire(first, dry_run=True), spire.retire(first), spire.retire(first)] == [True, True, False]
     assert list_changes(server) == ["prepare", "activate", "taint", "revoke"]
     issuers = spire.describe_issuers()
     assert [(issuer["id"], issuer["subject"]) for issuer in issuers] == [(second, "CN=second"), (first, None)]
@@ -136,7 +136,7 @@ def test_change_without_effect_fails(server: Server) -> None:
 
 
 @pytest.mark.parametrize(
-    ("answer", "words"),
+    ("response", "message"),
     [
         (
             (1, "", "Error: rpc error: code = Unavailable\n"),
@@ -147,9 +147,9 @@ def test_change_without_effect_fails(server: Server) -> None:
         ((0, "[]", ""), "returned no JSON object"),
     ],
 )
-def test_unexpected_response_fails(answer: tuple[int, str, str], words: str) -> None:
-    with pytest.raises(CaError, match=words):
-        Spire(lambda _command: answer).authorities()
+def test_unexpected_response_fails(response: tuple[int, str, str], message: str) -> None:
+    with pytest.raises(CaError, match=message):
+        Spire(lambda _command: response).authorities()
 
 
 @pytest.mark.parametrize("roots", [None, [{}], [{"asn1": "%"}], [{"asn1": "AAAA"}], ["x"]])

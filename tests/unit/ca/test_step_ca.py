@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificates import create_request
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificates import create_csr
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.jose import base64url_decode
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.step_ca import StepCa
@@ -19,29 +19,29 @@ from lab.pki import Authority
 from lab.step_ca import provisioner_key
 
 URL = "https://ca.example.com"
-PUBLIC, ENCRYPTED = provisioner_key("open sesame")
-DRILL = {"type": "JWK", "name": "drill", "key": PUBLIC, "encryptedKey": ENCRYPTED}
+PUBLIC_JWK, ENCRYPTED_KEY = provisioner_key("open sesame")
+DRILL_PROVISIONER = {"type": "JWK", "name": "drill", "key": PUBLIC_JWK, "encryptedKey": ENCRYPTED_KEY}
 
 
 class Session:
     """Simulated requests.Session that selects its response by path."""
 
-    def __init__(self, **answers: Any) -> None:
-        self.answers = {"health": {"status": "ok"}, **answers}
-        self.asked: list[tuple[str, str, Any]] = []
+    def __init__(self, **responses: Any) -> None:
+        self.responses = {"health": {"status": "ok"}, **responses}
+        self.calls: list[tuple[str, str, Any]] = []
         self.options: dict[str, Any] = {}
         self.trust_env = True
 
-    def request(self, method: str, url: str, json: Any = None, **options: Any) -> Session.Answer:
+    def request(self, method: str, url: str, json: Any = None, **options: Any) -> Session.Response:
         path = url.removeprefix(f"{URL}/")
-        self.asked.append((method, path, json))
+        self.calls.append((method, path, json))
         self.options = options
-        answer = self.answers.get(path, (404, {"status": 404, "message": "Not Found"}))
-        if isinstance(answer, Exception):
-            raise answer
-        return Session.Answer(*answer) if isinstance(answer, tuple) else Session.Answer(200, answer)
+        response = self.responses.get(path, (404, {"status": 404, "message": "Not Found"}))
+        if isinstance(response, Exception):
+            raise response
+        return Session.Response(*response) if isinstance(response, tuple) else Session.Response(200, response)
 
-    class Answer:
+    class Response:
         def __init__(self, status: int, body: Any) -> None:
             self.status_code = status
             self._body = body
@@ -62,17 +62,20 @@ def make_provisioner_page(*entries: Any, cursor: str = "") -> dict[str, Any]:
 
 def test_signing_request() -> None:
     session = Session(
-        **{"provisioners?limit=100": make_provisioner_page(DRILL), "1.0/sign": (201, {"certChain": ["leaf", "middle"]})}
+        **{
+            "provisioners?limit=100": make_provisioner_page(DRILL_PROVISIONER),
+            "1.0/sign": (201, {"certChain": ["leaf", "intermediate"]}),
+        }
     )
-    assert make_client(session).sign("a.example.com", "CSR", "drill", "open sesame", "5m") == ["leaf", "middle"]
-    body = session.asked[-1][2]
+    assert make_client(session).sign("a.example.com", "CSR", "drill", "open sesame", "5m") == ["leaf", "intermediate"]
+    body = session.calls[-1][2]
     assert (body["csr"], body["notAfter"]) == ("CSR", "5m")
     claims = json.loads(base64url_decode(body["ott"].split(".")[1]))
     assert len(claims.pop("jti")) == 64
     times = {"iat": 1000, "nbf": 1000, "exp": 1300}
     identity = {"aud": f"{URL}/1.0/sign", "iss": "drill", "sub": "a.example.com", "sans": ["a.example.com"]}
     assert claims == {**times, **identity}
-    assert json.loads(base64url_decode(body["ott"].split(".")[0]))["kid"] == PUBLIC["kid"]
+    assert json.loads(base64url_decode(body["ott"].split(".")[0]))["kid"] == PUBLIC_JWK["kid"]
     assert (session.options["verify"], session.options["allow_redirects"]) == ("/root.pem", False)
     assert session.trust_env is False
 
@@ -81,16 +84,16 @@ def test_pagination_ends_even_if_a_cursor_repeats() -> None:
     session = Session(
         **{
             "provisioners?limit=100": make_provisioner_page({"type": "ACME", "name": "acme"}, cursor="c1"),
-            "provisioners?limit=100&cursor=c1": make_provisioner_page(DRILL),
+            "provisioners?limit=100&cursor=c1": make_provisioner_page(DRILL_PROVISIONER),
         }
     )
     assert [provisioner["name"] for provisioner in make_client(session).provisioners()] == ["acme", "drill"]
-    session.answers["provisioners?limit=100&cursor=c1"] = make_provisioner_page(DRILL, cursor="c1")
+    session.responses["provisioners?limit=100&cursor=c1"] = make_provisioner_page(DRILL_PROVISIONER, cursor="c1")
     assert len(make_client(session).provisioners()) == 100
 
 
 @pytest.mark.parametrize(
-    ("answers", "words"),
+    ("responses", "message"),
     [
         ({"1.0/sign": (401, {"message": "token expired"})}, "returned HTTP 401: token expired"),
         ({"1.0/sign": (500, None)}, "returned HTTP 500: no reason given"),
@@ -101,27 +104,27 @@ def test_pagination_ends_even_if_a_cursor_repeats() -> None:
         ({"1.0/sign": requests.exceptions.SSLError("CERTIFICATE_VERIFY_FAILED")}, "Check that ca_cert is its root"),
         ({"provisioners?limit=100": make_provisioner_page()}, "Available provisioners: none"),
         (
-            {"provisioners?limit=100": make_provisioner_page({**DRILL, "type": "ACME"})},
+            {"provisioners?limit=100": make_provisioner_page({**DRILL_PROVISIONER, "type": "ACME"})},
             r"Available provisioners: drill \(ACME\)",
         ),
         (
-            {"provisioners?limit=100": make_provisioner_page({**DRILL, "encryptedKey": ""})},
+            {"provisioners?limit=100": make_provisioner_page({**DRILL_PROVISIONER, "encryptedKey": ""})},
             "does not publish its encrypted key",
         ),
     ],
 )
-def test_rejected_requests(answers: dict[str, Any], words: str) -> None:
-    session = Session(**{"provisioners?limit=100": make_provisioner_page(DRILL), **answers})
-    with pytest.raises(CaError, match=words) as caught:
+def test_rejected_requests(responses: dict[str, Any], message: str) -> None:
+    session = Session(**{"provisioners?limit=100": make_provisioner_page(DRILL_PROVISIONER), **responses})
+    with pytest.raises(CaError, match=message) as caught:
         make_client(session).sign("a.example.com", "CSR", "drill", "open sesame")
     assert "eyJ" not in str(caught.value)
     assert "sesame" not in str(caught.value)
 
 
-@pytest.mark.parametrize("answer", [{"status": "bad"}, {}, (503, {"message": "x"}), (200, []), (302, None)])
-def test_unhealthy_step_ca_fails(answer: Any) -> None:
+@pytest.mark.parametrize("response", [{"status": "bad"}, {}, (503, {"message": "x"}), (200, []), (302, None)])
+def test_unhealthy_step_ca_fails(response: Any) -> None:
     with pytest.raises(CaError):
-        make_client(Session(health=answer)).health()
+        make_client(Session(health=response)).check_health()
 
 
 @pytest.mark.parametrize("url", ["http://ca.example.com", "ca.example.com", ""])
@@ -143,4 +146,4 @@ def test_describe_issuers(tmp_path: Path) -> None:
 
 
 def test_each_request_has_a_new_key() -> None:
-    assert create_request("a.example.com") != create_request("a.example.com")
+    assert create_csr("a.example.com") != create_csr("a.example.com")

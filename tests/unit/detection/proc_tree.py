@@ -97,12 +97,12 @@ class Tree:
         code = state or ("01" if peer else "0A" if table.startswith("tcp") else "07")
         with path.open("a") as file:
             file.write(
-                f"   0: {hexadecimal(*local)} {hexadecimal(*(peer or (zero, 0)))} {code} 00000000:00000000 "
+                f"   0: {to_hex(*local)} {to_hex(*(peer or (zero, 0)))} {code} 00000000:00000000 "
                 f"00:00000000 00000000 {uid:5d}        0 {inode} 1 0000000052f318fc 100 0 0 10 0\n"
             )
 
 
-def hexadecimal(address: str, port: int) -> str:
+def to_hex(address: str, port: int) -> str:
     """Format an address as this machine's kernel does."""
     import ipaddress
 

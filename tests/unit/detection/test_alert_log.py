@@ -18,8 +18,8 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import alert_log as alerts
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.errors import DetectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Scan, found
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.memory import Memory
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Scan, create_finding
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scan_state import ScanState
 from hypothesis import example, given
 from hypothesis import strategies as st
 
@@ -64,9 +64,9 @@ class TestAppend:
         assert stat.S_IMODE(path.parent.stat().st_mode) == 0o700
 
     def test_creates_an_empty_log_for_programs_that_tail_it(self, path: Path) -> None:
-        mark = append(path)
+        checkpoint = append(path)
         assert path.read_bytes() == b""
-        assert mark == {"path": str(path), "inode": path.stat().st_ino, "size": 0}
+        assert checkpoint == {"path": str(path), "inode": path.stat().st_ino, "size": 0}
 
     def test_events_already_in_the_log_are_skipped(self, path: Path) -> None:
         append(path, 1, 2)
@@ -149,7 +149,7 @@ class TestRefusals:
         with pytest.raises(DetectionError, match=r"security belongs to user ID .* mode 0777"):
             append(path, 1)
 
-    @pytest.mark.skipif(os.geteuid() != 0, reason="only root gives files away")
+    @pytest.mark.skipif(os.geteuid() != 0, reason="only root can change the owner of a file")
     def test_folder_or_log_of_another_user(self, path: Path) -> None:
         path.parent.mkdir()
         os.chown(path.parent, 12345, 0)
@@ -231,71 +231,71 @@ class TestRotation:
         assert read_event_numbers(path) == [2, 3, 4, 5]
 
 
-class TestNote:
-    def test_note_is_one_timestamped_line(self, path: Path) -> None:
+class TestAppendText:
+    def test_text_is_one_timestamped_line(self, path: Path) -> None:
         log = path.with_name("degraded-mode.log")
-        alerts.note(str(log), "clean\n\x1b[31mred", NOW, LARGE_MAX_BYTES, 3)
-        alerts.note(str(log), "again", NOW + 300, LARGE_MAX_BYTES, 3)
+        alerts.append_text(str(log), "clean\n\x1b[31mred", NOW, LARGE_MAX_BYTES, 3)
+        alerts.append_text(str(log), "again", NOW + 300, LARGE_MAX_BYTES, 3)
         assert log.read_text() == "2026-01-01T00:00:00Z clean\\x0a\\x1b[31mred\n2026-01-01T00:05:00Z again\n"
         assert stat.S_IMODE(log.stat().st_mode) == 0o600
 
-    def test_note_log_is_rotated(self, path: Path) -> None:
+    def test_text_log_is_rotated(self, path: Path) -> None:
         for number in range(9):
-            alerts.note(str(path), f"run {number}", NOW, 60, 2)
+            alerts.append_text(str(path), f"run {number}", NOW, 60, 2)
         assert len(list(path.parent.iterdir())) == 3
 
 
-class TestTampered:
+class TestDetectTampering:
     def test_appending_is_not_tampering(self, path: Path) -> None:
-        mark = append(path, 1)
+        checkpoint = append(path, 1)
         append(path, 2)
-        assert alerts.tampered(str(path), mark) == []
+        assert alerts.detect_tampering(str(path), checkpoint) == []
 
     def test_no_tampering_is_reported_for_the_first_run_or_a_different_log(self, path: Path) -> None:
-        mark = append(path, 1)
-        assert alerts.tampered(str(path), {}) == []
-        assert alerts.tampered(str(path.with_name("other.log")), mark) == []
+        checkpoint = append(path, 1)
+        assert alerts.detect_tampering(str(path), {}) == []
+        assert alerts.detect_tampering(str(path.with_name("other.log")), checkpoint) == []
 
     @pytest.mark.parametrize("name", ["alerts.log.1", "alerts.log-20260101"])
     def test_rotation_by_rename_is_legitimate(self, path: Path, name: str) -> None:
-        mark = append(path, 1)
+        checkpoint = append(path, 1)
         path.rename(path.with_name(name))
-        assert alerts.tampered(str(path), mark) == []
+        assert alerts.detect_tampering(str(path), checkpoint) == []
         path.touch()
-        assert alerts.tampered(str(path), mark) == []
+        assert alerts.detect_tampering(str(path), checkpoint) == []
 
-    def test_own_rotation_is_legitimate(self, path: Path) -> None:
-        mark = append(path, 1)
+    def test_rotation_by_the_agent_is_legitimate(self, path: Path) -> None:
+        checkpoint = append(path, 1)
         append(path, 2, max_bytes=10)
-        assert alerts.tampered(str(path), mark) == []
+        assert alerts.detect_tampering(str(path), checkpoint) == []
 
-    def test_removed_with_or_without_its_folder(self, path: Path) -> None:
-        mark = append(path, 1)
+    def test_removed_log_is_reported_with_or_without_its_folder(self, path: Path) -> None:
+        checkpoint = append(path, 1)
         path.unlink()
-        findings = alerts.tampered(str(path), mark)
+        findings = alerts.detect_tampering(str(path), checkpoint)
         assert [finding.rule for finding in findings] == ["log.tampered"]
         assert findings[0].severity == "high"
         assert "is missing" in findings[0].summary
         path.parent.rmdir()
-        assert alerts.tampered(str(path), mark) == findings
+        assert alerts.detect_tampering(str(path), checkpoint) == findings
 
-    def test_truncated(self, path: Path) -> None:
-        mark = append(path, 1, 2)
+    def test_truncated_log_is_reported(self, path: Path) -> None:
+        checkpoint = append(path, 1, 2)
         os.truncate(path, 10)
-        assert "was truncated to 10" in alerts.tampered(str(path), mark)[0].summary
+        assert "was truncated to 10" in alerts.detect_tampering(str(path), checkpoint)[0].summary
 
-    def test_replaced(self, path: Path) -> None:
-        mark = append(path, 1)
+    def test_replaced_log_is_reported(self, path: Path) -> None:
+        checkpoint = append(path, 1)
         (path.parent / "new").write_bytes(path.read_bytes())
         (path.parent / "new").rename(path)
-        assert alerts.tampered(str(path), mark)
+        assert alerts.detect_tampering(str(path), checkpoint)
 
     def test_each_change_is_a_separate_finding(self, path: Path) -> None:
         fingerprints = set()
         for index in range(2):
-            mark = append(path, *range(index + 1))
+            checkpoint = append(path, *range(index + 1))
             path.unlink()
-            fingerprints.add(alerts.tampered(str(path), mark)[0].fingerprint)
+            fingerprints.add(alerts.detect_tampering(str(path), checkpoint)[0].fingerprint)
         assert len(fingerprints) == 2
 
 
@@ -311,8 +311,8 @@ VALUES = st.recursive(
 @example("\n\r\x00\x1b[31m\u2028\u2029\x85\udc80\ud800\U0001f600", ["\n"])
 @example("x" * 100_000, {})
 def test_event_with_any_content_is_one_line(name: str, value: Any) -> None:
-    finding = found("process.miner_name", name, name, {"name": value}, [name])
-    sanitized_events = Memory().update({"processes": Scan([finding], [])}, NOW, name, 60)
+    finding = create_finding("process.miner_name", name, name, {"name": value}, [name])
+    sanitized_events = ScanState().update({"processes": Scan([finding], [])}, NOW, name, 60)
     raw_events = [{"id": "1", "subject": name, "value": value}]
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, "security", "alerts.log")
@@ -361,15 +361,15 @@ SCANS = ["ab", "bc", "abcd", "d", ""]
 
 
 def run(folder: Path, scan: int, max_bytes: int) -> None:
-    """Do one run in the order that memory.py describes."""
-    memory, log = Memory.load(folder / "state.json"), folder / "security" / "alerts.log"
-    findings = [found("process.miner_name", name, name * 50, {"x": {"y": 1}}, [name]) for name in SCANS[scan]]
-    findings += alerts.tampered(str(log), memory.log)
-    memory.update({"processes": Scan(findings, [])}, NOW + 300 * scan, "web1", 400)
-    memory.save(folder / "state.json")
-    memory.log = alerts.append(str(log), memory.pending, max_bytes, 30)
-    memory.pending = []
-    memory.save(folder / "state.json")
+    """Do one run in the order that scan_state.py describes."""
+    scan_state, log = ScanState.load(folder / "state.json"), folder / "security" / "alerts.log"
+    findings = [create_finding("process.miner_name", name, name * 50, {"x": {"y": 1}}, [name]) for name in SCANS[scan]]
+    findings += alerts.detect_tampering(str(log), scan_state.log_checkpoint)
+    scan_state.update({"processes": Scan(findings, [])}, NOW + 300 * scan, "web1", 400)
+    scan_state.save(folder / "state.json")
+    scan_state.log_checkpoint = alerts.append(str(log), scan_state.pending, max_bytes, 30)
+    scan_state.pending = []
+    scan_state.save(folder / "state.json")
 
 
 def check_killed(kills: list[int], max_bytes: int) -> None:
@@ -378,8 +378,8 @@ def check_killed(kills: list[int], max_bytes: int) -> None:
         for scan in range(len(SCANS)):
             with killed_at(kills[scan] if scan < len(kills) else 0), suppress(Killed):
                 run(folder, scan, max_bytes)
-        memory = Memory.load(folder / "state.json")
-        assert memory.pending == []
+        scan_state = ScanState.load(folder / "state.json")
+        assert scan_state.pending == []
         files = sorted(log.parent.iterdir(), key=lambda file: -int(file.suffix[1:].replace("log", "0")))
         lines = b"".join(file.read_bytes() for file in files).split(b"\n")
     logged_events = []
@@ -397,7 +397,7 @@ def check_killed(kills: list[int], max_bytes: int) -> None:
             assert event["fingerprint"] in open_fingerprints
             if event["state"] == "resolved":
                 open_fingerprints.remove(event["fingerprint"])
-    assert open_fingerprints == set(memory.known)
+    assert open_fingerprints == set(scan_state.episodes)
 
 
 @pytest.mark.parametrize("max_bytes", [LARGE_MAX_BYTES, 700])

@@ -9,14 +9,14 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import allowlist
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, found
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, create_finding
 from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
 
 TODAY = "2026-07-01"
 
 
 def make_finding(rule: str = "process.miner_name", subject: str = "/opt/xmrig") -> Finding:
-    return found(rule, subject, "It is.", {}, [subject])
+    return create_finding(rule, subject, "It is.", {}, [subject])
 
 
 @pytest.mark.parametrize(
@@ -33,25 +33,25 @@ def make_finding(rule: str = "process.miner_name", subject: str = "/opt/xmrig") 
     ],
 )
 def test_general_allowlist(entry: dict[str, str], left: bool) -> None:
-    active_entries, expired = allowlist.general([{**entry, "reason": "We mine."}], TODAY)
+    active_entries, expired = allowlist.read_general([{**entry, "reason": "We mine."}], TODAY)
     assert expired == []
     assert allowlist.apply([make_finding()], active_entries) == ([make_finding()] if left else [])
 
 
 def test_host_entry_does_not_allow_a_finding_in_a_container() -> None:
-    active_entries, _expired = allowlist.general([{"rule": "*", "subject": "/opt/*", "reason": "Ours."}], TODAY)
+    active_entries, _expired = allowlist.read_general([{"rule": "*", "subject": "/opt/*", "reason": "Ours."}], TODAY)
     assert allowlist.apply([make_finding(subject="container: /opt/xmrig")], active_entries)
 
 
 def test_entry_applies_until_the_end_of_its_last_day() -> None:
     entry = {"rule": "process.*", "subject": "/opt/x*", "reason": "Until the move.", "expires": TODAY}
-    assert allowlist.general([entry], TODAY)[1] == []
-    active_entries, expired = allowlist.general([entry], "2026-07-02")
+    assert allowlist.read_general([entry], TODAY)[1] == []
+    active_entries, expired = allowlist.read_general([entry], "2026-07-02")
     assert active_entries == []
     assert (expired[0].rule, expired[0].severity) == ("allowlist.expired", "low")
     assert expired[0].subject == "allow: rule process.*, subject /opt/x*"
     assert "Until the move." in expired[0].summary
-    edited_entry_findings = allowlist.general([{**entry, "reason": "Still.", "expires": "2026-06-01"}], TODAY)[1]
+    edited_entry_findings = allowlist.read_general([{**entry, "reason": "Still.", "expires": "2026-06-01"}], TODAY)[1]
     assert edited_entry_findings[0].fingerprint == expired[0].fingerprint
 
 
@@ -75,9 +75,9 @@ def test_entry_applies_until_the_end_of_its_last_day() -> None:
 )
 def test_error_identifies_the_invalid_entry(entries: Any, message: str) -> None:
     with pytest.raises(ConfigError, match=message):
-        allowlist.general(entries, TODAY)
+        allowlist.read_general(entries, TODAY)
 
 
 def test_missing_list_is_empty() -> None:
-    assert allowlist.general(None, TODAY) == ([], [])
+    assert allowlist.read_general(None, TODAY) == ([], [])
     assert allowlist.apply([make_finding()], []) == [make_finding()]

@@ -18,13 +18,13 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import cli, detect
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import baseline, job, programs
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.errors import DetectionError
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.memory import Memory
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scan_state import ScanState
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import listeners, processes
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.settings import Settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.run_lock import BusyError, locked
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery
-from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import Answer
+from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import Response
 
 NOW = 1_800_000_000.0
 
@@ -52,7 +52,7 @@ class Host:
             **config,
         }
         self.state, self.log, self.metrics = folder / "state", folder / "log", folder / "host_detection.prom"
-        self.baseline, self.memory = self.state / "baseline.json", self.state / "state.json"
+        self.baseline, self.scan_state = self.state / "baseline.json", self.state / "state.json"
         self.now = NOW
 
     @property
@@ -63,7 +63,7 @@ class Host:
         self.now += 300
         return job.run(self.settings, "1.2.3", lambda: self.now, str(self.root))
 
-    def reported(self) -> list[tuple[str, str]]:
+    def read_logged_events(self) -> list[tuple[str, str]]:
         path = self.log / "alerts.log"
         events = [json.loads(line) for line in path.read_text().splitlines()]
         return [(event["state"], event["rule"]) for event in events]
@@ -82,14 +82,14 @@ def test_first_run_writes_and_reports_the_baseline(host: Host) -> None:
     report = host.run()
     assert report["baseline"]["state"] == "written"
     assert report["problem"] is None
-    assert host.reported() == [("new", "baseline.written")]
+    assert host.read_logged_events() == [("new", "baseline.written")]
     assert host.baseline.stat().st_mode & 0o777 == 0o600
     assert "baseline written" in (host.log / "degraded-mode.log").read_text()
 
 
 def test_clean_host_has_no_events_in_ten_runs(host: Host) -> None:
     reports = [host.run() for _number in range(10)]
-    assert host.reported() == [("new", "baseline.written")]
+    assert host.read_logged_events() == [("new", "baseline.written")]
     assert {report["baseline"]["state"] for report in reports[1:]} == {"compared"}
     assert len((host.log / "degraded-mode.log").read_text().splitlines()) == 10
 
@@ -101,7 +101,7 @@ def test_new_job_is_reported_once_and_resolved_once(host: Host) -> None:
     reports = [host.run(), host.run()]
     job_file.unlink()
     reports.append(host.run())
-    assert host.reported()[1:] == [("new", "schedule.cron"), ("resolved", "schedule.cron")]
+    assert host.read_logged_events()[1:] == [("new", "schedule.cron"), ("resolved", "schedule.cron")]
     assert [report["counts"]["high"] for report in reports] == [1, 1, 0]
 
 
@@ -126,7 +126,7 @@ def test_missing_or_modified_baseline_is_a_finding_and_is_not_replaced(host: Hos
     reports = [host.run(), host.run()]
     assert [report["baseline"]["state"] for report in reports] == [damage, damage]
     assert rule in get_rules(reports[1])
-    assert ("new", rule) in host.reported()
+    assert ("new", rule) in host.read_logged_events()
     assert not path.exists() or path.read_text() == "{}"
 
 
@@ -141,14 +141,14 @@ def test_earlier_findings_stay_open_without_a_baseline(host: Host) -> None:
     host.baseline.write_bytes(saved_baseline)
     host.baseline.chmod(0o600)
     assert "baseline.missing" not in get_rules(host.run())
-    assert ("resolved", "schedule.cron") not in host.reported()
-    assert host.reported().count(("new", "persistence.ld_preload")) == 1
+    assert ("resolved", "schedule.cron") not in host.read_logged_events()
+    assert host.read_logged_events().count(("new", "persistence.ld_preload")) == 1
 
 
 def test_missing_state_with_an_existing_baseline_is_not_a_first_run(host: Host) -> None:
     host.run()
     (host.root / "etc/cron.d/x").write_text("* * * * * root x\n")
-    host.memory.unlink()
+    host.scan_state.unlink()
     report = host.run()
     assert report["baseline"]["state"] == "compared"
     assert "schedule.cron" in get_rules(report)
@@ -163,8 +163,8 @@ def test_failed_scanner_is_a_blind_spot_and_the_others_continue(host: Host, monk
 
     monkeypatch.setattr(processes, "scan", raise_index_error)
     report = host.run()
-    assert {"scan.blind", "schedule.cron"} <= get_rules(report)
-    assert "IndexError" in report["blind"][0]
+    assert {"scan.blind_spot", "schedule.cron"} <= get_rules(report)
+    assert "IndexError" in report["blind_spots"][0]
 
 
 def test_unwritable_log_is_a_problem_and_loses_nothing(host: Host) -> None:
@@ -177,7 +177,7 @@ def test_unwritable_log_is_a_problem_and_loses_nothing(host: Host) -> None:
     assert "host_detection_last_run_success 0" in host.metrics.read_text()
     folder.chmod(0o700)
     assert host.run()["problem"] is None
-    assert ("new", "schedule.cron") in host.reported()
+    assert ("new", "schedule.cron") in host.read_logged_events()
 
 
 def test_unwritable_state_does_not_prevent_sending(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -186,9 +186,9 @@ def test_unwritable_state_does_not_prevent_sending(tmp_path: Path, monkeypatch: 
     host = Host(tmp_path, delivery={"when": "always", "destinations": [destination]})
     bodies: list[str] = []
 
-    def post(_url: str, body: bytes, *_rest: Any) -> Answer:
+    def post(_url: str, body: bytes, *_rest: Any) -> Response:
         bodies.append(body.decode())
-        return Answer(200)
+        return Response(200)
 
     monkeypatch.setattr(delivery, "deliver", functools.partial(delivery.deliver, post=post))
     host.run()
@@ -198,15 +198,15 @@ def test_unwritable_state_does_not_prevent_sending(tmp_path: Path, monkeypatch: 
         raise FileError("Cannot write state.json: No space left on device.")
 
     with monkeypatch.context() as patched:
-        patched.setattr(Memory, "save", raise_disk_full)
+        patched.setattr(ScanState, "save", raise_disk_full)
         report = host.run()
     assert report["problem"] == "Cannot write state.json: No space left on device."
     assert "schedule.cron" in get_rules(report)
     assert "schedule.cron" in "".join(bodies)
-    assert ("new", "schedule.cron") not in host.reported()  # the next run would log a duplicate
+    assert ("new", "schedule.cron") not in host.read_logged_events()  # the next run would log a duplicate
     assert "host_detection_last_run_success 0" in host.metrics.read_text()
     assert host.run()["problem"] is None
-    assert host.reported().count(("new", "schedule.cron")) == 1
+    assert host.read_logged_events().count(("new", "schedule.cron")) == 1
 
 
 def test_run_that_cannot_start_writes_metrics(host: Host) -> None:
@@ -238,7 +238,7 @@ def test_manual_scan_changes_nothing(host: Host) -> None:
     report = job.preview(host.settings, "1.2.3", lambda: host.now, str(host.root))
     assert "schedule.cron" in get_rules(report)
     assert before == {path: path.read_bytes() for path in host.state.iterdir()}
-    assert len(host.reported()) == 1
+    assert len(host.read_logged_events()) == 1
 
 
 def test_manual_scan_before_the_first_run_writes_no_baseline(host: Host) -> None:
@@ -248,16 +248,16 @@ def test_manual_scan_before_the_first_run_writes_no_baseline(host: Host) -> None
 
 
 def test_last_report_comes_from_the_last_run(host: Host) -> None:
-    assert job.last(host.settings) == {}
+    assert job.load_last_report(host.settings) == {}
     report = host.run()
-    assert job.last(host.settings) == json.loads(json.dumps(report))
+    assert job.load_last_report(host.settings) == json.loads(json.dumps(report))
 
 
 def test_damaged_state_is_not_mistaken_for_a_host_without_runs(host: Host) -> None:
     host.run()
-    host.memory.write_bytes(b"")
+    host.scan_state.write_bytes(b"")
     with pytest.raises(DetectionError, match=r"state\.json.*checksum"):
-        job.last(host.settings)
+        job.load_last_report(host.settings)
 
 
 def test_scans_run_while_waiting_for_operator_confirmation(host: Host) -> None:
@@ -285,7 +285,7 @@ def test_new_baseline_lists_every_change_and_needs_confirmation(host: Host) -> N
     assert job.rebaseline(host.settings, host.now + 60, lambda _lines: True, str(host.root)) is not None
     assert set(baseline.load(host.baseline).items) >= {"/etc/cron.d/x"}
     assert get_rules(host.run()) == {"baseline.written"}
-    assert host.reported() == [("new", "baseline.written"), ("new", "baseline.written")]
+    assert host.read_logged_events() == [("new", "baseline.written"), ("new", "baseline.written")]
 
 
 def run_command(host: Host, *arguments: str) -> tuple[int, str, str]:
@@ -320,10 +320,10 @@ def test_command_needs_root(host: Host, monkeypatch: pytest.MonkeyPatch) -> None
 @pytest.mark.parametrize(
     ("report", "code"),
     [
-        ({"findings": [], "blind": []}, 0),
-        ({"findings": [{"severity": "low"}], "blind": []}, 0),
-        ({"findings": [{"severity": "medium"}], "blind": []}, 1),
-        ({"findings": [], "blind": ["a folder"]}, 1),
+        ({"findings": [], "blind_spots": []}, 0),
+        ({"findings": [{"severity": "low"}], "blind_spots": []}, 0),
+        ({"findings": [{"severity": "medium"}], "blind_spots": []}, 1),
+        ({"findings": [], "blind_spots": ["a folder"]}, 1),
     ],
 )
 def test_manual_scan_exits_with_1_for_severe_findings(
@@ -358,11 +358,11 @@ def test_scans_of_a_failed_child_run_in_this_process(host: Host, monkeypatch: py
 
 def test_service_argument_parsing_matches_argparse() -> None:
     line = ["detect", "--run", "--config", "/etc/x.json"]
-    service_args = detect.Detect.of_service(line)
+    service_args = detect.Detect.parse_service_args(line)
     assert service_args is not None
-    assert vars(service_args) == vars(cli._parsed(line))
+    assert vars(service_args) == vars(cli._parse_args(line))
     for other in (["detect"], ["detect", "--run"], [*line, "--json"], ["detect", "--last", "--config", "x"]):
-        assert detect.Detect.of_service(other) is None
+        assert detect.Detect.parse_service_args(other) is None
 
 
 def test_version_matches_the_collection_version() -> None:

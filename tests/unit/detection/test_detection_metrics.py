@@ -18,7 +18,7 @@ REPORT: dict[str, Any] = {
         {"severity": "critical", "rule": "process.miner_name"},
         {"severity": "low", "rule": "allowlist.expired"},
     ],
-    "blind": ["x"],
+    "blind_spots": ["x"],
     "log_store": "unready",
     "delivery": {"sent": 1, "waiting": 2, "rejected": 0, "dropped": 3},
     "problem": None,
@@ -44,7 +44,7 @@ def test_complete_run() -> None:
         'findings{severity="low",rule=""}': 0,
         'findings{severity="low",rule="allowlist.expired"}': 1,
         'findings{severity="medium",rule=""}': 0,
-        "blind": 1,
+        "blind_spots": 1,
         "baseline_timestamp_seconds": 1_767_225_600,
         "log_store_ready": 0,
         "delivery_waiting": 2,
@@ -63,5 +63,5 @@ def test_run_that_failed_early() -> None:
 
 
 def test_unchecked_log_store_is_neither_ready_nor_unready() -> None:
-    for state, value in (("ready", 1), ("unreachable", 0), ("unconfigured", None), ("blind", None), (None, None)):
+    for state, value in (("ready", 1), ("unreachable", 0), ("unconfigured", None), ("unknown", None), (None, None)):
         assert render_samples({**REPORT, "log_store": state}).get("log_store_ready") == value

@@ -20,7 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inv
     Inventory,
     Item,
     Reader,
-    empty,
+    empty_inventory,
     merge,
 )
 from hypothesis import given
@@ -40,16 +40,16 @@ def hash_content(content: bytes) -> str:
 
 
 def scan_file(tree: Tree, path: str, **options: Any) -> Item:
-    result = empty()
-    tree.reader().file(result, path, RULE, **options)
-    assert result.blind == []
+    result = empty_inventory()
+    tree.reader().add_file(result, path, RULE, **options)
+    assert result.blind_spots == []
     (item,) = result.items.values()
     return item
 
 
 def scan_folder(tree: Tree, path: str) -> Inventory:
-    result = empty()
-    tree.reader().folder(result, path, RULE)
+    result = empty_inventory()
+    tree.reader().add_folder(result, path, RULE)
     return result
 
 
@@ -91,27 +91,27 @@ def test_huge_file_is_recorded_with_a_prefix_hash_and_its_size(tree: Tree) -> No
     with tree.file("/etc/x").open("r+b") as file:
         file.truncate(2**40)
     item = scan_file(tree, "/etc/x")
-    assert item.sha256 == hash_content(bytes(inventory.HASHED))
-    assert item.note == f"{2**40} bytes, the first {inventory.HASHED} hashed"
-    tree.file("/etc/y", bytes(inventory.HASHED))
+    assert item.sha256 == hash_content(bytes(inventory.MAX_FILE_BYTES))
+    assert item.note == f"{2**40} bytes, the first {inventory.MAX_FILE_BYTES} hashed"
+    tree.file("/etc/y", bytes(inventory.MAX_FILE_BYTES))
     assert scan_file(tree, "/etc/y").note == ""
 
 
 def test_hashed_bytes_per_run_are_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(inventory, "MAX_HASHED", 1000)
+    monkeypatch.setattr(inventory, "MAX_HASHED_BYTES", 1000)
     for name in "abcd":
         tree.file(f"/etc/cron.d/{name}", b"x" * 400)
     result = scan_folder(tree, "/etc/cron.d")
-    assert result.blind == ["There are more than 1000 bytes to hash; the rest was not scanned."]
+    assert result.blind_spots == ["There are more than 1000 bytes to hash; the rest was not scanned."]
     files = {path for path, item in result.items.items() if item.kind == "file"}
     assert len(files) == 2
-    assert all(path in files or result.is_unseen(path) for path in (f"/etc/cron.d/{name}" for name in "abcd"))
+    assert all(path in files or result.is_unscanned(path) for path in (f"/etc/cron.d/{name}" for name in "abcd"))
 
 
 def test_growing_file_is_read_up_to_a_limit(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     tree.file("/etc/x", b"x")
     monkeypatch.setattr(os, "read", lambda _handle, size: b"y" * size)
-    assert scan_file(tree, "/etc/x").sha256 == hash_content(b"y" * inventory.HASHED)
+    assert scan_file(tree, "/etc/x").sha256 == hash_content(b"y" * inventory.MAX_FILE_BYTES)
 
 
 def test_special_file_is_recorded_but_not_opened(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -143,9 +143,9 @@ def test_file_replaced_by_a_fifo_does_not_block(tree: Tree, monkeypatch: pytest.
 def test_file_replaced_by_a_link_is_not_followed(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     path = tree.file("/etc/x", "text")
     swap_after_lstat(monkeypatch, path, lambda path: path.symlink_to("passwd"))
-    result = empty()
-    tree.reader().file(result, "/etc/x", RULE)
-    assert result == empty()
+    result = empty_inventory()
+    tree.reader().add_file(result, "/etc/x", RULE)
+    assert result == empty_inventory()
 
 
 def test_link_is_recorded_with_its_target_and_content(tree: Tree) -> None:
@@ -170,9 +170,9 @@ def test_links_are_resolved_within_the_root(tree: Tree) -> None:
     tree.link("/usr/lib/here", "/lib/systemd/./b/../a.d")
     tree.folder("/usr/lib/systemd/b")
     reader = tree.reader()
-    assert reader.real("/lib/here/x") == "/usr/lib/systemd/a.d/x"
-    assert reader.real("/../..//lib/") == "/usr/lib"
-    assert reader.real("/") == "/"
+    assert reader.resolve_path("/lib/here/x") == "/usr/lib/systemd/a.d/x"
+    assert reader.resolve_path("/../..//lib/") == "/usr/lib"
+    assert reader.resolve_path("/") == "/"
     assert list(scan_folder(tree, "/lib/here").items) == ["/usr/lib/systemd/a.d", "/usr/lib/systemd/a.d/x"]
 
 
@@ -180,22 +180,22 @@ def test_symlink_loop_raises_an_error(tree: Tree) -> None:
     tree.link("/a", "b")
     tree.link("/b", "a")
     with pytest.raises(OSError, match="Too many levels of symbolic links"):
-        tree.reader().real("/a/x")
-    assert scan_folder(tree, "/a") == empty()
+        tree.reader().resolve_path("/a/x")
+    assert scan_folder(tree, "/a") == empty_inventory()
 
 
 def test_missing_file_is_neither_item_nor_blind_spot(tree: Tree) -> None:
-    assert scan_folder(tree, "/etc/none") == empty()
-    assert scan_folder(tree, "/etc/passwd") == empty()
+    assert scan_folder(tree, "/etc/none") == empty_inventory()
+    assert scan_folder(tree, "/etc/passwd") == empty_inventory()
 
 
 def test_file_that_vanishes_after_the_listing_is_treated_as_missing(tree: Tree) -> None:
     path = tree.file("/etc/cron.d/x")
-    reader, result = tree.reader(), empty()
-    folder, (entry,) = reader.entries(result, "/etc/cron.d")
+    reader, result = tree.reader(), empty_inventory()
+    folder, (entry,) = reader.list_folder(result, "/etc/cron.d")
     path.unlink()
-    reader.entry(result, f"{folder}/x", entry, RULE)
-    assert result == empty()
+    reader.add_entry(result, f"{folder}/x", entry, RULE)
+    assert result == empty_inventory()
 
 
 @pytest.mark.parametrize("code", [errno.EACCES, errno.EIO, errno.ESTALE])
@@ -203,18 +203,18 @@ def test_unreadable_file_is_a_blind_spot(tree: Tree, monkeypatch: pytest.MonkeyP
     path = tree.file("/etc/cron.d/x")
     refuse(monkeypatch, "open", path, code)
     result = scan_folder(tree, "/etc/cron.d")
-    assert result.blind == [f"/etc/cron.d/x cannot be read: {os.strerror(code)}."]
+    assert result.blind_spots == [f"/etc/cron.d/x cannot be read: {os.strerror(code)}."]
     assert list(result.items) == ["/etc/cron.d"]
-    assert result.is_unseen("/etc/cron.d/x")
-    assert not result.is_unseen("/etc/cron.d/y")
+    assert result.is_unscanned("/etc/cron.d/x")
+    assert not result.is_unscanned("/etc/cron.d/y")
 
 
-def test_unreadable_folder_and_its_content_are_marked_unseen(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_unreadable_folder_and_its_content_are_marked_unscanned(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     refuse(monkeypatch, "scandir", tree.folder("/etc/cron.d"), errno.EACCES)
     result = scan_folder(tree, "/etc/cron.d")
-    assert result.blind == ["/etc/cron.d cannot be read: Permission denied."]
-    assert result.is_unseen("/etc/cron.d/x/y")
-    assert not result.is_unseen("/etc/cron.data")
+    assert result.blind_spots == ["/etc/cron.d cannot be read: Permission denied."]
+    assert result.is_unscanned("/etc/cron.d/x/y")
+    assert not result.is_unscanned("/etc/cron.data")
 
 
 def test_entries_are_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -223,19 +223,19 @@ def test_entries_are_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(inventory, "MAX_ENTRIES", 3)
     result = scan_folder(tree, "/etc/cron.d")
     assert len(result.items) == 1 + 3
-    assert result.blind == ["/etc/cron.d contains more than 3 entries; the rest was not scanned."]
-    assert result.is_unseen("/etc/cron.d/4")
-    monkeypatch.setattr(inventory, "MAX_LISTED", 3)
-    monkeypatch.setattr(inventory, "ROOT", -1)
-    reader, combined = tree.reader(), empty()
-    reader.folder(combined, "/etc/cron.d", RULE)
-    reader.folder(combined, "/etc", RULE)
-    assert "There are more than 3 entries; the rest was not scanned." in combined.blind
-    assert combined.is_unseen("/etc/passwd")
+    assert result.blind_spots == ["/etc/cron.d contains more than 3 entries; the rest was not scanned."]
+    assert result.is_unscanned("/etc/cron.d/4")
+    monkeypatch.setattr(inventory, "MAX_ENTRIES_PER_RUN", 3)
+    monkeypatch.setattr(inventory, "ROOT_UID", -1)
+    reader, combined = tree.reader(), empty_inventory()
+    reader.add_folder(combined, "/etc/cron.d", RULE)
+    reader.add_folder(combined, "/etc", RULE)
+    assert "There are more than 3 entries; the rest was not scanned." in combined.blind_spots
+    assert combined.is_unscanned("/etc/passwd")
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root gives files away")
-@pytest.mark.parametrize("bound", ["MAX_HASHED", "MAX_LISTED"])
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can change the owner of a file")
+@pytest.mark.parametrize("bound", ["MAX_HASHED_BYTES", "MAX_ENTRIES_PER_RUN"])
 def test_user_cannot_prevent_the_scan_of_root_owned_files(
     tree: Tree, monkeypatch: pytest.MonkeyPatch, bound: str
 ) -> None:
@@ -246,8 +246,8 @@ def test_user_cannot_prevent_the_scan_of_root_owned_files(
         os.chown(tree.file(f"/home/ada/.config/systemd/user/{number}.service.d/x.conf").parent, 1000, 1000)
     for path in ("/etc/ld.so.preload", "/etc/sudoers.d/x", "/root/.ssh/authorized_keys", "/usr/bin/su"):
         tree.file(path, b"x", 0o4755)
-    result = tree.everything()
-    assert "the rest was not scanned" in result.blind[0]
+    result = tree.scan_all()
+    assert "the rest was not scanned" in result.blind_spots[0]
     assert {"/etc/ld.so.preload", "/etc/sudoers.d/x", "/root/.ssh/authorized_keys", "/usr/bin/su"} <= set(result.items)
 
 
@@ -269,7 +269,9 @@ def mounted(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> Tree:
         real = getattr(os, name)
 
         def hang(path: Any, *rest: Any, real: Any = real, **kwargs: Any) -> Any:
-            if str(path).startswith((str(tree.at("/home")), str(tree.at("/mnt/a b")), str(tree.at("/root/.ssh")))):
+            if str(path).startswith(
+                (str(tree.real_path("/home")), str(tree.real_path("/mnt/a b")), str(tree.real_path("/root/.ssh")))
+            ):
                 pytest.fail(f"would hang at {path}")
             return real(path, *rest, **kwargs)
 
@@ -280,21 +282,21 @@ def mounted(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> Tree:
 def test_network_file_systems_are_not_touched_and_reported_once(mounted: Tree) -> None:
     mounted.link("/etc/cron.d/x", "/mnt/a b/y")
     mounted.link("/etc/cron.d/z", "../../home/ada/z")
-    result = mounted.everything()
-    assert sorted(result.blind) == [
+    result = mounted.scan_all()
+    assert sorted(result.blind_spots) == [
         "/home was not scanned: it is a network or FUSE file system (nfs4).",
         "/mnt/a b was not scanned: it is a network or FUSE file system (cifs).",
         "/root/.ssh was not scanned: it is a network or FUSE file system (fuse.sshfs).",
     ]
     for path in ("/home/ada/.bashrc", "/etc/cron.d/x", "/etc/cron.d/z", "/root/.ssh/authorized_keys"):
-        assert result.is_unseen(path)
+        assert result.is_unscanned(path)
     assert "/etc/cron.d" in result.items
 
 
-def test_skipped_folder_is_unseen_but_not_a_blind_spot(mounted: Tree) -> None:
+def test_skipped_folder_is_unscanned_but_not_a_blind_spot(mounted: Tree) -> None:
     result = mounted.persistence(skip=("/home/", "/root/.ssh"))
-    assert result.blind == []
-    assert result.is_unseen("/home/ada/.bashrc")
+    assert result.blind_spots == []
+    assert result.is_unscanned("/home/ada/.bashrc")
 
 
 def test_names_with_arbitrary_bytes_are_kept_and_blind_spots_stay_on_one_line(
@@ -304,27 +306,27 @@ def test_names_with_arbitrary_bytes_are_kept_and_blind_spots_stay_on_one_line(
     path = tree.file(f"/etc/cron.d/{name}")
     assert f"/etc/cron.d/{name}" in scan_folder(tree, "/etc/cron.d").items
     refuse(monkeypatch, "open", path, errno.EACCES)
-    assert scan_folder(tree, "/etc/cron.d").blind == [
+    assert scan_folder(tree, "/etc/cron.d").blind_spots == [
         "/etc/cron.d/a\\xff\\x0a\\x1b[31m cannot be read: Permission denied."
     ]
 
 
 def test_merge_uses_the_first_item_of_a_path() -> None:
-    first, second = empty(), empty()
+    first, second = empty_inventory(), empty_inventory()
     first.items["/a"] = Item("schedule.cron", "file", "1", 0, 0, 0)
     second.items.update({"/a": first.items["/a"]._replace(rule="persistence.setuid"), "/b": first.items["/a"]})
-    first.add_blind("/x", "same")
-    second.add_blind("/y", "same")
+    first.add_blind_spot("/x", "same")
+    second.add_blind_spot("/y", "same")
     merged = merge(first, second)
     assert (merged.items["/a"].rule, set(merged.items)) == ("schedule.cron", {"/a", "/b"})
-    assert (merged.blind, merged.unseen) == (["same"], {"/x", "/y"})
+    assert (merged.blind_spots, merged.unscanned_paths) == (["same"], {"/x", "/y"})
 
 
-def test_once_method_caches_its_result_per_reader(tree: Tree) -> None:
+def test_run_once_caches_its_result_per_reader(tree: Tree) -> None:
     calls: list[Reader] = []
     reader = tree.reader()
-    assert reader.once(calls.append) is None
-    assert reader.once(calls.append) is None
+    assert reader.run_once(calls.append) is None
+    assert reader.run_once(calls.append) is None
     assert calls == [reader]
 
 
@@ -334,9 +336,9 @@ def test_resolved_path_has_no_links_and_is_within_the_root(
 ) -> None:
     base = tmp_path_factory.getbasetemp() / "real"
     tree = Tree(base / "root")
-    if not tree.at("/etc/up").is_symlink():
+    if not tree.real_path("/etc/up").is_symlink():
         tree.link("/etc/self", ".")
         tree.link("/etc/up", "../../../../etc")
     with suppress(OSError):
-        resolved_path = tree.reader().real("/" + "/".join(names))
-        assert os.path.realpath(tree.at(resolved_path)) == str(tree.at(resolved_path)).rstrip("/")
+        resolved_path = tree.reader().resolve_path("/" + "/".join(names))
+        assert os.path.realpath(tree.real_path(resolved_path)) == str(tree.real_path(resolved_path)).rstrip("/")

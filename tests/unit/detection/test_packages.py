@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A package explains only the files that it contains."""
+"""Test that a change is accepted only if the file matches an installed package."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import packages
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.baseline import Change, changes
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.baseline import Change, diff_items
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import Item, Reader
 from unit.detection.tree import Tree
 
@@ -30,8 +30,8 @@ def tree(tmp_path: Path) -> Tree:
     tree.file(CRON, "job")
     tree.link(WANTS, "/lib/systemd/system/cron.service")
     tree.link("/lib", "usr/lib")
-    sums(tree, "cron", {UNIT: "unit"})
-    sums(tree, "other:amd64", {"/usr/bin/other": "x"})
+    write_md5sums(tree, "cron", {UNIT: "unit"})
+    write_md5sums(tree, "other:amd64", {"/usr/bin/other": "x"})
     tree.file(
         packages.STATUS,
         f"Package: adduser\nStatus: install ok installed\n\nPackage: e2fsprogs\nStatus: install ok installed\n"
@@ -44,7 +44,7 @@ def md5(text: str) -> str:
     return hashlib.md5(text.encode(), usedforsecurity=False).hexdigest()
 
 
-def sums(tree: Tree, package: str, files: dict[str, str]) -> None:
+def write_md5sums(tree: Tree, package: str, files: dict[str, str]) -> None:
     lines = "".join(f"{md5(text)}  {path[1:]}\n" for path, text in files.items())
     tree.file(f"{packages.INFO}/{package}.md5sums", lines)
     tree.file(f"{packages.INFO}/{package}.list", "/.\n" + "".join(f"{path}\n" for path in files))
@@ -52,109 +52,109 @@ def sums(tree: Tree, package: str, files: dict[str, str]) -> None:
 
 def scan_items(tree: Tree, *paths: str) -> dict[str, Item]:
     """Return these items as if root owned them, whichever user runs the test."""
-    items = tree.everything().items
+    items = tree.scan_all().items
     return {path: items[path]._replace(uid=0, gid=0) for path in paths}
 
 
 def list_additions(tree: Tree, *paths: str) -> list[Change]:
-    return changes({}, scan_items(tree, *paths))
+    return diff_items({}, scan_items(tree, *paths))
 
 
-def explain(tree: Tree, differences: Iterable[Change]) -> dict[str, str]:
-    return packages.explain(tree.reader(), list(differences))
+def find_owning_packages(tree: Tree, differences: Iterable[Change]) -> dict[str, str]:
+    return packages.find_owning_packages(tree.reader(), list(differences))
 
 
-def test_files_of_a_package_are_explained(tree: Tree) -> None:
+def test_files_of_a_package_are_accepted(tree: Tree) -> None:
     differences = list_additions(tree, UNIT, CRON, WANTS)
-    assert explain(tree, differences) == {UNIT: "cron", CRON: "e2fsprogs"}
+    assert find_owning_packages(tree, differences) == {UNIT: "cron", CRON: "e2fsprogs"}
     tree.file(f"{packages.ENABLED['/etc/systemd/system/']}multi-user.target.wants/cron.service")
-    assert explain(tree, differences) == {UNIT: "cron", CRON: "e2fsprogs", WANTS: "cron"}
+    assert find_owning_packages(tree, differences) == {UNIT: "cron", CRON: "e2fsprogs", WANTS: "cron"}
 
 
-def test_package_link_is_explained_if_it_points_to_the_package_file(tree: Tree) -> None:
+def test_package_link_is_accepted_if_it_points_to_the_package_file(tree: Tree) -> None:
     link = "/usr/lib/systemd/system/crond.service"
     tree.link(link, "cron.service")
     differences = list_additions(tree, link)
-    assert explain(tree, differences) == {}
+    assert find_owning_packages(tree, differences) == {}
     tree.file(f"{packages.INFO}/cron.list", "/lib/systemd/system/crond.service\n")
-    assert explain(tree, differences) == {link: "cron"}
-    tree.at(link).unlink()
+    assert find_owning_packages(tree, differences) == {link: "cron"}
+    tree.real_path(link).unlink()
     tree.link(link, "/opt/evil.service")
     tree.file("/opt/evil.service", "evil")
-    assert explain(tree, list_additions(tree, link)) == {}
+    assert find_owning_packages(tree, list_additions(tree, link)) == {}
 
 
 def test_package_lists_from_before_usrmerge_are_used(tree: Tree) -> None:
-    sums(tree, "cron", {UNIT[len("/usr") :]: "unit"})
-    assert explain(tree, list_additions(tree, UNIT)) == {UNIT: "cron"}
+    write_md5sums(tree, "cron", {UNIT[len("/usr") :]: "unit"})
+    assert find_owning_packages(tree, list_additions(tree, UNIT)) == {UNIT: "cron"}
 
 
-def test_changed_content_is_explained_but_not_a_changed_owner_or_mode(tree: Tree) -> None:
+def test_changed_content_is_accepted_but_not_a_changed_owner_or_mode(tree: Tree) -> None:
     current_items = scan_items(tree, UNIT)
     before = {UNIT: current_items[UNIT]._replace(sha256="0" * 64)}
-    assert explain(tree, changes(before, current_items)) == {UNIT: "cron"}
+    assert find_owning_packages(tree, diff_items(before, current_items)) == {UNIT: "cron"}
     old_item = before[UNIT]
     for other in (old_item._replace(mode=0o600), old_item._replace(uid=5), old_item._replace(kind="link")):
-        assert explain(tree, changes({UNIT: other}, current_items)) == {}
+        assert find_owning_packages(tree, diff_items({UNIT: other}, current_items)) == {}
 
 
-def test_program_of_a_package_that_becomes_setuid_is_not_explained(tree: Tree) -> None:
+def test_program_of_a_package_that_becomes_setuid_is_not_accepted(tree: Tree) -> None:
     tree.file("/usr/bin/bash", "shell", 0o4755)
-    sums(tree, "bash", {"/usr/bin/bash": "shell"})
+    write_md5sums(tree, "bash", {"/usr/bin/bash": "shell"})
     current_items = scan_items(tree, "/usr/bin/bash")
-    assert explain(tree, changes({}, current_items)) == {}
+    assert find_owning_packages(tree, diff_items({}, current_items)) == {}
     assert (
-        explain(
-            tree, changes({"/usr/bin/bash": current_items["/usr/bin/bash"]._replace(sha256="0" * 64)}, current_items)
+        find_owning_packages(
+            tree, diff_items({"/usr/bin/bash": current_items["/usr/bin/bash"]._replace(sha256="0" * 64)}, current_items)
         )
         != {}
     )
 
 
 @pytest.mark.parametrize("wrong", [{"mode": 0o666}, {"mode": 0o4644}, {"uid": 1000}, {"gid": 5}])
-def test_added_file_with_another_owner_or_mode_is_not_explained(tree: Tree, wrong: dict[str, Any]) -> None:
+def test_added_file_with_another_owner_or_mode_is_not_accepted(tree: Tree, wrong: dict[str, Any]) -> None:
     (change,) = list_additions(tree, UNIT)
     assert change.after is not None
-    assert explain(tree, [change._replace(after=change.after._replace(**wrong))]) == {}
+    assert find_owning_packages(tree, [change._replace(after=change.after._replace(**wrong))]) == {}
 
 
 @pytest.mark.parametrize("path", [UNIT, CRON])
-def test_other_content_is_not_explained(tree: Tree, path: str) -> None:
+def test_other_content_is_not_accepted(tree: Tree, path: str) -> None:
     differences = list_additions(tree, path)
     tree.file(path, "evil")
-    assert explain(tree, differences) == {}, "the file has changed since the scan"
-    assert explain(tree, list_additions(tree, path)) == {}
+    assert find_owning_packages(tree, differences) == {}, "the file has changed since the scan"
+    assert find_owning_packages(tree, list_additions(tree, path)) == {}
 
 
-def test_content_that_changed_after_the_scan_is_not_explained(tree: Tree) -> None:
+def test_content_that_changed_after_the_scan_is_not_accepted(tree: Tree) -> None:
     tree.file(UNIT, "evil")
     differences = list_additions(tree, UNIT)
     tree.file(UNIT, "unit")
-    assert explain(tree, differences) == {}
+    assert find_owning_packages(tree, differences) == {}
 
 
-def test_deletion_is_not_explained(tree: Tree) -> None:
-    assert explain(tree, changes(scan_items(tree, UNIT, CRON), {})) == {}
+def test_deletion_is_not_accepted(tree: Tree) -> None:
+    assert find_owning_packages(tree, diff_items(scan_items(tree, UNIT, CRON), {})) == {}
 
 
-def test_ld_so_preload_is_never_explained(tree: Tree) -> None:
+def test_ld_so_preload_is_never_accepted(tree: Tree) -> None:
     tree.file("/etc/ld.so.preload", "job")
     tree.file(packages.STATUS, f"\nPackage: x\nConffiles:\n /etc/ld.so.preload {md5('job')}\n")
-    assert explain(tree, list_additions(tree, "/etc/ld.so.preload")) == {}
+    assert find_owning_packages(tree, list_additions(tree, "/etc/ld.so.preload")) == {}
 
 
 def test_ucf_checksums_are_used(tree: Tree) -> None:
     tree.file("/etc/ssh/sshd_config", "config")
     differences = list_additions(tree, "/etc/ssh/sshd_config")
-    assert explain(tree, differences) == {}
+    assert find_owning_packages(tree, differences) == {}
     tree.file(packages.UCF, f"{md5('config')}  /etc/ssh/sshd_config\n")
-    assert explain(tree, differences) == {"/etc/ssh/sshd_config": "ucf"}
+    assert find_owning_packages(tree, differences) == {"/etc/ssh/sshd_config": "ucf"}
 
 
-def test_partial_path_match_is_not_explained(tree: Tree) -> None:
+def test_partial_path_match_is_not_accepted(tree: Tree) -> None:
     tree.file("/etc/cron.d/e2scrub", "job")
     tree.file("/etc/cron.d/all\n x", "job")
-    assert explain(tree, list_additions(tree, "/etc/cron.d/e2scrub", "/etc/cron.d/all\n x")) == {}
+    assert find_owning_packages(tree, list_additions(tree, "/etc/cron.d/e2scrub", "/etc/cron.d/all\n x")) == {}
 
 
 def test_locations_without_package_files_are_not_looked_up(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -162,12 +162,12 @@ def test_locations_without_package_files_are_not_looked_up(tree: Tree, monkeypat
     tree.file("/var/spool/cron/crontabs/ada", "x")
     differences = list_additions(tree, "/root/.bashrc", "/var/spool/cron/crontabs/ada")
     monkeypatch.setattr(packages, "_read", lambda *_arguments: pytest.fail("reads dpkg's files"))
-    assert explain(tree, differences) == {}
+    assert find_owning_packages(tree, differences) == {}
 
 
 def test_newest_package_is_read_first(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     for age, name in enumerate(("cron", "other:amd64")):
-        os.utime(tree.at(f"{packages.INFO}/{name}.md5sums"), (10**9 - age, 10**9 - age))
+        os.utime(tree.real_path(f"{packages.INFO}/{name}.md5sums"), (10**9 - age, 10**9 - age))
     paths_read: list[str] = []
     real = packages._read
 
@@ -176,12 +176,12 @@ def test_newest_package_is_read_first(tree: Tree, monkeypatch: pytest.MonkeyPatc
         return real(reader, path)
 
     monkeypatch.setattr(packages, "_read", read)
-    assert explain(tree, list_additions(tree, UNIT)) == {UNIT: "cron"}
+    assert find_owning_packages(tree, list_additions(tree, UNIT)) == {UNIT: "cron"}
     assert paths_read == [f"{packages.INFO}/cron.md5sums"]
 
 
-def test_without_dpkg_nothing_is_explained(tmp_path: Path) -> None:
+def test_without_dpkg_nothing_is_accepted(tmp_path: Path) -> None:
     tree = Tree(tmp_path)
     tree.file(UNIT, "unit")
     tree.file(CRON, "job")
-    assert explain(tree, list_additions(tree, UNIT, CRON)) == {}
+    assert find_owning_packages(tree, list_additions(tree, UNIT, CRON)) == {}

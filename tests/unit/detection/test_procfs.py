@@ -14,10 +14,10 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import commands, sockets
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.procfs import Proc, container_of
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.procfs import Proc, parse_container
 from hypothesis import given
 from hypothesis import strategies as st
-from unit.detection.proc_tree import ID, KERNEL_THREAD, Tree, hexadecimal
+from unit.detection.proc_tree import ID, KERNEL_THREAD, Tree, to_hex
 
 
 @pytest.fixture
@@ -33,8 +33,8 @@ def test_processes_are_in_ascending_order(tree: Tree) -> None:
 
 def test_process_name_that_looks_like_stat_shifts_no_field(tree: Tree) -> None:
     tree.process(9, ") S 1 1 (\n", None, ppid=77, flags=KERNEL_THREAD)
-    assert tree.proc().stat("9")[1] == b"77"
-    assert tree.proc().kernel_thread("9")
+    assert tree.proc().read_stat("9")[1] == b"77"
+    assert tree.proc().is_kernel_thread("9")
 
 
 def test_ancestry_ends_at_a_missing_or_repeated_parent(tree: Tree) -> None:
@@ -60,28 +60,28 @@ def test_description_of_a_process(tree: Tree) -> None:
 
 
 def test_user_without_a_name_is_shown_as_a_uid(tree: Tree) -> None:
-    assert [tree.proc().user(uid) for uid in (0, 33, 4711)] == ["root", "www", "4711"]
+    assert [tree.proc().get_user_name(uid) for uid in (0, 33, 4711)] == ["root", "www", "4711"]
     (tree.root / "users").unlink()
-    assert tree.proc().user(0) == "0"
+    assert tree.proc().get_user_name(0) == "0"
 
 
 def test_container_uid_is_not_resolved_to_a_host_user(tree: Tree) -> None:
     tree.process(8, "x", "/x", ["x"], uid=33, cgroup=f"/system.slice/docker-{ID}.scope", inside=5)
     facts = tree.proc().describe("8")
     assert (facts["user"], facts["container"], facts["pid_in_container"]) == ("33", "docker 0123456789ab", 5)
-    assert tree.proc().place("8") == "container"
+    assert tree.proc().get_path_scope("8") == "container"
 
 
 def test_container_of_the_scanner_is_treated_as_the_host(tree: Tree) -> None:
     cgroup = f"/system.slice/docker-{ID}.scope"
     (tree.root / "50" / "cgroup").write_text(f"0::{cgroup}\n")
     tree.process(8, "x", "/x", ["x"], cgroup=cgroup)
-    assert tree.proc().place("8") == ""
+    assert tree.proc().get_path_scope("8") == ""
 
 
 def test_user_namespace_has_its_own_paths(tree: Tree) -> None:
     tree.process(8, "x", "/x", ["x"], user=2)
-    assert tree.proc().place("8") == "user namespace"
+    assert tree.proc().get_path_scope("8") == "user namespace"
 
 
 @pytest.mark.parametrize(
@@ -113,15 +113,15 @@ def test_user_namespace_has_its_own_paths(tree: Tree) -> None:
     ],
 )
 def test_containers_are_identified_by_cgroup(cgroup: str, container: str) -> None:
-    assert container_of(cgroup) == container
+    assert parse_container(cgroup) == container
 
 
 def test_process_still_has_a_program_after_its_main_thread_exits(tree: Tree) -> None:
     tree.process(9, "x", None)
-    assert tree.proc().live_thread("9") is None
+    assert tree.proc().find_live_thread("9") is None
     for thread in (9, 10, 11):
         tree.process(f"9/task/{thread}", "x", "/opt/x" if thread == 11 else None)
-    assert tree.proc().live_thread("9") == "9/task/11"
+    assert tree.proc().find_live_thread("9") == "9/task/11"
 
 
 def test_file_name_may_end_in_deleted(tree: Tree, tmp_path: Path) -> None:
@@ -137,23 +137,25 @@ def test_file_name_may_end_in_deleted(tree: Tree, tmp_path: Path) -> None:
 def test_owners_of_sockets(tree: Tree) -> None:
     tree.process(8, "x", "/x", sockets=[100, 101])
     tree.process(9, "x", "/x", sockets=[101, 102])
-    owners = tree.proc().owners([0, 101, 102, 999])
+    owners = tree.proc().find_socket_owners([0, 101, 102, 999])
     assert owners == ({101: "8", 102: "9"}, False, False)
 
 
 def test_socket_without_an_inode_causes_no_search(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Proc, "pids", None)
-    assert tree.proc().owners([0]) == ({}, False, False)
+    assert tree.proc().find_socket_owners([0]) == ({}, False, False)
 
 
 def test_search_for_owners_is_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     tree.process(8, "x", "/x", sockets=range(100, 120))
-    monkeypatch.setattr("ansible_collections.custodes.security_dr.plugins.module_utils.detection.procfs.LINKS_MOST", 5)
+    monkeypatch.setattr(
+        "ansible_collections.custodes.security_dr.plugins.module_utils.detection.procfs.MAX_OPEN_FILES", 5
+    )
     tree.process(9, "x", "/x", sockets=[130])
-    owners = tree.proc().owners([104, 119, 130])
-    assert owners.cut
-    assert len(owners.found) < 2
-    assert 130 not in owners.found
+    owners = tree.proc().find_socket_owners([104, 119, 130])
+    assert owners.truncated
+    assert len(owners.pid_by_inode) < 2
+    assert 130 not in owners.pid_by_inode
 
 
 def test_listeners_of_all_tables(tree: Tree) -> None:
@@ -164,10 +166,10 @@ def test_listeners_of_all_tables(tree: Tree) -> None:
     tree.socket("udp", ("0.0.0.0", 53), 5)
     tree.socket("udp", ("10.0.0.1", 5000), 6, peer=("10.0.0.2", 53))
     tree.socket("udp6", ("fe80::1", 546), 7)
-    listeners, problems = tree.proc().listening()
+    listeners, problems = tree.proc().list_listeners()
     assert problems == []
     assert [
-        (sock.protocol, sockets.with_port(sock.address, sock.port), sock.uid, sock.inode) for sock in listeners
+        (sock.protocol, sockets.format_endpoint(sock.address, sock.port), sock.uid, sock.inode) for sock in listeners
     ] == [
         ("tcp", "127.0.0.1:8125", 0, 1),
         ("tcp", "[::]:22", 33, 3),
@@ -184,16 +186,18 @@ def test_long_table_is_read_in_chunks(tree: Tree) -> None:
     header, line = table.read_text().splitlines(keepends=True)
     lines = (line.replace(":03E8", f":{port:04X}").replace(" 1000 1 ", f" {port} 1 ") for port in range(1000, 4000))
     table.write_text(header + "".join(lines))
-    listeners, _problems = tree.proc().listening()
+    listeners, _problems = tree.proc().list_listeners()
     assert [sock.port for sock in listeners] == list(range(1000, 4000))
 
 
 def test_without_ports_reading_stops_after_the_listeners() -> None:
     lines = [
-        f" 0: {hexadecimal('10.0.0.1', 99)} {hexadecimal('0.0.0.0', 0)} {state} 0:0 0:0 0 0 0 {number}\n".encode()
+        f" 0: {to_hex('10.0.0.1', 99)} {to_hex('0.0.0.0', 0)} {state} 0:0 0:0 0 0 0 {number}\n".encode()
         for number, state in enumerate(("0A", "01", "0A"))
     ]
-    listeners, connections = sockets.tcp([b"  sl  local_address rem_address   st tx_queue\n", *lines], frozenset())
+    listeners, connections = sockets.parse_tcp(
+        [b"  sl  local_address rem_address   st tx_queue\n", *lines], frozenset()
+    )
     assert [sock.inode for sock in listeners] == [0]
     assert connections == []
 
@@ -209,20 +213,20 @@ def test_only_outgoing_connections_to_the_ports_are_returned(tree: Tree) -> None
     tree.socket("tcp6", ("::1", 41004), 8, peer=("2001:db8::1", 3333))
     tree.socket("tcp6", ("::ffff:10.0.0.1", 41005), 9, peer=("::ffff:198.51.100.1", 3333))
     proc = tree.proc()
-    connections, problems = proc.connections(frozenset((3333,)))
+    connections, problems = proc.list_connections(frozenset((3333,)))
     assert ([sock.inode for sock in connections], problems) == ([3, 4, 8, 9], [])
-    assert sockets.text_of(connections[3].peer) == "198.51.100.1"
+    assert sockets.format_address(connections[3].peer) == "198.51.100.1"
     (tree.root / "net" / "tcp").unlink()
-    assert [sock.port for sock in proc.listening()[0]] == [8080], "a scan reads each table only once"
+    assert [sock.port for sock in proc.list_listeners()[0]] == [8080], "a scan reads each table only once"
 
 
 def test_missing_or_unknown_table(tree: Tree) -> None:
     (tree.root / "net" / "tcp6").unlink()
     (tree.root / "net" / "udp6").unlink()
-    assert tree.proc().listening() == ([], []), "a kernel without IPv6"
+    assert tree.proc().list_listeners() == ([], []), "a kernel without IPv6"
     (tree.root / "net" / "tcp").unlink()
     (tree.root / "net" / "udp").write_text("x\n 0: zz:0035 00000000:0000 07 0 0 0 0 0 1 1\n")
-    listeners, problems = tree.proc().listening()
+    listeners, problems = tree.proc().list_listeners()
     assert listeners == []
     assert ["No such file" in problems[0], "expected format" in problems[1]] == [True, True]
 
@@ -232,23 +236,24 @@ def test_table_that_the_kernel_counts_as_empty_is_not_read(tree: Tree) -> None:
     tree.socket("tcp6", ("::", 22), 2)
     (tree.root / "net" / "sockstat").write_text("sockets: used 9\nTCP: inuse 0 orphan 0\nUDP: inuse 0 mem 0\n")
     (tree.root / "net" / "sockstat6").write_text("TCP6: inuse 05\nUDP6: inuse 10\n")
-    assert [sock.inode for sock in tree.proc().listening()[0]] == [2]
+    assert [sock.inode for sock in tree.proc().list_listeners()[0]] == [2]
 
 
 def test_byte_order_of_the_machine_determines_the_format_of_addresses() -> None:
-    assert sockets.packed(b"0100007F", little=True) == bytes((127, 0, 0, 1))
-    assert sockets.packed(b"7F000001", little=False) == bytes((127, 0, 0, 1))
+    assert sockets.parse_address(b"0100007F", little_endian=True) == bytes((127, 0, 0, 1))
+    assert sockets.parse_address(b"7F000001", little_endian=False) == bytes((127, 0, 0, 1))
     assert (
-        sockets.packed(b"B80D0120000000000000000001000000", little=True) == ipaddress.ip_address("2001:db8::1").packed
+        sockets.parse_address(b"B80D0120000000000000000001000000", little_endian=True)
+        == ipaddress.ip_address("2001:db8::1").packed
     )
-    assert sockets.packed(b"0000000000000000FFFF00000100007F", little=True) == bytes((127, 0, 0, 1))
+    assert sockets.parse_address(b"0000000000000000FFFF00000100007F", little_endian=True) == bytes((127, 0, 0, 1))
 
 
 @given(st.ip_addresses())
 def test_every_address_is_parsed(address: ipaddress.IPv4Address | ipaddress.IPv6Address) -> None:
-    raw = sockets.packed(hexadecimal(str(address), 1).partition(":")[0].encode())
+    raw = sockets.parse_address(to_hex(str(address), 1).partition(":")[0].encode())
     plain = getattr(address, "ipv4_mapped", None) or address
-    assert sockets.text_of(raw) == str(plain)
+    assert sockets.format_address(raw) == str(plain)
     assert sockets.is_loopback(raw) == plain.is_loopback
 
 
@@ -256,7 +261,7 @@ def test_every_address_is_parsed(address: ipaddress.IPv4Address | ipaddress.IPv6
 def test_any_table_is_parsed_or_rejected(lines: list[bytes]) -> None:
     chunk = b"".join(line + b"\n" for line in [*lines, b" 0: zz:0 zz:0000 0A zz"])
     try:
-        listeners, connections = sockets.tcp([chunk], frozenset((3333,)))
+        listeners, connections = sockets.parse_tcp([chunk], frozenset((3333,)))
     except ValueError:
         return
     assert all(len(sock.address) in (4, 16) for sock in (*listeners, *connections))
@@ -294,11 +299,11 @@ def test_any_table_is_parsed_or_rejected(lines: list[bytes]) -> None:
     ],
 )
 def test_passwords_in_command_lines_are_masked(command: bytes, shown: str) -> None:
-    assert commands.shown(command) == shown
+    assert commands.format_command(command) == shown
 
 
 def test_long_command_line_is_truncated() -> None:
-    assert commands.shown(b"a" * 5000).endswith("…(904 more bytes)")
+    assert commands.format_command(b"a" * 5000).endswith("…(904 more bytes)")
 
 
 @pytest.mark.parametrize(
@@ -306,7 +311,7 @@ def test_long_command_line_is_truncated() -> None:
 )
 def test_masking_is_fast_for_any_command_line(piece: bytes) -> None:
     # At most quadratic in 4 KiB. With a faulty pattern this would run for minutes.
-    assert commands.shown(piece * (100_000 // len(piece)))
+    assert commands.format_command(piece * (100_000 // len(piece)))
 
 
 @given(st.lists(st.binary(max_size=30).map(lambda text: text.replace(b"\0", b"")), min_size=2, max_size=8))
@@ -315,7 +320,7 @@ def test_arguments_survive_a_join_and_split(given_ones: list[bytes]) -> None:
     while given_ones and not given_ones[-1]:
         given_ones.pop()
     if len(given_ones) > 1:
-        assert [os.fsencode(sock) for sock in commands.arguments(command)] == given_ones
+        assert [os.fsencode(sock) for sock in commands.split_arguments(command)] == given_ones
 
 
 def test_real_proc_contains_this_process() -> None:
@@ -324,14 +329,14 @@ def test_real_proc_contains_this_process() -> None:
     assert pid in proc.pids()
     assert {pid, str(os.getppid())} <= proc.ancestry()
     assert facts["ppid"] == os.getppid()
-    assert proc.uid(pid) == os.geteuid()
-    assert Path(proc.link(f"{pid}/exe")).name.startswith("python")
-    assert proc.command(pid).split(b"\0")[1:] == [*map(os.fsencode, sys.orig_argv[1:]), b""]
+    assert proc.read_uid(pid) == os.geteuid()
+    assert Path(proc.read_link(f"{pid}/exe")).name.startswith("python")
+    assert proc.read_command(pid).split(b"\0")[1:] == [*map(os.fsencode, sys.orig_argv[1:]), b""]
 
 
 @pytest.mark.skipif(not Path("/proc/2/stat").exists(), reason="this machine shows no kernel threads")
 def test_real_kernel_thread_has_the_flag() -> None:
-    assert [Proc().kernel_thread(pid) for pid in ("2", str(os.getpid()))] == [True, False]
+    assert [Proc().is_kernel_thread(pid) for pid in ("2", str(os.getpid()))] == [True, False]
 
 
 @pytest.mark.parametrize("family", [socket.AF_INET, socket.AF_INET6])
@@ -344,13 +349,13 @@ def test_real_tables_contain_a_listener_and_a_connection(family: int) -> None:
     with server, socket.create_connection(server.getsockname()[:2]) as client:
         port, inode = server.getsockname()[1], os.fstat(server.fileno()).st_ino
         proc = Proc()
-        connections, _problems = proc.connections(frozenset((port,)))
+        connections, _problems = proc.list_connections(frozenset((port,)))
         assert [sock.inode for sock in connections] == [os.fstat(client.fileno()).st_ino]
-        listener = next(sock for sock in proc.listening()[0] if sock.inode == inode)
+        listener = next(sock for sock in proc.list_listeners()[0] if sock.inode == inode)
         assert (listener.port, listener.loopback, listener.uid) == (port, True, os.geteuid())
-        assert listener in Proc().listening()[0], "also found when only listeners are requested"
-        assert proc.owners([inode]).found == {inode: str(os.getpid())}
-        assert proc.established("net")
+        assert listener in Proc().list_listeners()[0], "also found when only listeners are requested"
+        assert proc.find_socket_owners([inode]).pid_by_inode == {inode: str(os.getpid())}
+        assert proc.may_have_connections("net")
 
 
 def test_process_may_exit_at_any_moment() -> None:
@@ -365,7 +370,7 @@ def test_process_may_exit_at_any_moment() -> None:
     worker.start()
     try:
         for _round in range(20):
-            Proc().live_thread(str(os.getpid()))
+            Proc().find_live_thread(str(os.getpid()))
     finally:
         stop.set()
         worker.join()

@@ -24,10 +24,10 @@ def test_blocked_child_does_not_block_this_process(monkeypatch: pytest.MonkeyPat
         time.sleep(60)
         return {}
 
-    with programs.Running(work) as running:
+    with programs.BackgroundScan(work) as running:
         scans = running.finish()
     assert {name: scan.findings for name, scan in scans.items()} == {"processes": [], "listeners": []}
-    assert scans["processes"].blind == [
+    assert scans["processes"].blind_spots == [
         "The scan of processes did not finish within 0 seconds: reading a process may block."
     ]
 
@@ -40,5 +40,5 @@ def test_scans_of_a_dead_child_run_in_this_process() -> None:
             os.kill(os.getpid(), signal.SIGKILL)
         return {"processes": Scan([], ["here"])}
 
-    with programs.Running(work) as running:
-        assert running.finish()["processes"].blind == ["here"]
+    with programs.BackgroundScan(work) as running:
+        assert running.finish()["processes"].blind_spots == ["here"]

@@ -30,7 +30,7 @@ RESULTS: dict[str, dict[str, Any]] = {
     "app-1": make_success(),
     "app-2": {"failed": True, "msg": "\nThe first run failed: no room\nEnd of the journal:"},
     "app-3": {"unreachable": True, "changed": False, "msg": "Failed to connect"},
-    "app-4": make_success(high=2, blind=["x"]),
+    "app-4": make_success(high=2, blind_spots=["x"]),
 }
 
 
@@ -43,15 +43,15 @@ def read_unfinished_hosts(folder: Path) -> list[str]:
 
 
 def test_summary_of_several_batches(tmp_path: Path) -> None:
-    first = summary.add(tmp_path, make_batch("app-1"), NOW)
+    first = summary.add_batch(tmp_path, make_batch("app-1"), NOW)
     assert first["reasons"] == {}
     assert "4 hosts: 1 done (1 changed), 0 failed, 0 unreachable, 3 not tried yet. Findings: 1 info." in first["table"]
     assert read_unfinished_hosts(tmp_path) == ["app-2", "app-3", "app-4"]
-    second = summary.add(tmp_path, make_batch("app-2", "app-3"), NOW)
+    second = summary.add_batch(tmp_path, make_batch("app-2", "app-3"), NOW)
     assert second["reasons"] == {"app-2": "The first run failed: no room", "app-3": "Failed to connect"}
-    third = summary.add(tmp_path, make_batch("app-4"), NOW)
+    third = summary.add_batch(tmp_path, make_batch("app-4"), NOW)
     assert third["table"] == [
-        "HOST   STATE        VERSION  BASELINE  CRITICAL  HIGH  MEDIUM  LOW  INFO  BLIND",
+        "HOST   STATE        VERSION  BASELINE  CRITICAL  HIGH  MEDIUM  LOW  INFO  BLIND SPOTS",
         "app-2  failed       -        -         -         -     -       -    -     -  The first run failed: no room",
         "app-3  unreachable  -        -         -         -     -       -    -     -  Failed to connect",
         "app-4  changed      0.2.0    written   0         2     0       0    1     1",
@@ -73,7 +73,7 @@ def test_summary_of_several_batches(tmp_path: Path) -> None:
     }
     # The following batch belongs to another roll-out, for the unfinished hosts.
     retry_batch = summary.Batch(["app-2"], ["app-2", "app-3"], {"app-2": make_success()})
-    summary.add(tmp_path, retry_batch, NOW)
+    summary.add_batch(tmp_path, retry_batch, NOW)
     assert list(read_json(tmp_path / summary.SUMMARY)["hosts"]) == ["app-2"]
     assert read_unfinished_hosts(tmp_path) == ["app-3"]
 
@@ -82,27 +82,27 @@ def test_table_of_a_large_fleet_shows_failed_hosts_first(tmp_path: Path) -> None
     hosts = [f"h{number:04}" for number in range(1000)]
     results = {host: make_success() for host in hosts[:-1]}
     results[hosts[-1]] = RESULTS["app-2"]
-    lines = summary.add(tmp_path, summary.Batch(hosts, hosts, results), NOW)["table"]
+    lines = summary.add_batch(tmp_path, summary.Batch(hosts, hosts, results), NOW)["table"]
     assert lines[1].startswith("h0999  failed")
-    assert f"and {1000 - summary.ROWS} more hosts, none in a worse state" in lines
-    assert len(lines) < summary.ROWS + 10
+    assert f"and {1000 - summary.MAX_ROWS} more hosts, none in a worse state" in lines
+    assert len(lines) < summary.MAX_ROWS + 10
 
 
 def test_host_without_a_registered_result_counts_as_failed(tmp_path: Path) -> None:
-    result = summary.add(tmp_path, summary.Batch(["a"], ["a"], {"a": None}), NOW)
+    result = summary.add_batch(tmp_path, summary.Batch(["a"], ["a"], {"a": None}), NOW)
     assert result["reasons"] == {"a": "The task did not run."}
 
 
-def test_unwritable_folder_does_not_stop_the_roll_out(tmp_path: Path) -> None:
+def test_unwritable_folder_does_not_stop_the_rollout(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
-    result = summary.add(tmp_path / "file" / "below", make_batch("app-1"), NOW)
+    result = summary.add_batch(tmp_path / "file" / "below", make_batch("app-1"), NOW)
     assert result["reasons"] == {}
     assert result["table"][-1].startswith("The summary was not saved. Cannot create ")
 
 
-def test_damaged_file_does_not_stop_the_roll_out(tmp_path: Path) -> None:
+def test_damaged_file_does_not_stop_the_rollout(tmp_path: Path) -> None:
     (tmp_path / summary.SUMMARY).write_text("{")
-    summary.add(tmp_path, make_batch("app-4"), NOW)
+    summary.add_batch(tmp_path, make_batch("app-4"), NOW)
     assert list(read_json(tmp_path / summary.SUMMARY)["hosts"]) == ["app-4"]
 
 

@@ -34,48 +34,48 @@ class Tree:
         for home in ("/root", "/home/ada"):
             self.folder(home)
 
-    def at(self, path: str) -> Path:
+    def real_path(self, path: str) -> Path:
         """Return the real location of a path on the simulated host."""
         return Path(f"{self.root}{path}")
 
     def folder(self, path: str) -> Path:
-        self.at(path).mkdir(parents=True, exist_ok=True)
-        return self.at(path)
+        self.real_path(path).mkdir(parents=True, exist_ok=True)
+        return self.real_path(path)
 
     def file(self, path: str, content: Union[str, bytes] = "", mode: int = 0o644) -> Path:
-        self.at(path).parent.mkdir(parents=True, exist_ok=True)
-        self.at(path).write_bytes(content.encode() if isinstance(content, str) else content)
-        self.at(path).chmod(mode)
-        return self.at(path)
+        self.real_path(path).parent.mkdir(parents=True, exist_ok=True)
+        self.real_path(path).write_bytes(content.encode() if isinstance(content, str) else content)
+        self.real_path(path).chmod(mode)
+        return self.real_path(path)
 
     def link(self, path: str, target: str) -> Path:
-        self.at(path).parent.mkdir(parents=True, exist_ok=True)
-        self.at(path).symlink_to(target)
-        return self.at(path)
+        self.real_path(path).parent.mkdir(parents=True, exist_ok=True)
+        self.real_path(path).symlink_to(target)
+        return self.real_path(path)
 
     def reader(self, *skip: str) -> Reader:
         return Reader(str(self.root), skip)
 
-    def scheduled(self) -> Inventory:
+    def scan_schedules(self) -> Inventory:
         return scheduled.scan(self.reader())
 
     def persistence(self, *setuid_folders: str, skip: tuple[str, ...] = ()) -> Inventory:
         options = persistence.Options(setuid_folders=setuid_folders)
         return persistence.scan(self.reader(*skip), options)
 
-    def everything(self) -> Inventory:
+    def scan_all(self) -> Inventory:
         """Return the items of both scanners in one run."""
         reader = self.reader()
         return merge(scheduled.scan(reader), persistence.scan(reader, persistence.Options()))
 
     def items(self, rule: str) -> dict[str, Item]:
-        return {path: item for path, item in self.everything().items.items() if item.rule == rule}
+        return {path: item for path, item in self.scan_all().items.items() if item.rule == rule}
 
     def paths(self, rule: str) -> set[str]:
         """Return the paths under a rule, without the folders themselves."""
         return {path for path, item in self.items(rule).items() if item.kind != "folder"}
 
 
-def me() -> str:
+def get_test_user_name() -> str:
     """Return the name of the user who owns the tests' files, as findings show it."""
     return {0: "root", 1000: "ada"}.get(os.getuid(), str(os.getuid()))

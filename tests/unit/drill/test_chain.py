@@ -37,62 +37,62 @@ RECORDS = make_records(*({"verdict": "passed", "seconds": number} for number in 
 
 
 def test_intact_records_have_no_problems() -> None:
-    assert chain.problems(RECORDS) == []
-    assert chain.problems(RECORDS, RECORDS[-1][1]["sha256"]) == []
-    assert chain.problems([]) == []
+    assert chain.find_problems(RECORDS) == []
+    assert chain.find_problems(RECORDS, RECORDS[-1][1]["sha256"]) == []
+    assert chain.find_problems([]) == []
 
 
-@pytest.mark.parametrize("which", range(5))
-def test_modified_record(which: int) -> None:
+@pytest.mark.parametrize("index", range(5))
+def test_modified_record(index: int) -> None:
     changed = [
-        (name, {**record, "verdict": "failed"} if n == which else record) for n, (name, record) in enumerate(RECORDS)
+        (name, {**record, "verdict": "failed"} if n == index else record) for n, (name, record) in enumerate(RECORDS)
     ]
-    assert f"drill-00{which}.json was modified" in chain.problems(changed)[0]
+    assert f"drill-00{index}.json was modified" in chain.find_problems(changed)[0]
 
 
-@pytest.mark.parametrize("which", range(4))
-def test_modified_record_with_a_new_hash(which: int) -> None:
-    name, record = RECORDS[which]
+@pytest.mark.parametrize("index", range(4))
+def test_modified_record_with_a_new_hash(index: int) -> None:
+    name, record = RECORDS[index]
     rewritten = {**record, "verdict": "failed"}
     rewritten["sha256"] = chain.digest(rewritten)
-    changed = [*RECORDS[:which], (name, rewritten), *RECORDS[which + 1 :]]
-    assert chain.problems(changed) == [
-        f"drill-00{which + 1}.json contains a hash for {name} that does not match that record."
+    changed = [*RECORDS[:index], (name, rewritten), *RECORDS[index + 1 :]]
+    assert chain.find_problems(changed) == [
+        f"drill-00{index + 1}.json contains a hash for {name} that does not match that record."
     ]
 
 
-@pytest.mark.parametrize("which", range(4))
-def test_removed_record(which: int) -> None:
-    (problem,) = chain.problems([*RECORDS[:which], *RECORDS[which + 1 :]])
-    assert re.search(rf"previous record (of drill-\d+\.json is )?drill-00{which}\.json", problem)
+@pytest.mark.parametrize("index", range(4))
+def test_removed_record(index: int) -> None:
+    (problem,) = chain.find_problems([*RECORDS[:index], *RECORDS[index + 1 :]])
+    assert re.search(rf"previous record (of drill-\d+\.json is )?drill-00{index}\.json", problem)
 
 
 def test_detecting_removal_of_the_newest_record_needs_a_known_hash() -> None:
-    assert chain.problems(RECORDS[:3]) == [], "the other records are intact"
-    assert "the newest records were removed" in chain.problems(RECORDS[:3], RECORDS[-1][1]["sha256"])[0]
+    assert chain.find_problems(RECORDS[:3]) == [], "the other records are intact"
+    assert "the newest records were removed" in chain.find_problems(RECORDS[:3], RECORDS[-1][1]["sha256"])[0]
 
 
 def test_swapped_records() -> None:
     swapped = [RECORDS[0], (RECORDS[1][0], RECORDS[2][1]), (RECORDS[2][0], RECORDS[1][1]), *RECORDS[3:]]
-    assert len(chain.problems(swapped)) == 3
+    assert len(chain.find_problems(swapped)) == 3
 
 
 def test_added_record() -> None:
     added = ("drill-0015.json", chain.link({"verdict": "passed"}, RECORDS[1]))
     assert any(
         "previous record of drill-002.json is drill-001.json" in problem
-        for problem in chain.problems([*RECORDS[:2], added, *RECORDS[2:]])
+        for problem in chain.find_problems([*RECORDS[:2], added, *RECORDS[2:]])
     )
 
 
 def test_hash_does_not_cover_the_signature() -> None:
-    assert chain.problems([(name, {**record, "signature": {"value": "x"}}) for name, record in RECORDS]) == []
+    assert chain.find_problems([(name, {**record, "signature": {"value": "x"}}) for name, record in RECORDS]) == []
 
 
 @given(st.lists(st.dictionaries(st.text(min_size=1, max_size=5), VALUES, max_size=4), max_size=4))
 def test_hash_of_any_content_survives_a_json_round_trip(contents: list[dict[str, Any]]) -> None:
     linked_records = make_records(*contents)
-    assert chain.problems([(name, json.loads(json.dumps(record))) for name, record in linked_records]) == []
+    assert chain.find_problems([(name, json.loads(json.dumps(record))) for name, record in linked_records]) == []
 
 
 @given(st.dictionaries(st.text(min_size=1, max_size=5), VALUES, max_size=4), st.text(min_size=1, max_size=5), VALUES)
@@ -100,7 +100,7 @@ def test_any_change_is_detected(content: dict[str, Any], key: str, value: Any) -
     ((name, record),) = make_records(content)
     changed = {**record, key: value}
     same = json.dumps(changed, sort_keys=True) == json.dumps(record, sort_keys=True)
-    assert (chain.problems([(name, changed)]) == []) is (same or key == "signature")
+    assert (chain.find_problems([(name, changed)]) == []) is (same or key == "signature")
 
 
 def test_value_that_is_not_valid_json() -> None:
@@ -112,7 +112,7 @@ def test_read_ignores_other_files(tmp_path: Path) -> None:
     for name, record in RECORDS:
         (tmp_path / name).write_text(json.dumps(record))
     (tmp_path / "drill-004.json.open").write_text("{")
-    assert chain.read(tmp_path) == RECORDS
+    assert chain.read_records(tmp_path) == RECORDS
     (tmp_path / "drill-002.json").write_text("{")
     with pytest.raises(DrillError, match=r"drill-002\.json"):
-        chain.read(tmp_path)
+        chain.read_records(tmp_path)

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Faults: none is injected without a rollback timer, each is confirmed, and each is rolled back."""
+"""Test that every injected fault has a rollback timer, is confirmed, and is rolled back."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault as faults
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import Injector, systemd_fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector, systemd_fault
 
 LOKI = systemd_fault("logs", "loki.service")
 
@@ -26,19 +26,19 @@ class Host:
 
     def __init__(self) -> None:
         self.active = True
-        self.ran: list[str] = []
-        self.failing: set[str] = set()
-        self.without_effect: set[str] = set()
+        self.commands_run: list[str] = []
+        self.failing_commands: set[str] = set()
+        self.ignored_commands: set[str] = set()
         self.time = datetime(2026, 11, 27, 9, tzinfo=timezone.utc)
 
     def run(self, argv: Sequence[str]) -> tuple[int, str]:
         command = " ".join(argv[:2])
-        self.ran.append(command)
-        if command in self.failing:
+        self.commands_run.append(command)
+        if command in self.failing_commands:
             return 1, "Failed: access denied."
-        if command == "systemctl stop" and "loki" in argv[2] and command not in self.without_effect:
+        if command == "systemctl stop" and "loki" in argv[2] and command not in self.ignored_commands:
             self.active = False
-        if command == "systemctl start" and command not in self.without_effect:
+        if command == "systemctl start" and command not in self.ignored_commands:
             self.active = True
         if command == "systemctl is-active":
             return (0 if self.active else 3), ""
@@ -47,8 +47,8 @@ class Host:
     def sleep(self, seconds: float) -> None:
         self.time += timedelta(seconds=seconds)
 
-    def injector(self, folder: Path) -> Injector:
-        return Injector(folder, self.run, lambda: self.time, self.sleep, systemd=True)
+    def injector(self, folder: Path) -> FaultInjector:
+        return FaultInjector(folder, self.run, lambda: self.time, self.sleep, systemd=True)
 
 
 @pytest.fixture
@@ -58,7 +58,7 @@ def host() -> Host:
 
 def test_timer_starts_before_the_fault_is_injected_and_confirmed(host: Host, tmp_path: Path) -> None:
     result = host.injector(tmp_path).inject(LOKI, 600, 5)
-    assert host.ran == ["systemctl is-active", "systemd-run --quiet", "systemctl stop", "systemctl is-active"]
+    assert host.commands_run == ["systemctl is-active", "systemd-run --quiet", "systemctl stop", "systemctl is-active"]
     assert result["changed"] is True
     assert result["fault"]["description"] == "systemctl stop loki.service"
     assert result["fault"]["confirmed_at"] == "2026-11-27T09:00:00.000Z"
@@ -67,9 +67,9 @@ def test_timer_starts_before_the_fault_is_injected_and_confirmed(host: Host, tmp
 
 def test_second_injection_changes_nothing(host: Host, tmp_path: Path) -> None:
     first = host.injector(tmp_path).inject(LOKI, 600, 5)
-    host.ran.clear()
+    host.commands_run.clear()
     assert host.injector(tmp_path).inject(LOKI, 600, 5) == {**first, "changed": False}
-    assert host.ran == ["systemctl is-active"]
+    assert host.commands_run == ["systemctl is-active"]
 
 
 def test_roll_back_stops_the_timer(host: Host, tmp_path: Path) -> None:
@@ -81,7 +81,7 @@ def test_roll_back_stops_the_timer(host: Host, tmp_path: Path) -> None:
         "2026-11-27T09:00:07.000Z",
         "drill",
     )
-    assert host.ran[-1] == "systemctl stop"
+    assert host.commands_run[-1] == "systemctl stop"
     assert list(tmp_path.iterdir()) == []
     assert host.injector(tmp_path).roll_back(LOKI, 5) == {"changed": False, "fault": None}
 
@@ -95,7 +95,7 @@ def test_rolled_back_by_the_timer(host: Host, tmp_path: Path) -> None:
         "2026-11-27T09:10:00.000Z",
         "timer",
     )
-    assert "systemctl start" in host.ran, "the timer's rollback may have failed"
+    assert "systemctl start" in host.commands_run, "the timer's rollback may have failed"
 
 
 def test_service_healthy_before_the_rollback(host: Host, tmp_path: Path) -> None:
@@ -107,7 +107,7 @@ def test_service_healthy_before_the_rollback(host: Host, tmp_path: Path) -> None
 def test_rollback_command_may_fail_if_the_service_is_healthy(host: Host, tmp_path: Path) -> None:
     host.injector(tmp_path).inject(LOKI, 600, 5)
     host.active = True
-    host.failing.add("systemctl start")
+    host.failing_commands.add("systemctl start")
     (tmp_path / "logs.rolled-back").write_text("2026-11-27T09:10:00.000Z\n")
     assert host.injector(tmp_path).roll_back(LOKI, 5)["fault"]["rolled_back_by"] == "timer"
     assert list(tmp_path.iterdir()) == []
@@ -128,14 +128,14 @@ def test_another_fault_with_the_same_name(host: Host, tmp_path: Path) -> None:
         DrillError, match=r"another fault named logs is active on this host: systemctl stop loki\.service"
     ):
         host.injector(tmp_path).inject(other, 600, 5)
-    host.ran.clear()
+    host.commands_run.clear()
     host.injector(tmp_path).roll_back(other, 5)
     assert host.active, "the injected fault is rolled back, not the requested one"
 
 
 def test_failed_rollback_script_writes_no_time(tmp_path: Path) -> None:
     """Run the shell script with a command that always fails, without delay between the attempts."""
-    script, file = faults._ROLLBACK.replace("sleep 5", ":"), tmp_path / "file"
+    script, file = faults._ROLLBACK_SCRIPT.replace("sleep 5", ":"), tmp_path / "file"
     failed = subprocess.run(["sh", "-c", script, "sh", str(file), "false"], check=False)
     assert (failed.returncode, file.exists()) == (1, False)
     assert subprocess.run(["sh", "-c", script, "sh", str(file), "true"], check=False).returncode == 0
@@ -146,45 +146,48 @@ def test_no_fault_is_injected_into_an_unhealthy_service(host: Host, tmp_path: Pa
     host.active = False
     with pytest.raises(DrillError, match=r"Nothing was injected: 'systemctl is-active --quiet loki.service'"):
         host.injector(tmp_path).inject(LOKI, 600, 5)
-    assert host.ran == ["systemctl is-active"]
+    assert host.commands_run == ["systemctl is-active"]
     assert list(tmp_path.iterdir()) == []
 
 
 def test_no_fault_without_a_timer(host: Host, tmp_path: Path) -> None:
-    host.failing.add("systemd-run --quiet")
+    host.failing_commands.add("systemd-run --quiet")
     with pytest.raises(
         DrillError, match=r"Nothing was injected: cannot start the rollback timer.*status 1: Failed: access denied\."
     ):
         host.injector(tmp_path).inject(LOKI, 600, 5)
-    assert "systemctl stop" not in host.ran
+    assert "systemctl stop" not in host.commands_run
     assert list(tmp_path.iterdir()) == []
 
 
 @pytest.mark.parametrize(
-    ("how", "expected"),
-    [("without_effect", "still succeeds after 5 s"), ("failing", "'systemctl stop loki.service' failed with status 1")],
+    ("failure_mode", "expected"),
+    [
+        ("ignored_commands", "still succeeds after 5 s"),
+        ("failing_commands", "'systemctl stop loki.service' failed with status 1"),
+    ],
 )
-def test_fault_without_effect_is_rolled_back(host: Host, tmp_path: Path, how: str, expected: str) -> None:
-    getattr(host, how).add("systemctl stop")
+def test_fault_without_effect_is_rolled_back(host: Host, tmp_path: Path, failure_mode: str, expected: str) -> None:
+    getattr(host, failure_mode).add("systemctl stop")
     with pytest.raises(DrillError, match=f"The fault had no effect and was rolled back: .*{expected}"):
         host.injector(tmp_path).inject(LOKI, 600, 5)
-    assert "systemctl start" in host.ran
+    assert "systemctl start" in host.commands_run
     assert list(tmp_path.iterdir()) == []
 
 
 def test_failed_rollback_keeps_the_timer(host: Host, tmp_path: Path) -> None:
     host.injector(tmp_path).inject(LOKI, 600, 5)
-    host.failing.add("systemctl start")
+    host.failing_commands.add("systemctl start")
     with pytest.raises(DrillError, match=r"To roll back manually: systemctl start loki\.service"):
         host.injector(tmp_path).roll_back(LOKI, 5)
     assert (tmp_path / "logs.json").exists()
-    host.failing.clear()
+    host.failing_commands.clear()
     assert host.injector(tmp_path).roll_back(LOKI, 5)["changed"] is True
 
 
 def test_service_that_stays_unhealthy_after_the_rollback(host: Host, tmp_path: Path) -> None:
     host.injector(tmp_path).inject(LOKI, 600, 5)
-    host.without_effect.add("systemctl start")
+    host.ignored_commands.add("systemctl start")
     with pytest.raises(DrillError, match=r"not healthy after the rollback: .* still fails after 5 s"):
         host.injector(tmp_path).roll_back(LOKI, 5)
     assert (tmp_path / "logs.json").exists()
@@ -222,7 +225,7 @@ class TestWithoutSystemd:
         return faults.Fault("file", "rm healthy", ["rm", str(file)], ["touch", str(file)], ["test", "-e", str(file)])
 
     def test_rolled_back_by_the_timer(self, fault: faults.Fault, tmp_path: Path) -> None:
-        injector = Injector(tmp_path / "state", systemd=False)
+        injector = FaultInjector(tmp_path / "state", systemd=False)
         injector.inject(fault, 3, 5)
         deadline = time.monotonic() + 60
         while not (tmp_path / "state/file.rolled-back").exists() and time.monotonic() < deadline:
@@ -231,7 +234,7 @@ class TestWithoutSystemd:
         assert injector.roll_back(fault, 5)["fault"]["rolled_back_by"] == "timer"
 
     def test_rollback_stops_the_timer_process(self, fault: faults.Fault, tmp_path: Path) -> None:
-        injector = Injector(tmp_path / "state", systemd=False)
+        injector = FaultInjector(tmp_path / "state", systemd=False)
         injector.inject(fault, 600, 5)
         state = injector.state("file")
         assert state is not None

@@ -46,8 +46,8 @@ def test_results_accumulate_without_repeated_reasons() -> None:
 
 def test_failure_has_the_messages_of_failed_items_only() -> None:
     items = [{"msg": "fine"}, {"failed": True, "msg": "rc 1", "stderr": "denied"}, {"failed": True, "msg": "rc 1"}]
-    assert part.of_failure({"results": items}) == {"failure_reason": "rc 1 denied"}
-    assert part.of_failure({}) == {"failure_reason": "The part failed without an error message."}
+    assert part.result_from_failure({"results": items}) == {"failure_reason": "rc 1 denied"}
+    assert part.result_from_failure({}) == {"failure_reason": "The part failed without an error message."}
 
 
 @pytest.mark.parametrize(
@@ -59,9 +59,12 @@ def test_failure_has_the_messages_of_failed_items_only() -> None:
         ({"unreachable": True}, "its host is unreachable"),
     ],
 )
-def test_rollback_that_the_drill_did_not_do_fails_the_part(task: dict[str, Any], problem: str) -> None:
-    injected_fault = part.of_fault({"fault": FAULT, "host": "log1", "state": "injected"}, None)["fault"]
-    assert problem in part.of_fault({**task, "host": "log1", "state": "rolled_back"}, injected_fault)["failure_reason"]
+def test_part_fails_unless_the_drill_performs_the_rollback(task: dict[str, Any], problem: str) -> None:
+    injected_fault = part.result_from_fault({"fault": FAULT, "host": "log1", "state": "injected"}, None)["fault"]
+    assert (
+        problem
+        in part.result_from_fault({**task, "host": "log1", "state": "rolled_back"}, injected_fault)["failure_reason"]
+    )
 
 
 def test_failed_part_aborts_the_drill_only_on_request() -> None:

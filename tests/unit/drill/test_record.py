@@ -16,9 +16,9 @@ import jsonschema
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import JOURNAL, Drill, metrics
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import JOURNAL, Drill, render_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import playbook_lock
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.playbook_lock import HeldError, Holder
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.playbook_lock import Holder, LockHeldError
 
 START = datetime(2026, 11, 27, 9, tzinfo=timezone.utc)
 SCHEMA = json.loads((Path(__file__).parents[3] / "docs/reference/schemas/drill-record.schema.json").read_text())
@@ -134,7 +134,7 @@ class TestKilled:
         first.start_part("logs", "Logs", OBJECTIVE, time_at(1))
         second = Drill(folder).start(make_details(operator="bob"), [], time_at(3600))
         assert second["killed_record"] == "drill-20261127T090000Z.json"
-        ((_name, record),) = chain.read(folder)
+        ((_name, record),) = chain.read_records(folder)
         jsonschema.validate(record, SCHEMA, cls=jsonschema.Draft202012Validator)
         assert (record["outcome"], record["verdict"], record["operator"]) == ("aborted", "failed", "alice")
         assert record["parts"][0]["verdict"] == "aborted"
@@ -151,7 +151,9 @@ class TestKilled:
         Drill(folder).start(make_details(), [], START)
         before = (folder / JOURNAL).read_bytes()
         monkeypatch.setattr(playbook_lock, "current_holder", lambda: Holder(os.getpid(), "now", "controller", "bob"))
-        with pytest.raises(HeldError, match=r"Another drill is running: ansible-playbook with process id \d+ of alice"):
+        with pytest.raises(
+            LockHeldError, match=r"Another drill is running: ansible-playbook with process id \d+ of alice"
+        ):
             Drill(folder).start(make_details(), [], time_at(1))
         assert (folder / JOURNAL).read_bytes() == before
 
@@ -185,7 +187,7 @@ class TestFindings:
         new_entries = [{**closing_entries[0], "id": reopened_finding["id"], "text": "Firewall rule made permanent."}]
         assert run_drill(folder, {"measured": 1.0}, start=400, closed=new_entries)["findings"][0]["status"] == "closed"
 
-    def test_marker_does_not_distinguish_findings_but_snapshot_does(self, folder: Path) -> None:
+    def test_finding_deduplication_ignores_markers_but_not_snapshot_names(self, folder: Path) -> None:
         (finding,) = run_drill(folder, {"failure_reason": "The line marker-0123456789abcdef is not in two."})[
             "findings"
         ]
@@ -197,7 +199,7 @@ class TestFindings:
         messages = ["Snapshot a-20261127T080000Z.snap was damaged.", "Snapshot a-20261127T070000Z.snap was damaged."]
         assert len(run_drill(folder, {"measured": 1.0, "findings": messages}, start=200)["findings"]) == 3
 
-    def test_missed_objective_is_one_finding_in_all_drills(self, folder: Path) -> None:
+    def test_repeatedly_missed_objective_creates_one_finding(self, folder: Path) -> None:
         (finding,) = run_drill(folder, {"measured": 31.0})["findings"]
         assert run_drill(folder, {"measured": 47.0}, start=100)["findings"] == [finding]
 
@@ -241,7 +243,7 @@ def test_no_drill_starts_if_the_clock_was_set_back(folder: Path) -> None:
 
 
 def test_check_mode_writes_nothing(folder: Path) -> None:
-    drill = Drill(folder, writes=False)
+    drill = Drill(folder, check_mode=True)
     drill.start(make_details(), [], START)
     drill.start_part("logs", "Logs", OBJECTIVE, time_at(1))
     drill.finish_part("logs", {"measured": 1.0}, time_at(2))
@@ -262,17 +264,17 @@ def test_metrics(folder: Path) -> None:
     run_drill(folder, {"measured": 1.0})
     run_drill(folder, {"failure_reason": "No marker."}, start=100)
     run_drill(folder, {}, start=200, mode="rehearsal", scope=["logs", "vault"])
-    lines = metrics(chain.read(folder)).splitlines()
+    lines = render_metrics(chain.read_records(folder)).splitlines()
     assert f'custodes_drill_last_passed_timestamp_seconds{{part="logs"}} {time_at(11).timestamp():.0f}' in lines
     assert 'custodes_drill_last_passed_timestamp_seconds{part="vault"} 0' in lines, "the part has only been rehearsed"
     assert f"custodes_drill_last_run_timestamp_seconds {time_at(111).timestamp():.0f}" in lines
     assert "custodes_drill_open_findings 1" in lines
-    assert "custodes_drill_last_passed_timestamp_seconds 0" in metrics([])
+    assert "custodes_drill_last_passed_timestamp_seconds 0" in render_metrics([])
 
 
 def test_retired_part_has_no_metric(folder: Path) -> None:
     run_drill(folder, {"measured": 1.0})
     run_drill(folder, {}, start=201 * 86400, scope=["vault"], mode="rehearsal")
-    text = metrics(chain.read(folder))
+    text = render_metrics(chain.read_records(folder))
     assert 'part="vault"' in text
     assert 'part="logs"' not in text

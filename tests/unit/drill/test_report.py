@@ -15,8 +15,12 @@ from xml.etree import ElementTree
 import jsonschema
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import html, markdown, timeline
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.times import seconds
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import (
+    render_html,
+    render_markdown,
+    timeline,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.times import parse_timestamp
 from ansible_collections.custodes.security_dr.plugins.module_utils.report import charts
 from hypothesis import given
 from hypothesis import strategies as st
@@ -52,13 +56,13 @@ def collapse_whitespace(text: str) -> str:
 
 
 def test_sample_records_match_the_schema() -> None:
-    assert chain.problems(RECORDS) == []
+    assert chain.find_problems(RECORDS) == []
     for _name, record in RECORDS:
         jsonschema.validate(record, SCHEMA, cls=jsonschema.Draft202012Validator)
 
 
 def test_newest_drill_comes_first() -> None:
-    page = collapse_whitespace(Page(html(RECORDS, [], TODAY)).text)
+    page = collapse_whitespace(Page(render_html(RECORDS, [], TODAY)).text)
     assert "2026-11-27 20:00 UTC by alice, Q4 2026" in page
     assert "PASSED Completed: 6 of 6 parts met their objective." in page
     assert page.index("Scorecard") < page.index("Timeline") < page.index("All drills")
@@ -68,40 +72,40 @@ def test_newest_drill_comes_first() -> None:
 
 def test_aborted_drill_shows_its_reason() -> None:
     values = {"outcome": "aborted", "verdict": "failed", "abort_reason": "a real alert is firing: VaultDown"}
-    page = collapse_whitespace(Page(html(modify_record(RECORDS[-1][1], **values), [], TODAY)).text)
+    page = collapse_whitespace(Page(render_html(modify_record(RECORDS[-1][1], **values), [], TODAY)).text)
     assert "FAILED Aborted:" in page
     assert "Reason: a real alert is firing: VaultDown" in page
 
 
-@pytest.mark.parametrize(("today", "late"), [("2026-12-27", False), ("2026-12-28", True)])
-def test_finding_is_overdue_the_day_after_its_due_date(today: str, late: bool) -> None:
-    assert ("2026-12-27, overdue" in html(RECORDS, [], today)) is late
-    assert ("OVERDUE" in markdown(RECORDS, [], today)) is late
+@pytest.mark.parametrize(("today", "overdue"), [("2026-12-27", False), ("2026-12-28", True)])
+def test_finding_is_overdue_the_day_after_its_due_date(today: str, overdue: bool) -> None:
+    assert ("2026-12-27, overdue" in render_html(RECORDS, [], today)) is overdue
+    assert ("OVERDUE" in render_markdown(RECORDS, [], today)) is overdue
 
 
 def test_rehearsals_are_listed_separately() -> None:
-    page = collapse_whitespace(Page(html(modify_record(RECORDS[-1][1], mode="rehearsal"), [], TODAY)).text)
+    page = collapse_whitespace(Page(render_html(modify_record(RECORDS[-1][1], mode="rehearsal"), [], TODAY)).text)
     assert "No drill has run yet." in page
     assert "Rehearsals" in page
-    assert "polyline" not in html(modify_record(RECORDS[-1][1], mode="rehearsal"), [], TODAY)
+    assert "polyline" not in render_html(modify_record(RECORDS[-1][1], mode="rehearsal"), [], TODAY)
 
 
 def test_no_records() -> None:
-    assert "No drill has run yet." in html([], [], TODAY)
-    assert markdown([], [], TODAY).startswith("# Disaster recovery drills")
+    assert "No drill has run yet." in render_html([], [], TODAY)
+    assert render_markdown([], [], TODAY).startswith("# Disaster recovery drills")
 
 
 def test_tampering_is_reported_at_the_top() -> None:
-    page = Page(html(RECORDS, ["drill-1.json was modified."], TODAY)).text
+    page = Page(render_html(RECORDS, ["drill-1.json was modified."], TODAY)).text
     assert collapse_whitespace(page).index("drill-1.json was modified.") < collapse_whitespace(page).index("Scorecard")
     assert "broken, see the top of this page" in collapse_whitespace(page)
-    assert "The records were tampered with" in markdown(RECORDS, ["x"], TODAY)
+    assert "The records were tampered with" in render_markdown(RECORDS, ["x"], TODAY)
 
 
 def test_page_is_self_contained() -> None:
-    page = Page(html(RECORDS, [], TODAY))
+    page = Page(render_html(RECORDS, [], TODAY))
     assert {tag for tag, _attrs in page.tags} & {"script", "link", "img", "iframe", "object"} == set()
-    assert not re.search(r"url\(|@import|https?://(?!www\.w3\.org/2000/svg)", html(RECORDS, [], TODAY))
+    assert not re.search(r"url\(|@import|https?://(?!www\.w3\.org/2000/svg)", render_html(RECORDS, [], TODAY))
 
 
 @given(st.text(min_size=1))
@@ -120,20 +124,20 @@ def test_values_are_escaped(text: str) -> None:
     finding = {**record["findings"][0], "text": hostile, "owner": hostile}
     values = {"operator": hostile, "reason": hostile, "abort_reason": hostile, "parts": parts, "findings": [finding]}
     records = [("drill-1.json", {**record, **values, "versions": {hostile: hostile}})]
-    page = Page(html(records, [hostile], TODAY))
+    page = Page(render_html(records, [hostile], TODAY))
     assert {tag for tag, _attrs in page.tags} & {"script", "img"} == set()
     assert not any(name.startswith("at") for _tag, attrs in page.tags for name in attrs)
-    assert "<script" not in markdown(records, [hostile], TODAY).replace("\\<", "")
+    assert "<script" not in render_markdown(records, [hostile], TODAY).replace("\\<", "")
 
 
 def test_timeline_is_to_scale() -> None:
     record = RECORDS[-1][1]
     root = ElementTree.fromstring(timeline(record))  # noqa: S314
     bars = [element for element in root if element.get("class") in ("passed", "failed")]
-    total_seconds = seconds(record["finished_at"]) - seconds(record["started_at"])
-    for part, bar in zip(record["parts"], bars, strict=True):
-        part_seconds = seconds(part["finished_at"]) - seconds(part["started_at"])
-        assert float(bar.get("width", "0")) == pytest.approx(part_seconds / total_seconds * 730, abs=0.2)
+    total_seconds = parse_timestamp(record["finished_at"]) - parse_timestamp(record["started_at"])
+    for part, rect in zip(record["parts"], bars, strict=True):
+        part_seconds = parse_timestamp(part["finished_at"]) - parse_timestamp(part["started_at"])
+        assert float(rect.get("width", "0")) == pytest.approx(part_seconds / total_seconds * 730, abs=0.2)
     assert len([element for element in root if element.get("class") == "fault"]) == 4
 
 
@@ -167,6 +171,6 @@ def test_durations(value: float | None, text: str) -> None:
 
 
 def test_markdown_has_the_scorecard() -> None:
-    text = markdown(RECORDS, [], TODAY)
+    text = render_markdown(RECORDS, [], TODAY)
     assert "| Alerts reach the receiver |" in text
     assert "| 2026-11-27 20:00 UTC | drill | completed | passed | none |" in text

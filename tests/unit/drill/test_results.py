@@ -21,7 +21,7 @@ RECOVERY = {
 
 
 def test_vault_recovery_result() -> None:
-    result = results.vault(RECOVERY, "/x/recovery-1.json", 6)
+    result = results.vault_result(RECOVERY, "/x/recovery-1.json", 6)
     assert result["measured"] == 14.2
     assert result["measurements"] == {"rto_seconds": 14.2, "rpo_seconds": 3600.0}
     assert result["evidence"][:2] == [
@@ -32,19 +32,19 @@ def test_vault_recovery_result() -> None:
 
 
 def test_vault_snapshot_of_unknown_age() -> None:
-    assert results.vault({**RECOVERY, "rpo_seconds": None}, "r", 1)["measurements"] == {"rto_seconds": 14.2}
+    assert results.vault_result({**RECOVERY, "rpo_seconds": None}, "r", 1)["measurements"] == {"rto_seconds": 14.2}
 
 
 def test_log_result_measures_the_slowest_host() -> None:
     markers = [{"item": "app-1", "marker": "m1"}, {"item": "app-2", "marker": "m2"}]
     searches = [{"backends": {"two": {"age": 1.5}}}, {"backends": {"two": {"age": 0.0}}}]
-    result = results.logs(markers, searches, "two")
+    result = results.logs_result(markers, searches, "two")
     assert result["measured"] == 1.5
     assert result["evidence"] == ["app-1: m1 in two after 1.5 s", "app-2: m2 in two after 0 s"]
 
 
 def test_certificate_result() -> None:
-    result = results.certificates(
+    result = results.certificates_result(
         [{"serial": "1"}, {"serial": "2"}],
         {"rc": 1},
         [{"serial": "1"}, {"serial": "3"}],
@@ -56,7 +56,10 @@ def test_certificate_result() -> None:
 
 def test_alert_result() -> None:
     arrival = {"arrived_at": 45.25, "alert_id": "Q1"}
-    assert results.alert(5.0, arrival, "PrometheusDown") == {"measured": 40.25, "evidence": ["PrometheusDown: Q1"]}
+    assert results.alert_result(5.0, arrival, "PrometheusDown") == {
+        "measured": 40.25,
+        "evidence": ["PrometheusDown: Q1"],
+    }
 
 
 def test_vault_ports() -> None:

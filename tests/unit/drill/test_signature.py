@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, signature
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import Ssh, Transit
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.signature import SshSigner, TransitSigner
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import write_json
 
 needs_ssh = pytest.mark.skipif(
@@ -46,42 +46,42 @@ def signers(tmp_path: Path) -> Path:
 @needs_ssh
 class TestSsh:
     def test_sign_and_verify(self, record: Path, signers: Path, tmp_path: Path) -> None:
-        assert signature.sign(record, Ssh(str(tmp_path / "drill"))) is True
+        assert signature.sign(record, SshSigner(str(tmp_path / "drill"))) is True
         signed = json.loads(record.read_text())
         assert signed["signature"]["method"] == "ssh"
-        assert chain.problems([(record.name, signed)]) == [], "the hash does not cover the signature"
-        assert signature.sign(record, Ssh(str(tmp_path / "drill"))) is False
-        verifier = Ssh("drill@example.com", str(signers))
-        assert signature.check([(record.name, signed)], verifier) == ([], [])
+        assert chain.find_problems([(record.name, signed)]) == [], "the hash does not cover the signature"
+        assert signature.sign(record, SshSigner(str(tmp_path / "drill"))) is False
+        verifier = SshSigner("drill@example.com", str(signers))
+        assert signature.verify_records([(record.name, signed)], verifier) == ([], [])
 
     def test_signature_of_another_key(self, record: Path, signers: Path, tmp_path: Path) -> None:
-        signature.sign(record, Ssh(str(generate_key(tmp_path, "other"))))
+        signature.sign(record, SshSigner(str(generate_key(tmp_path, "other"))))
         signed = json.loads(record.read_text())
-        assert signature.check([("r", signed)], Ssh("drill@example.com", str(signers))) == (["r"], [])
+        assert signature.verify_records([("r", signed)], SshSigner("drill@example.com", str(signers))) == (["r"], [])
 
     def test_signature_of_another_record(self, record: Path, signers: Path, tmp_path: Path) -> None:
-        signature.sign(record, Ssh(str(tmp_path / "drill")))
+        signature.sign(record, SshSigner(str(tmp_path / "drill")))
         signed = json.loads(record.read_text())
         other = {**chain.link({"verdict": "failed"}, None), "signature": signed["signature"]}
-        assert signature.check([("r", other)], Ssh("drill@example.com", str(signers))) == (["r"], [])
+        assert signature.verify_records([("r", other)], SshSigner("drill@example.com", str(signers))) == (["r"], [])
 
     def test_signature_of_a_modified_record(self, record: Path, signers: Path, tmp_path: Path) -> None:
-        signature.sign(record, Ssh(str(tmp_path / "drill")))
+        signature.sign(record, SshSigner(str(tmp_path / "drill")))
         changed = {**json.loads(record.read_text()), "verdict": "failed"}
-        assert signature.check([("r", changed)], Ssh("drill@example.com", str(signers))) == (["r"], [])
+        assert signature.verify_records([("r", changed)], SshSigner("drill@example.com", str(signers))) == (["r"], [])
 
     def test_missing_key(self, record: Path, tmp_path: Path) -> None:
         before = record.read_bytes()
         with pytest.raises(DrillError, match=r"ssh-keygen cannot sign with .*none"):
-            signature.sign(record, Ssh(str(tmp_path / "none")))
+            signature.sign(record, SshSigner(str(tmp_path / "none")))
         assert record.read_bytes() == before
 
 
 def test_missing_allowed_signers(tmp_path: Path) -> None:
     with pytest.raises(DrillError, match="without allowed_signers"):
-        Ssh("drill").verify("a", "b")
+        SshSigner("drill").verify("a", "b")
     with pytest.raises(DrillError, match=r"the allowed signers file .*none is missing"):
-        Ssh("drill", str(tmp_path / "none")).verify("a", "b")
+        SshSigner("drill", str(tmp_path / "none")).verify("a", "b")
 
 
 def test_missing_ssh_keygen(record: Path) -> None:
@@ -89,20 +89,20 @@ def test_missing_ssh_keygen(record: Path) -> None:
         return 127, "", "No such file or directory"
 
     with pytest.raises(DrillError, match="No such file or directory"):
-        signature.sign(record, Ssh("drill", run=run))
+        signature.sign(record, SshSigner("drill", run=run))
 
 
 class Vault:
     """A simulated transit engine. Its signatures contain the input."""
 
-    def __init__(self, answer: Any = None) -> None:
-        self.answer = answer
+    def __init__(self, response: Any = None) -> None:
+        self.response = response
         self.requests: list[tuple[str, str]] = []
 
     def __call__(self, method: str, path: str, json: dict[str, str]) -> Any:
         self.requests.append((method, path))
-        if self.answer is not None:
-            return self.answer
+        if self.response is not None:
+            return self.response
         if "/verify/" in path:
             return {"data": {"valid": json["signature"] == f"vault:v1:{json['input']}"}}
         return {"data": {"signature": f"vault:v1:{json['input']}"}}
@@ -111,36 +111,36 @@ class Vault:
 class TestTransit:
     def test_sign_and_verify(self, record: Path) -> None:
         vault = Vault()
-        assert signature.sign(record, Transit(vault, "dr-drill", "/transit/")) is True
+        assert signature.sign(record, TransitSigner(vault, "dr-drill", "/transit/")) is True
         signed = json.loads(record.read_text())
-        assert signature.check([("r", signed)], Transit(vault, "dr-drill")) == ([], [])
+        assert signature.verify_records([("r", signed)], TransitSigner(vault, "dr-drill")) == ([], [])
         assert vault.requests == [("POST", "transit/sign/dr-drill"), ("POST", "transit/verify/dr-drill")]
         other = {**chain.link({"verdict": "failed"}, None), "signature": signed["signature"]}
-        assert signature.check([("r", other)], Transit(vault, "dr-drill")) == (["r"], [])
+        assert signature.verify_records([("r", other)], TransitSigner(vault, "dr-drill")) == (["r"], [])
 
     @pytest.mark.parametrize(
-        ("answer", "expected"),
+        ("response", "expected"),
         [({}, "returned no data"), ({"data": {}}, "returned no signature"), ({"data": None}, "returned no data")],
     )
-    def test_invalid_answers_of_the_transit_engine(self, record: Path, answer: Any, expected: str) -> None:
+    def test_invalid_transit_response_fails(self, record: Path, response: Any, expected: str) -> None:
         with pytest.raises(DrillError, match=expected):
-            signature.sign(record, Transit(Vault(answer), "dr-drill"))
+            signature.sign(record, TransitSigner(Vault(response), "dr-drill"))
 
 
 def test_unsigned_records_are_not_invalid(record: Path) -> None:
     unsigned = json.loads(record.read_text())
-    assert signature.check([("r", unsigned)], Transit(Vault(), "k")) == ([], ["r"])
+    assert signature.verify_records([("r", unsigned)], TransitSigner(Vault(), "k")) == ([], ["r"])
     ssh_signed = {**unsigned, "signature": {"method": "ssh", "key": "x", "value": "y"}}
-    assert signature.check([("r", ssh_signed)], Transit(Vault(), "k")) == ([], ["r"])
+    assert signature.verify_records([("r", ssh_signed)], TransitSigner(Vault(), "k")) == ([], ["r"])
 
 
 def test_modified_record_is_not_signed(record: Path) -> None:
     record.write_text(record.read_text().replace("passed", "failed"))
     with pytest.raises(DrillError, match=r"it was modified after it was written\. Nothing was signed"):
-        signature.sign(record, Transit(Vault(), "k"))
+        signature.sign(record, TransitSigner(Vault(), "k"))
 
 
 def test_check_mode_signs_nothing(record: Path) -> None:
     before, vault = record.read_bytes(), Vault()
-    assert signature.sign(record, Transit(vault, "k"), writes=False) is True
+    assert signature.sign(record, TransitSigner(vault, "k"), check_mode=True) is True
     assert (record.read_bytes(), vault.requests) == (before, [])

@@ -16,8 +16,8 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.escrow import job, node
 from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.errors import EscrowError
 from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.isolation import (
-    not_checked,
-    refuse_when_reachable,
+    check_isolation,
+    format_isolation_warning,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError, write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import SnapshotError
@@ -44,40 +44,44 @@ def make_connector(*reachable_addresses: tuple[str, int]) -> Callable[..., FakeC
 
 
 class TestIsolation:
-    def test_an_isolated_host(self) -> None:
-        refuse_when_reachable(["db:5432", "[fd00::1]:5432"], 3.0, make_connector())
-        refuse_when_reachable([], 3.0, make_connector())
+    def test_accepts_an_isolated_host(self) -> None:
+        check_isolation(["db:5432", "[fd00::1]:5432"], 3.0, make_connector())
+        check_isolation([], 3.0, make_connector())
 
-    def test_a_host_that_is_not_isolated(self) -> None:
+    def test_refuses_a_host_that_is_not_isolated(self) -> None:
         with pytest.raises(EscrowError, match=r"^This host can reach db:5432, \[fd00::1\]:3306: "):
-            refuse_when_reachable(
-                ["db:5432", "x:1", "[fd00::1]:3306"], 3.0, make_connector(("db", 5432), ("fd00::1", 3306))
-            )
+            check_isolation(["db:5432", "x:1", "[fd00::1]:3306"], 3.0, make_connector(("db", 5432), ("fd00::1", 3306)))
 
     @pytest.mark.parametrize("target", ["db", "db:", ":5432", "db:0", "db:65536", "http://db:5432x"])
-    def test_an_invalid_target(self, target: str) -> None:
+    def test_refuses_an_invalid_target(self, target: str) -> None:
         with pytest.raises(EscrowError, match="is not HOST:PORT"):
-            refuse_when_reachable([target], 3.0, make_connector())
+            check_isolation([target], 3.0, make_connector())
 
-    def test_the_warning_about_systems_that_were_not_checked(self) -> None:
-        assert not_checked([], {}).startswith("must_not_reach is empty, so no isolation was checked. This host may")
+    def test_warns_about_unchecked_systems(self) -> None:
+        assert format_isolation_warning([], {}).startswith(
+            "must_not_reach is empty, so no isolation was checked. This host may"
+        )
         expected = "The snapshot has 31 leases, and only the isolation from db:1 was checked. This host may reach other"
-        assert expected in not_checked(["db:1"], {"sys/expire": 31})
+        assert expected in format_isolation_warning(["db:1"], {"sys/expire": 31})
 
 
 ENVIRON = {"PATH": "/bin", "AWS_SECRET_ACCESS_KEY": "s", "VAULT_SEAL_TYPE": "awskms", "VAULT_LICENSE_PATH": "/l"}
 
 
 def test_the_environment_of_the_nodes() -> None:
-    assert job.node_environment(ENVIRON) == {"PATH": "/bin", "AWS_SECRET_ACCESS_KEY": "s", "VAULT_LICENSE_PATH": "/l"}
-    assert job.bare_environment(ENVIRON) == {"PATH": "/bin", "VAULT_LICENSE_PATH": "/l"}
+    assert job.kms_node_environment(ENVIRON) == {
+        "PATH": "/bin",
+        "AWS_SECRET_ACCESS_KEY": "s",
+        "VAULT_LICENSE_PATH": "/l",
+    }
+    assert job.shamir_node_environment(ENVIRON) == {"PATH": "/bin", "VAULT_LICENSE_PATH": "/l"}
 
 
 # ---- the work folder
 
 
 def test_the_work_folder_is_private_and_is_removed(tmp_path: Path) -> None:
-    with node.scratch_folder(tmp_path) as folder:
+    with node.temporary_folder(tmp_path) as folder:
         assert folder.stat().st_mode & 0o777 == 0o700
         (folder / "data").write_text("x")
     assert list(tmp_path.iterdir()) == []
@@ -86,7 +90,7 @@ def test_the_work_folder_is_private_and_is_removed(tmp_path: Path) -> None:
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP])
 def test_a_signal_removes_the_work_folder(tmp_path: Path, number: signal.Signals) -> None:
     before = signal.getsignal(number)
-    with pytest.raises(SystemExit), node.scratch_folder(tmp_path):
+    with pytest.raises(SystemExit), node.temporary_folder(tmp_path):
         signal.raise_signal(number)
     assert list(tmp_path.iterdir()) == []
     assert signal.getsignal(number) == before
@@ -99,7 +103,7 @@ def test_the_folder_of_a_killed_run_is_removed_but_an_active_one_is_kept(tmp_pat
         (folder / "lock").touch()
     with (active_folder / "lock").open("rb") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        with node.scratch_folder(tmp_path):
+        with node.temporary_folder(tmp_path):
             assert (stale_folder.exists(), active_folder.exists()) == (False, True)
 
 
@@ -121,48 +125,48 @@ def test_files_of_another_user_are_not_opened(tmp_path: Path, monkeypatch: pytes
     os.chown(foreign_folder, 65534, 65534)
     opened: list[Any] = []
     monkeypatch.setattr(fcntl, "flock", lambda file, _flags: opened.append(file))
-    with node.scratch_folder(tmp_path) as folder:
+    with node.temporary_folder(tmp_path) as folder:
         assert sorted(tmp_path.iterdir()) == sorted([foreign_folder, planted, victim, folder])
     assert len(opened) == 1, "the run's own lock"
 
 
 def test_a_work_folder_that_cannot_be_created(tmp_path: Path) -> None:
-    with pytest.raises(FileError, match="Cannot create a work folder in"), node.scratch_folder(tmp_path / "nowhere"):
+    with pytest.raises(FileError, match="Cannot create a work folder in"), node.temporary_folder(tmp_path / "nowhere"):
         pass
 
 
 # ---- an ephemeral node
 
 
-def make_scratch_node(tmp_path: Path, script: str, timeout: float = 30.0, **kwargs: Any) -> node.ScratchNode:
+def make_ephemeral_node(tmp_path: Path, script: str, timeout: float = 30.0, **kwargs: Any) -> node.EphemeralNode:
     program = tmp_path / "vault"
     program.write_text(f"#!/bin/sh\n{script}\n")
     program.chmod(0o700)
-    return node.ScratchNode(tmp_path / "node", str(program), {"PATH": os.environ["PATH"]}, timeout, **kwargs)
+    return node.EphemeralNode(tmp_path / "node", str(program), {"PATH": os.environ["PATH"]}, timeout, **kwargs)
 
 
 def test_the_error_includes_the_log_if_vault_exits(tmp_path: Path) -> None:
     expected = r"node exited. Its log ends with: \[ERROR\] core: no seal$"
-    scratch_node = make_scratch_node(tmp_path, "echo '[INFO] up'; echo '[ERROR] core: no seal'; exit 1")
-    with pytest.raises(EscrowError, match=expected), scratch_node:
-        scratch_node.start({})
+    ephemeral_node = make_ephemeral_node(tmp_path, "echo '[INFO] up'; echo '[ERROR] core: no seal'; exit 1")
+    with pytest.raises(EscrowError, match=expected), ephemeral_node:
+        ephemeral_node.start({})
     assert not (tmp_path / "node").exists()
 
 
 def test_a_vault_that_hangs_is_killed(tmp_path: Path) -> None:
-    with make_scratch_node(tmp_path, "echo $$ > ../pid; exec sleep 60", 3.0) as scratch_node:
-        with pytest.raises(EscrowError, match=r"did not answer within 3 s"):
-            scratch_node.start({"awskms": {"secret_key": "s"}})
+    with make_ephemeral_node(tmp_path, "echo $$ > ../pid; exec sleep 60", 3.0) as ephemeral_node:
+        with pytest.raises(EscrowError, match=r"did not respond within 3 s"):
+            ephemeral_node.start({"awskms": {"secret_key": "s"}})
         assert (tmp_path / "node" / "vault.json").stat().st_mode & 0o777 == 0o600
         pid = int((tmp_path / "pid").read_text())
     with pytest.raises(ProcessLookupError):
         os.kill(pid, 0)
 
 
-def test_a_missing_vault_program(tmp_path: Path) -> None:
-    scratch_node = node.ScratchNode(tmp_path / "node", "no-such-vault", {}, 1.0)
-    with scratch_node, pytest.raises(EscrowError, match=r"Cannot run no-such-vault: .*vault_binary"):
-        scratch_node.start({})
+def test_reports_a_missing_vault_binary(tmp_path: Path) -> None:
+    ephemeral_node = node.EphemeralNode(tmp_path / "node", "no-such-vault", {}, 1.0)
+    with ephemeral_node, pytest.raises(EscrowError, match=r"Cannot run no-such-vault: .*vault_binary"):
+        ephemeral_node.start({})
 
 
 # ---- the steps before the first Vault server starts
@@ -199,12 +203,12 @@ def test_check_mode_does_not_start_vault(source: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("seal_type", "why"), [("shamir", "unseal keys work without a KMS"), ("gcpckms", "was sealed with 'gcpckms'")]
+    ("seal_type", "reason"), [("shamir", "unseal keys work without a KMS"), ("gcpckms", "was sealed with 'gcpckms'")]
 )
-def test_a_snapshot_with_a_different_seal(source: Path, seal_type: str, why: str) -> None:
+def test_refuses_a_snapshot_with_a_different_seal(source: Path, seal_type: str, reason: str) -> None:
     sha256 = job.describe(source)["sha256"]
     write_json(manifest_path(source), {"sha256": sha256, "seal_type": seal_type})
-    with pytest.raises(EscrowError, match=why):
+    with pytest.raises(EscrowError, match=reason):
         job.run(make_request(source), {})
 
 
@@ -214,7 +218,7 @@ def test_the_seal_type_in_the_manifest_of_an_old_vault_is_ignored(source: Path) 
     assert job.run(make_request(source), {}, check_mode=True)["changed"] is True
 
 
-def test_a_damaged_snapshot(source: Path) -> None:
+def test_refuses_a_damaged_snapshot(source: Path) -> None:
     source.write_bytes(source.read_bytes()[:-20])
     with pytest.raises(SnapshotError):
         job.run(make_request(source), {})

@@ -18,7 +18,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import files
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import (
-    RESERVED,
+    RESERVED_BYTES,
     FileError,
     new_file,
     read_json,
@@ -73,16 +73,16 @@ class TestNewFile:
         assert dest.read_bytes() == b"old"
         assert list(dest.parent.iterdir()) == [dest]
 
-    @pytest.mark.parametrize("there", [b"old", None])
+    @pytest.mark.parametrize("content", [b"old", None])
     def test_full_disk_keeps_the_old_file(
-        self, dest: Path, monkeypatch: pytest.MonkeyPatch, there: bytes | None
+        self, dest: Path, monkeypatch: pytest.MonkeyPatch, content: bytes | None
     ) -> None:
-        if there is not None:
-            dest.write_bytes(there)
+        if content is not None:
+            dest.write_bytes(content)
         monkeypatch.setattr(os, "fsync", raise_disk_full)
         with pytest.raises(FileError, match=f"Cannot write {dest}: No space left on device.*Free disk space"):
             write_json(dest, {"a": 1})
-        assert [path.read_bytes() for path in dest.parent.iterdir()] == ([there] if there else [])
+        assert [path.read_bytes() for path in dest.parent.iterdir()] == ([content] if content else [])
 
     def test_full_disk_during_a_write(self, dest: Path) -> None:
         with pytest.raises(FileError, match="No space left"), new_file(dest) as file:  # noqa: PT012 - as above
@@ -150,7 +150,7 @@ class TestPartialFileOfAKilledRun:
 class TestReserved:
     def test_space_is_reserved_before_the_block(self, dest: Path) -> None:
         with reserved_json(dest) as write:
-            assert dest.stat().st_size == RESERVED
+            assert dest.stat().st_size == RESERVED_BYTES
             assert get_mode(dest) == 0o600
             write({"b": 1, "a": "é"})
         assert json.loads(dest.read_text()) == {"a": "é", "b": 1}
@@ -158,19 +158,19 @@ class TestReserved:
 
     def test_content_larger_than_the_reserved_space(self, dest: Path) -> None:
         with reserved_json(dest) as write:
-            write({"a": "x" * RESERVED})
-        assert len(read_json(dest)["a"]) == RESERVED
+            write({"a": "x" * RESERVED_BYTES})
+        assert len(read_json(dest)["a"]) == RESERVED_BYTES
 
-    @pytest.mark.parametrize("there", ['{"root_token": "hvs.t"}', "   x", "0"])
-    def test_file_with_content_is_not_overwritten(self, dest: Path, there: str) -> None:
-        dest.write_text(there)
+    @pytest.mark.parametrize("content", ['{"root_token": "hvs.t"}', "   x", "0"])
+    def test_file_with_content_is_not_overwritten(self, dest: Path, content: str) -> None:
+        dest.write_text(content)
         dest.chmod(0o600)
         with pytest.raises(FileError, match=f"{dest} exists and was not overwritten"), reserved_json(dest):
             pytest.fail("the block ran")
-        assert dest.read_text() == there
+        assert dest.read_text() == content
 
     def test_reserved_file_of_a_killed_run_is_used(self, dest: Path) -> None:
-        dest.write_bytes(b" " * RESERVED)
+        dest.write_bytes(b" " * RESERVED_BYTES)
         dest.chmod(0o600)
         with reserved_json(dest) as write:
             assert get_mode(dest) == 0o600
@@ -246,9 +246,9 @@ class TestReadJson:
         assert read_json(dest) == {"a": None, "b": [1]}
         assert dest.read_text().startswith('{\n  "a": null')
 
-    @pytest.mark.parametrize("there", [b"", b"{", b"[]", b"1", b"\xff\xfe", b'{"a": ' + b"[" * 10**5])
-    def test_damaged_file(self, dest: Path, there: bytes) -> None:
-        dest.write_bytes(there)
+    @pytest.mark.parametrize("content", [b"", b"{", b"[]", b"1", b"\xff\xfe", b'{"a": ' + b"[" * 10**5])
+    def test_damaged_file(self, dest: Path, content: bytes) -> None:
+        dest.write_bytes(content)
         with pytest.raises(FileError, match=f"{dest} is damaged"):
             read_json(dest)
 
@@ -274,9 +274,9 @@ class TestReadJson:
 
 
 @pytest.mark.parametrize(
-    ("error", "said"),
+    ("error", "message"),
     [(OSError(errno.EACCES, "Permission denied", "/x"), "Permission denied"), (OSError("odd"), "odd")],
 )
-def test_explain_describes_os_errors(error: OSError, said: str) -> None:
+def test_explain_describes_os_errors(error: OSError, message: str) -> None:
     explain: Callable[[Any], str] = files.explain
-    assert explain(error) == said
+    assert explain(error) == message

@@ -44,7 +44,10 @@ def test_planted_links_and_pipes_are_not_opened(tmp_path: Path) -> None:
     (folder / "file").symlink_to(elsewhere / "file")
     os.mkfifo(folder / "pipe")
     with open_folder(folder) as directory:
-        with pytest.raises(PermissionError, match="link is a link, which is not followed"), directory.below("link"):
+        with (
+            pytest.raises(PermissionError, match="link is a link, which is not followed"),
+            directory.open_subfolder("link"),
+        ):
             pass
         with pytest.raises(PermissionError, match="file is a link, which is not followed"):
             directory.read("file")
@@ -114,6 +117,6 @@ def test_raft_data_behind_a_symlink_planted_by_the_vault_user(tmp_path: Path, li
     if linked == "data":
         for move in (False, True):
             with pytest.raises(raft.FileError, match=message):
-                raft.keep_aside(data, "s", move=move)
+                raft.back_up_data(data, "s", move=move)
     assert sorted(entry.name for entry in victim.iterdir()) == ["raft", "vault.db"]
     assert (victim / "raft" / "peers.json").read_bytes() == b"of root"

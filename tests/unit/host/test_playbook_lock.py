@@ -19,8 +19,8 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import playbook_lock as lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.playbook_lock import (
-    HeldError,
     Holder,
+    LockHeldError,
     acquire,
     current_holder,
     lock_file,
@@ -70,7 +70,7 @@ def other(tmp_path: Path) -> Iterator[Run]:
 
 
 @pytest.fixture
-def me() -> Holder:
+def this_run() -> Holder:
     return Holder(os.getpid(), "me", platform.node(), "root")
 
 
@@ -78,7 +78,7 @@ def acquire_when_free(folder: Path, holder: Holder) -> None:
     def try_acquire() -> bool:
         try:
             acquire(folder, holder, "recovery")
-        except HeldError:
+        except LockHeldError:
             return False
         return True
 
@@ -86,25 +86,25 @@ def acquire_when_free(folder: Path, holder: Holder) -> None:
 
 
 class TestAcquire:
-    def test_free_lock(self, me: Holder, tmp_path: Path) -> None:
-        acquire(tmp_path, me, "recovery")
+    def test_free_lock(self, this_run: Holder, tmp_path: Path) -> None:
+        acquire(tmp_path, this_run, "recovery")
         assert lock_file(tmp_path, "recovery").stat().st_mode & 0o777 == 0o600
-        release(tmp_path, me, "recovery")
+        release(tmp_path, this_run, "recovery")
 
-    def test_same_playbook_can_acquire_the_lock_again(self, me: Holder, tmp_path: Path) -> None:
-        acquire(tmp_path, me, "recovery")
-        acquire(tmp_path, me, "recovery")
-        release(tmp_path, me, "recovery")
+    def test_same_playbook_can_acquire_the_lock_again(self, this_run: Holder, tmp_path: Path) -> None:
+        acquire(tmp_path, this_run, "recovery")
+        acquire(tmp_path, this_run, "recovery")
+        release(tmp_path, this_run, "recovery")
 
-    def test_lock_of_a_running_playbook(self, other: Run, me: Holder, tmp_path: Path) -> None:
+    def test_lock_of_a_running_playbook(self, other: Run, this_run: Holder, tmp_path: Path) -> None:
         assert other.said == "held"
-        with pytest.raises(HeldError, match=f"process id {other.process.pid} of alice on h, since 20"):
-            acquire(tmp_path, me, "recovery")
+        with pytest.raises(LockHeldError, match=f"process id {other.process.pid} of alice on h, since 20"):
+            acquire(tmp_path, this_run, "recovery")
 
-    def test_lock_of_a_killed_playbook(self, other: Run, me: Holder, tmp_path: Path) -> None:
+    def test_lock_of_a_killed_playbook(self, other: Run, this_run: Holder, tmp_path: Path) -> None:
         other.end()
-        acquire_when_free(tmp_path, me)
-        release(tmp_path, me, "recovery")
+        acquire_when_free(tmp_path, this_run)
+        release(tmp_path, this_run, "recovery")
 
     @pytest.mark.parametrize("environment", [{"TZ": "Asia/Tokyo"}, {"LC_ALL": "de_DE.UTF-8"}, {"PATH": "/nowhere"}])
     def test_clock_locale_and_programs_do_not_matter(
@@ -126,33 +126,33 @@ class TestAcquire:
             second.end()
 
     @pytest.mark.skipif(os.geteuid() != 0, reason="only root becomes another user")
-    def test_error_does_not_advise_another_user_to_change_the_folder(self, me: Holder) -> None:
+    def test_error_does_not_advise_another_user_to_change_the_folder(self, this_run: Holder) -> None:
         with tempfile.TemporaryDirectory() as folder:
             Path(folder).chmod(0o755)
             run = Run(Path(folder))
             os.seteuid(65534)
             try:
                 with pytest.raises(FileError, match="belongs to another user, whose recovery may be running"):
-                    acquire(Path(folder), me, "recovery")
+                    acquire(Path(folder), this_run, "recovery")
             finally:
                 os.seteuid(0)
                 run.end()
 
-    @pytest.mark.parametrize("left", ["", "{", "[]", "7", '{"pid": 200}', '{"pid": 200, "more": 1}'])
-    def test_unlocked_file_is_free(self, me: Holder, tmp_path: Path, left: str) -> None:
-        lock_file(tmp_path, "recovery").write_text(left)
-        acquire(tmp_path, me, "recovery")
-        release(tmp_path, me, "recovery")
+    @pytest.mark.parametrize("stale_content", ["", "{", "[]", "7", '{"pid": 200}', '{"pid": 200, "more": 1}'])
+    def test_unlocked_file_is_free(self, this_run: Holder, tmp_path: Path, stale_content: str) -> None:
+        lock_file(tmp_path, "recovery").write_text(stale_content)
+        acquire(tmp_path, this_run, "recovery")
+        release(tmp_path, this_run, "recovery")
 
-    def test_link_is_not_followed(self, me: Holder, tmp_path: Path) -> None:
+    def test_link_is_not_followed(self, this_run: Holder, tmp_path: Path) -> None:
         lock_file(tmp_path, "recovery").symlink_to(tmp_path / "elsewhere")
         with pytest.raises(FileError, match="Cannot lock"):
-            acquire(tmp_path, me, "recovery")
+            acquire(tmp_path, this_run, "recovery")
         assert not (tmp_path / "elsewhere").exists()
 
-    def test_missing_folder(self, me: Holder, tmp_path: Path) -> None:
+    def test_missing_folder(self, this_run: Holder, tmp_path: Path) -> None:
         with pytest.raises(FileError, match=r"Cannot lock .*Choose a folder"):
-            acquire(tmp_path / "none", me, "recovery")
+            acquire(tmp_path / "none", this_run, "recovery")
 
     def test_exited_process_holds_no_lock(self, tmp_path: Path) -> None:
         process = subprocess.Popen(["true"])
@@ -162,21 +162,21 @@ class TestAcquire:
 
 
 class TestRelease:
-    def test_frees_the_lock_for_the_next_run(self, me: Holder, tmp_path: Path) -> None:
-        acquire(tmp_path, me, "recovery")
-        release(tmp_path, me, "recovery")
+    def test_frees_the_lock_for_the_next_run(self, this_run: Holder, tmp_path: Path) -> None:
+        acquire(tmp_path, this_run, "recovery")
+        release(tmp_path, this_run, "recovery")
         next_run = Run(tmp_path)
         assert next_run.said == "held"
         next_run.end()
 
-    def test_does_nothing_for_the_lock_of_another_run(self, other: Run, me: Holder, tmp_path: Path) -> None:
-        release(tmp_path, me, "recovery")
+    def test_does_nothing_for_the_lock_of_another_run(self, other: Run, this_run: Holder, tmp_path: Path) -> None:
+        release(tmp_path, this_run, "recovery")
         time.sleep(0.5)  # longer than the keeper needs to detect its truncated file
-        with pytest.raises(HeldError):
-            acquire(tmp_path, me, "recovery")
+        with pytest.raises(LockHeldError):
+            acquire(tmp_path, this_run, "recovery")
 
-    def test_creates_no_file(self, me: Holder, tmp_path: Path) -> None:
-        release(tmp_path, me, "recovery")
+    def test_creates_no_file(self, this_run: Holder, tmp_path: Path) -> None:
+        release(tmp_path, this_run, "recovery")
         assert list(tmp_path.iterdir()) == []
 
 
@@ -193,5 +193,5 @@ def test_module_detects_whether_its_run_is_alive(other: Run, tmp_path: Path) -> 
 def test_holder_is_the_parent() -> None:
     holder = current_holder()
     assert (holder.pid, holder.host) == (os.getppid(), platform.node())
-    assert holder.process == lock._process(os.getppid())
-    assert not lock._process(2**22)
+    assert holder.process == lock._read_process_identity(os.getppid())
+    assert not lock._read_process_identity(2**22)

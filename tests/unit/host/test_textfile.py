@@ -8,11 +8,11 @@ from __future__ import annotations
 import stat
 from pathlib import Path
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.textfile import gauges, write
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.textfile import render_gauges, write
 
 
 def test_gauges() -> None:
-    text = gauges(
+    text = render_gauges(
         "x_",
         [
             ("a", "All.", [({}, 1_767_225_600.5)]),

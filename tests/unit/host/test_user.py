@@ -13,7 +13,11 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.user import user_name
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import FAILED, Ending, build_record
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import (
+    FAILED,
+    RunResult,
+    build_record,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import taken_by
 from unit.snapshot.world import NOW
 
@@ -33,5 +37,5 @@ def test_user_without_a_name(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, er
     monkeypatch.setattr(os, "getuid", lambda: 54321)
     assert user_name() == "54321"
     assert taken_by()["user"] == "54321"
-    record = build_record(Journal.new(tmp_path, [], NOW), Ending(FAILED, 1), NOW)
+    record = build_record(Journal.new(tmp_path, [], NOW), RunResult(FAILED, 1), NOW)
     assert record["operator"].startswith("54321@")

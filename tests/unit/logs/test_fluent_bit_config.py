@@ -37,7 +37,7 @@ def with_output(alias: str, **overrides: Any) -> dict[str, Any]:
 
 
 def test_outputs_retry_forever_with_limited_queues() -> None:
-    sections = fluent_bit.model(make_options())
+    sections = fluent_bit.build_sections(make_options())
     assert all(section["storage.type"] == "filesystem" for section in sections["inputs"])
     first, second, local = sections["outputs"]
     for section in (first, second):
@@ -48,7 +48,7 @@ def test_outputs_retry_forever_with_limited_queues() -> None:
 
 
 def test_both_formats_have_the_same_content() -> None:
-    sections = fluent_bit.model(make_options())
+    sections = fluent_bit.build_sections(make_options())
     document = yaml.safe_load(fluent_bit.render(make_options(), "yaml"))
     assert document["service"] == sections["service"]
     assert document["parsers"] == sections["parsers"]
@@ -64,14 +64,14 @@ def test_both_formats_have_the_same_content() -> None:
 @pytest.mark.parametrize(
     ("given", "expected"), [({}, "off"), ({"read_from_tail": False}, "off"), ({"read_from_tail": True}, "on")]
 )
-def test_the_start_position_in_the_journal(given: dict[str, Any], expected: str) -> None:
-    (journal,) = fluent_bit.model(make_options(inputs=[{"type": "journal", **given}]))["inputs"]
+def test_journal_start_position_is_configurable(given: dict[str, Any], expected: str) -> None:
+    (journal,) = fluent_bit.build_sections(make_options(inputs=[{"type": "journal", **given}]))["inputs"]
     assert journal["read_from_tail"] == expected
 
 
 def test_an_unavailable_backend_does_not_block_the_other() -> None:
     """fluent_bit.py explains why. tests/integration/test_log_pipeline.py tests it with a real Fluent Bit."""
-    for section in fluent_bit.model(make_options())["inputs"]:
+    for section in fluent_bit.build_sections(make_options())["inputs"]:
         # Any limit works. Without one, waiting chunks stay in memory, which has room for 128.
         assert section["mem_buf_limit"] == 1
         # A tag with an asterisk becomes one tag per file, and each tag creates a chunk at every flush.
@@ -84,12 +84,12 @@ def test_an_unavailable_backend_does_not_block_the_other() -> None:
 def test_the_flush_interval_limits_the_waiting_chunks(count: int, hours: int, flush: int) -> None:
     inputs = [{"type": "files", "path": f"/var/log/{number}.log"} for number in range(count)]
     settings = make_options(inputs=inputs, outage_seconds=hours * 3600, bytes_per_second=1000)
-    assert fluent_bit.model(settings)["service"]["flush"] == flush
+    assert fluent_bit.build_sections(settings)["service"]["flush"] == flush
 
 
 def test_the_local_file_is_limited_and_not_an_input() -> None:
     settings = make_options(local_file={"path": "/var/log/fluent-bit-local", "max_bytes": 1000, "keep": 3})
-    sections = fluent_bit.model(settings)
+    sections = fluent_bit.build_sections(settings)
     local = sections["outputs"][2]
     assert (local["rotate"], local["rotate_max_size"], local["rotate_max_files"]) == ("on", "1000", 3)
     assert local["storage.total_limit_size"] == "5000000000"
@@ -102,7 +102,7 @@ def test_the_read_position_is_stored_by_path() -> None:
     """Inserting an input must not make Fluent Bit reread the inputs that follow it."""
     file_input = {"type": "files", "path": "/a"}
     db_before, db_after = (
-        fluent_bit.model(make_options(inputs=inputs))["inputs"][-1]["db"]
+        fluent_bit.build_sections(make_options(inputs=inputs))["inputs"][-1]["db"]
         for inputs in ([file_input], [{"type": "journal"}, file_input])
     )
     assert db_before == db_after
@@ -130,7 +130,7 @@ def test_the_read_position_is_stored_by_path() -> None:
     ],
 )  # fmt: skip
 def test_presets(preset: dict[str, Any], expected: dict[str, Any]) -> None:
-    assert expected.items() <= fluent_bit.output("secondary", {**preset, "token_env": "T"}).items()
+    assert expected.items() <= fluent_bit.build_output("secondary", {**preset, "token_env": "T"}).items()
 
 
 @pytest.mark.parametrize(
@@ -145,20 +145,20 @@ def test_presets(preset: dict[str, Any], expected: dict[str, Any]) -> None:
 )
 def test_invalid_outputs_are_refused(given: dict[str, Any], message: str) -> None:
     with pytest.raises(LogsError, match=message):
-        fluent_bit.output("secondary", given)
+        fluent_bit.build_output("secondary", given)
 
 
 def test_the_config_map_has_the_same_configuration_as_hosts() -> None:
     for config_format, name in (("yaml", "fluent-bit.yaml"), ("classic", "fluent-bit.conf")):
         settings = kubernetes.pod_options(make_options())
-        manifest = yaml.safe_load(kubernetes.config_map(settings, config_format))
+        manifest = yaml.safe_load(kubernetes.render_config_map(settings, config_format))
         assert manifest["metadata"] == {"name": "fluent-bit-config", "namespace": "logging"}
         assert manifest["data"][name] == fluent_bit.render(settings, config_format)
         assert manifest["data"].get(fluent_bit.PARSERS_FILE, "") == (
-            fluent_bit.parsers(settings) if config_format == "classic" else ""
+            fluent_bit.render_parsers(settings) if config_format == "classic" else ""
         )
     assert "http_listen: '0.0.0.0'" in manifest["data"].get("fluent-bit.yaml", "http_listen: '0.0.0.0'")
-    assert "host=${NODE_NAME}" in str(fluent_bit.model(settings)["outputs"][0]["labels"])
+    assert "host=${NODE_NAME}" in str(fluent_bit.build_sections(settings)["outputs"][0]["labels"])
 
 
 def test_the_configuration_has_no_secrets() -> None:
@@ -170,15 +170,15 @@ def test_the_configuration_has_no_secrets() -> None:
 @pytest.mark.parametrize("kind", ["loki", "http", "es", "opensearch", "opentelemetry"])
 def test_every_type_supports_authentication(kind: str) -> None:
     settings = {"type": kind, "host": "x", "port": 1, "user": "u", "token_env": "T"}
-    assert any("${T}" in str(value) for value in fluent_bit.output("secondary", settings).values())
+    assert any("${T}" in str(value) for value in fluent_bit.build_output("secondary", settings).values())
 
 
 def test_opensearch_does_not_duplicate_repeated_chunks() -> None:
-    section = fluent_bit.output("secondary", {"type": "opensearch", "host": "x", "port": 1})
+    section = fluent_bit.build_output("secondary", {"type": "opensearch", "host": "x", "port": 1})
     # With milliseconds, equal lines in the same millisecond would become one document.
     assert (section["generate_id"], section["time_key_nanos"]) == ("on", "on")
     # The type es would repeat a chunk forever if all its lines exist already.
-    assert "generate_id" not in fluent_bit.output("secondary", {"type": "es", "host": "x", "port": 1})
+    assert "generate_id" not in fluent_bit.build_output("secondary", {"type": "es", "host": "x", "port": 1})
 
 
 def test_the_es_output_type_causes_a_warning() -> None:
@@ -263,7 +263,7 @@ def test_other_options_that_would_lose_lines_are_refused(given: dict[str, Any], 
     ("first", "second"),
     [("::1", "0:0:0:0:0:0:0:1"), ("::ffff:10.0.0.1", "10.0.0.1"), ("FE80::1", "fe80:0::1")],
 )
-def test_the_same_address_in_two_spellings(first: str, second: str) -> None:
+def test_equivalent_addresses_are_detected(first: str, second: str) -> None:
     outputs = {"primary": {**LOKI, "host": first}, "secondary": {**HTTP, "host": second}}
     (problem,) = find_problems(make_options(outputs=outputs))
     assert "One failure would affect both" in problem
@@ -293,7 +293,7 @@ def test_the_variables_of_a_pod_are_not_checked() -> None:
     ("content", "message"),
     [(None, "No such file or directory"), (b"", "no valid PEM certificates"), (b"nonsense", "no valid PEM cert")],
 )
-def test_an_invalid_ca_file(tmp_path: Path, content: bytes | None, message: str) -> None:
+def test_invalid_ca_file_is_rejected(tmp_path: Path, content: bytes | None, message: str) -> None:
     if content is not None:
         (tmp_path / "ca.pem").write_bytes(content)
     settings = with_output("primary", ca_file="/ca.pem")
@@ -303,12 +303,12 @@ def test_an_invalid_ca_file(tmp_path: Path, content: bytes | None, message: str)
     assert message in problem
 
 
-def test_a_valid_ca_file(tmp_path: Path) -> None:
+def test_valid_ca_file_is_accepted(tmp_path: Path) -> None:
     authority = Authority(tmp_path)
     settings = with_output("primary", ca_file=str(authority.ca_file))
     assert preflight.problems({**settings, "queue_max_bytes": 2_000_000_000}, TOKENS, resolve_nothing, "/") == []
 
 
-def test_queues_that_are_larger_than_the_disk(tmp_path: Path) -> None:
+def test_queues_larger_than_the_disk_are_rejected(tmp_path: Path) -> None:
     (problem,) = preflight.problems(make_options(queue_max_bytes=10**18), TOKENS, resolve_nothing, str(tmp_path))
     assert "but the file system of" in problem

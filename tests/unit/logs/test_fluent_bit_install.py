@@ -34,7 +34,7 @@ class Host:
         self.environment: Mapping[str, str] = {}
         self.dry_run = (0, "configuration test is successful")
         self.verify = (0, "")
-        self.fails: set[str] = set()
+        self.failing_commands: set[str] = set()
         self.state = {"ActiveState": "inactive", "UnitFileState": "disabled", "ActiveEnterTimestampMonotonic": "0"}
         self.ready = True
         binary = root / "fluent-bit"
@@ -67,7 +67,7 @@ class Host:
             return self.dry_run
         if command[0] == "systemd-analyze":
             return self.verify
-        if command[1] in self.fails:
+        if command[1] in self.failing_commands:
             return 1, f"{command[1]} failed"
         if command[1] == "restart":
             start_time = str(int(time.clock_gettime(time.CLOCK_MONOTONIC) * 1e6) + 1_000_000)
@@ -80,11 +80,11 @@ class Host:
             return 0, "\n".join(f"{name}={value}" for name, value in self.state.items() if name in command[2])
         return 0, ""
 
-    def configure(self, *, check: bool = False, **overrides: Any) -> dict[str, Any]:
+    def configure(self, *, check_mode: bool = False, **overrides: Any) -> dict[str, Any]:
         self.commands = []
-        return pipeline.configure({**self.options, **overrides}, self.run, check=check, root=str(self.root))
+        return pipeline.configure({**self.options, **overrides}, self.run, check_mode=check_mode, root=str(self.root))
 
-    def words(self, program: str) -> list[str]:
+    def list_subcommands(self, program: str) -> list[str]:
         return [command[1] for command in self.commands if command[0] == program]
 
     def files(self) -> dict[str, str]:
@@ -101,16 +101,16 @@ class Host:
 def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Host:
     fake_host = Host(tmp_path)
     monkeypatch.setattr(pipeline, "metrics_ready", lambda _url: fake_host.ready)
-    monkeypatch.setattr(install, "PATIENCE", 0.05)
-    monkeypatch.setattr(install, "PAUSE", 0.01)
+    monkeypatch.setattr(install, "STARTUP_TIMEOUT", 0.05)
+    monkeypatch.setattr(install, "POLL_SECONDS", 0.01)
     return fake_host
 
 
 def test_check_install_and_remove(host: Host) -> None:
-    preview = host.configure(check=True)
+    preview = host.configure(check_mode=True)
     assert (preview["changed"], preview["validated"], preview["restarted"]) == (True, True, True)
     assert host.files() == {}
-    assert host.words("systemctl") == []
+    assert host.list_subcommands("systemctl") == []
     result = host.configure()
     assert result["changed_files"] == preview["changed_files"]
     assert set(host.files()) == {
@@ -118,13 +118,13 @@ def test_check_install_and_remove(host: Host) -> None:
         "/etc/fluent-bit/custodes.env",
         "/etc/systemd/system/fluent-bit.service",
     }
-    assert host.words("systemctl") == ["show", "daemon-reload", "enable", "restart", "show"]
-    for rerun in (host.configure(check=True), host.configure()):
+    assert host.list_subcommands("systemctl") == ["show", "daemon-reload", "enable", "restart", "show"]
+    for rerun in (host.configure(check_mode=True), host.configure()):
         assert (rerun["changed"], rerun["changed_files"], rerun["restarted"]) == (False, [], False)
-    assert "restart" not in host.words("systemctl")
+    assert "restart" not in host.list_subcommands("systemctl")
     assert host.configure(state="absent", primary=None, secondary=None, inputs=[])["changed"]
     assert host.files() == {}
-    assert host.words("systemctl") == ["disable", "daemon-reload"]
+    assert host.list_subcommands("systemctl") == ["disable", "daemon-reload"]
     assert not host.configure(state="absent")["changed"]
 
 
@@ -156,8 +156,8 @@ def test_values_are_quoted_for_systemd() -> None:
 
 def test_a_multiline_secret_is_fully_masked() -> None:
     secrets = {"A": "one", "KEY": '-----BEGIN "x\\" KEY-----\nMII=abc\n-----END-----\n', "Z": "last"}
-    masked = install.masked(install.environment_file(secrets) + "PLAIN=word\n")
-    assert masked == "".join(f"{name}={install.MASK}\n" for name in (*secrets, "PLAIN"))
+    mask_values = install.mask_values(install.environment_file(secrets) + "PLAIN=word\n")
+    assert mask_values == "".join(f"{name}={install.MASK}\n" for name in (*secrets, "PLAIN"))
 
 
 @pytest.mark.parametrize(
@@ -175,12 +175,12 @@ def test_a_configuration_that_fluent_bit_rejects_changes_nothing(
     host.configure()
     before = host.files()
     host.dry_run = dry_run
-    for check in (True, False):
+    for check_mode in (True, False):
         with pytest.raises(LogsError, match=message) as raised:
-            host.configure(check=check, metrics_port=2021)
+            host.configure(check_mode=check_mode, metrics_port=2021)
         assert "Nothing was changed." in str(raised.value)
     assert host.files() == before
-    assert host.words("systemctl") == []
+    assert host.list_subcommands("systemctl") == []
 
 
 @pytest.mark.parametrize("verify", [(1, "bad"), (0, "{unit}:2: Failed to parse MemoryMax, ignoring: x")])
@@ -206,19 +206,19 @@ def test_a_configuration_that_does_not_start_is_rolled_back(host: Host) -> None:
         host.configure(secrets={"LOKI_TOKEN": "another"}, metrics_port=2021)
     assert "previous files were restored, and the service was restarted with them" in str(raised.value)
     assert host.files() == before
-    assert host.words("systemctl").count("restart") == 2
+    assert host.list_subcommands("systemctl").count("restart") == 2
 
 
 @pytest.mark.parametrize("fails", [{"restart"}, {"enable"}, set()])
 def test_a_failed_first_installation_leaves_nothing(host: Host, fails: set[str]) -> None:
-    host.fails, host.ready = fails, False
+    host.failing_commands, host.ready = fails, False
     with pytest.raises(
         LogsError, match="files were restored, and the service, which was not running before, was stopped"
     ):
         host.configure()
     assert host.files() == {}
     # The service is disabled while its unit file still exists. Then systemd reloads without the file.
-    assert host.words("systemctl")[-3:] == ["stop", "disable", "daemon-reload"]
+    assert host.list_subcommands("systemctl")[-3:] == ["stop", "disable", "daemon-reload"]
 
 
 def test_the_rollback_restarts_a_previous_fluent_bit_with_its_own_unit(host: Host) -> None:
@@ -227,13 +227,13 @@ def test_the_rollback_restarts_a_previous_fluent_bit_with_its_own_unit(host: Hos
     with pytest.raises(LogsError, match="files were restored, and the service was restarted with them"):
         host.configure()
     assert host.files() == {}
-    assert host.words("systemctl")[-3:] == ["daemon-reload", "reenable", "restart"]
-    assert "disable" not in host.words("systemctl")
+    assert host.list_subcommands("systemctl")[-3:] == ["daemon-reload", "reenable", "restart"]
+    assert "disable" not in host.list_subcommands("systemctl")
 
 
 def test_a_service_that_does_not_start_after_the_rollback_is_reported(host: Host) -> None:
     host.configure()
-    host.fails = {"restart"}
+    host.failing_commands = {"restart"}
     with pytest.raises(LogsError, match=r"does not start with them either\. Repair it: systemctl restart"):
         host.configure(metrics_port=2021)
 
@@ -241,18 +241,18 @@ def test_a_service_that_does_not_start_after_the_rollback_is_reported(host: Host
 def test_without_a_unit_the_rollback_restarts_nothing(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     host.configure(unit=None)
     before = host.files()
-    put = install.Installation._put
+    put = install.Installation._write_or_remove
 
     def fail_once(installation: install.Installation, file: install.File, content: Any) -> None:
         if file.path.endswith(".yaml") and "2021" in content:
             raise LogsError("Cannot write the file.")
         put(installation, file, content)
 
-    monkeypatch.setattr(install.Installation, "_put", fail_once)
+    monkeypatch.setattr(install.Installation, "_write_or_remove", fail_once)
     with pytest.raises(LogsError, match="files were restored, and nothing was restarted"):
         host.configure(unit=None, metrics_port=2021)
     assert host.files() == before
-    assert host.words("systemctl") == []
+    assert host.list_subcommands("systemctl") == []
 
 
 def test_a_run_interrupted_before_the_restart_is_completed(host: Host) -> None:
@@ -261,7 +261,7 @@ def test_a_run_interrupted_before_the_restart_is_completed(host: Host) -> None:
     os.utime(host.root / "etc/fluent-bit/custodes.env", (later, later))
     result = host.configure()
     assert (result["changed"], result["changed_files"], result["restarted"]) == (True, [], True)
-    assert "restart" in host.words("systemctl")
+    assert "restart" in host.list_subcommands("systemctl")
 
 
 def test_a_stopped_or_disabled_service_is_started(host: Host) -> None:
@@ -283,12 +283,12 @@ def test_the_files_of_the_other_format_are_removed(host: Host) -> None:
 def test_without_a_unit_nothing_is_restarted(host: Host) -> None:
     result = host.configure(unit=None)
     assert (result["changed"], result["restarted"]) == (True, False)
-    assert host.words("systemctl") == []
+    assert host.list_subcommands("systemctl") == []
 
 
 def test_a_unit_without_fluent_bit_is_refused_but_accepted_in_check_mode(host: Host) -> None:
     host.verify = (1, "Command /nowhere is not executable: No such file or directory")
-    result = host.configure(binary="/nowhere", check=True)
+    result = host.configure(binary="/nowhere", check_mode=True)
     assert (result["changed"], result["validated"]) == (True, False)
     with pytest.raises(LogsError, match=r"/nowhere does not exist, .* fluent_bit_install.* Nothing was changed\."):
         host.configure(binary="/nowhere")
@@ -303,8 +303,8 @@ def test_read_from_tail_can_be_a_string(host: Host) -> None:
 
 
 def test_warnings_about_accepted_options(host: Host) -> None:
-    assert host.configure(check=True)["warnings"] == []
-    (warning,) = host.configure(check=True, secondary={"type": "es", "host": "10.0.0.2", "port": 9200})["warnings"]
+    assert host.configure(check_mode=True)["warnings"] == []
+    (warning,) = host.configure(check_mode=True, secondary={"type": "es", "host": "10.0.0.2", "port": 9200})["warnings"]
     assert "which drops individual lines" in warning
     assert host.configure(state="absent", primary=None, secondary=None, inputs=[])["warnings"] == []
 
@@ -317,7 +317,11 @@ def test_without_fluent_bit_the_configuration_is_not_validated(host: Host) -> No
 def test_only_the_manifest_is_written(host: Host, tmp_path: Path) -> None:
     manifest = "/out.yaml"
     options: dict[str, Any] = {"unit": None, "manifest": manifest, "secrets": {}}
-    assert [host.configure(check=check, **options)["changed"] for check in (True, False, False)] == [True, True, False]
+    assert [host.configure(check_mode=check_mode, **options)["changed"] for check_mode in (True, False, False)] == [
+        True,
+        True,
+        False,
+    ]
     assert yaml.safe_load((tmp_path / "out.yaml").read_text())["metadata"]["namespace"] == "logging"
     assert host.files() == {}
     assert host.environment["LOKI_TOKEN"]

@@ -24,8 +24,10 @@ LOKI = Backend("one", "loki", "https://loki.example.com:3100")
 OPENSEARCH = Backend("two", "opensearch", "https://search.example.net:9200")
 
 
-def search(clock: Clock, timeout: float, holds: Callable[..., bool], *targets: Backend) -> dict[str, backends.Result]:
-    return backends.wait(targets or (LOKI,), MARKER, 0.0, timeout, holds, clock.sleep, clock.monotonic)
+def search(
+    clock: Clock, timeout: float, contains_marker: Callable[..., bool], *targets: Backend
+) -> dict[str, backends.Result]:
+    return backends.wait(targets or (LOKI,), MARKER, 0.0, timeout, contains_marker, clock.sleep, clock.monotonic)
 
 
 def test_a_late_line_is_found_and_timed(clock: Clock) -> None:
@@ -87,13 +89,13 @@ def test_a_request_does_not_exceed_the_remaining_time(clock: Clock) -> None:
 def test_a_slow_backend_does_not_delay_the_others() -> None:
     other_searched = threading.Event()
 
-    def holds(backend: Backend, *_rest: Any) -> bool:
+    def contains_marker(backend: Backend, *_rest: Any) -> bool:
         if backend.name == "one":
             return other_searched.wait(30)
         other_searched.set()
         return True
 
-    results = backends.wait((LOKI, OPENSEARCH), MARKER, 0.0, 30, holds)
+    results = backends.wait((LOKI, OPENSEARCH), MARKER, 0.0, 30, contains_marker)
     assert results["one"].found
     assert results["two"].found
 
@@ -106,17 +108,17 @@ def test_a_logged_query_does_not_match(marker: str) -> None:
     assert marker not in pattern
 
 
-def test_the_query_to_loki(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_loki_query_parameters(monkeypatch: pytest.MonkeyPatch) -> None:
     requests: list[str] = []
 
     def answer(_backend: Backend, address: str, _body: Any = None) -> bytes:
         requests.append(urllib.parse.unquote_plus(address))
         return b'{"data": {"result": []}}'
 
-    monkeypatch.setattr(backends, "_answer", answer)
+    monkeypatch.setattr(backends, "_fetch", answer)
     # The clock of the logging host is ahead.
     future_time = time.time() + 300
-    assert not backends.holds(LOKI, MARKER, future_time)
+    assert not backends.contains_marker(LOKI, MARKER, future_time)
     assert requests[0].startswith('https://loki.example.com:3100/loki/api/v1/query_range?query={job="fluent-bit"} |~ `')
     # Loki logs the query, and its own log is shipped to it as well.
     assert MARKER not in requests[0]
@@ -160,7 +162,7 @@ def test_invalid_options_are_refused_immediately(changed: dict[str, Any], messag
     assert "s3cret" not in error
 
 
-def test_a_ca_file_without_a_certificate(tmp_path: Path) -> None:
+def test_ca_file_without_a_certificate_is_rejected(tmp_path: Path) -> None:
     (tmp_path / "ca.pem").write_text("nothing\n")
     assert "ca.pem as CA certificates" in get_check_error(LOKI._replace(ca_cert=str(tmp_path / "ca.pem")))
 
@@ -175,10 +177,10 @@ def test_only_the_end_of_a_file_is_searched(tmp_path: Path, monkeypatch: pytest.
     monkeypatch.setattr(backends, "MAX_RESPONSE", 1000)
     file = tmp_path / "all.log"
     backend = Backend("file", "file", str(file))
-    assert not backends.holds(backend, MARKER, 0.0)
+    assert not backends.contains_marker(backend, MARKER, 0.0)
     file.write_text("x" * 10_000 + MARKER + "\n")
-    assert backends.holds(backend, MARKER, 0.0)
+    assert backends.contains_marker(backend, MARKER, 0.0)
     file.write_text(MARKER + "x" * 10_000)
-    assert not backends.holds(backend, MARKER, 0.0)
+    assert not backends.contains_marker(backend, MARKER, 0.0)
     with pytest.raises(LogsError, match="cannot read"):
-        backends.holds(backend._replace(url=str(tmp_path)), MARKER, 0.0)
+        backends.contains_marker(backend._replace(url=str(tmp_path)), MARKER, 0.0)

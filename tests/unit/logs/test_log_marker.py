@@ -28,7 +28,7 @@ def test_the_line_goes_to_the_journal(tmp_path: Path) -> None:
         journal.bind(path)
         journal.settimeout(5)
         start_time = time.time()
-        sent_at = marker.into_journal("marker-1", path)
+        sent_at = marker.write_to_journal("marker-1", path)
         end_time = time.time()
         fields = dict(line.split("=", 1) for line in journal.recv(4096).decode().splitlines())
     assert fields["MESSAGE"].endswith(" marker-1")
@@ -36,15 +36,15 @@ def test_the_line_goes_to_the_journal(tmp_path: Path) -> None:
     assert start_time <= sent_at <= end_time
 
 
-def test_a_host_without_a_journal(tmp_path: Path) -> None:
+def test_missing_journal_is_reported(tmp_path: Path) -> None:
     with pytest.raises(LogsError, match="Is systemd-journald running"):
-        marker.into_journal("marker-1", str(tmp_path / "journal"))
+        marker.write_to_journal("marker-1", str(tmp_path / "journal"))
 
 
 def test_the_line_is_appended_to_a_file(tmp_path: Path) -> None:
     file = tmp_path / "app.log"
     file.write_text("before\n")
-    marker.into_file("marker-1", str(file))
+    marker.append_to_file("marker-1", str(file))
     before, line = file.read_text().splitlines()
     assert before == "before"
     assert line.endswith("Z custodes: log delivery check marker-1")
@@ -52,7 +52,7 @@ def test_the_line_is_appended_to_a_file(tmp_path: Path) -> None:
 
 def test_the_line_matches_the_parser_of_container_logs(tmp_path: Path) -> None:
     file = tmp_path / "x.log"
-    sent_at = marker.into_file("marker-1", str(file), "cri")
+    sent_at = marker.append_to_file("marker-1", str(file), "cri")
     # From Fluent Bit's manual, "Container Runtime Interface parser".
     regex = r"^(?P<time>[^ ]+) (?P<stream>stdout|stderr) (?P<logtag>[^ ]*) (?P<log>.*)$"
     parsed = re.match(regex, file.read_text().rstrip("\n"))
@@ -69,6 +69,6 @@ def test_links_pipes_and_missing_directories_are_refused(tmp_path: Path) -> None
     reader = os.open(tmp_path / "pipe", os.O_RDONLY | os.O_NONBLOCK)
     for name in ("link", "pipe", "none/app.log"):
         with pytest.raises(LogsError, match="Cannot append a line to"):
-            marker.into_file("marker-1", str(tmp_path / name))
+            marker.append_to_file("marker-1", str(tmp_path / name))
     os.close(reader)
     assert not (tmp_path / "shadow").exists()

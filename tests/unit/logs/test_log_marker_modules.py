@@ -33,7 +33,7 @@ def test_the_search_logs_no_line_with_the_marker(
     assert logged
     assert not any(MARKER in line for line in logged)
     # The operator needs the marker to search manually.
-    expected = f"f did not return the line {MARKER} within 0 seconds. f answers, but does not have the line."
+    expected = f"f did not return the line {MARKER} within 0 seconds. f responds but does not have the line."
     assert result["msg"].startswith(expected)
 
 
@@ -56,11 +56,11 @@ def test_log_marker_logs_only_its_line(capsys: pytest.CaptureFixture[str], tmp_p
 def test_the_default_is_the_journal(capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> None:
     markers: list[str] = []
 
-    def into_journal(text: str) -> float:
+    def write_to_journal(text: str) -> float:
         markers.append(text)
         return 1.5
 
-    monkeypatch.setattr(marker, "into_journal", into_journal)
+    monkeypatch.setattr(marker, "write_to_journal", write_to_journal)
     result = Runner(capsys, "log_marker")()
     assert (result["marker"], result["time"]) == (markers[0], 1.5)
 

@@ -164,7 +164,7 @@ class TestSecret:
         assert run(path=["kv/b"], wait_timeout=60)["readable"] is False
         vault.clear("GET", "kv/a").on("GET", "kv/a", errors("invalid token"), 403)
         assert run.fails(wait_timeout=60)["error_type"] == "VaultAuthError"
-        assert sum(clock.slept) == run.module.SETTLES + 3
+        assert sum(clock.slept) == run.module.UNREADABLE_RETRY_SECONDS + 3
 
     def test_retries_a_refused_login_only_once_to_avoid_a_user_lockout(
         self, run: Runner, vault: FakeVault, clock: Clock

@@ -50,7 +50,7 @@ def test_records_a_recovery_that_fails_and_continues(folder: str) -> None:
     run_task(directory=folder, state="step", step="Read the canaries at every node")
     finished = run_task(directory=folder, state="finished", versions={"ansible": "2.19"})
     assert read_json(Path(finished["record_files"][0]))["versions"] == {"ansible": "2.19"}
-    assert not (Path(folder) / journals.JOURNAL).exists()
+    assert not (Path(folder) / journals.JOURNAL_FILE).exists()
 
 
 def test_check_mode_writes_nothing(folder: str) -> None:
@@ -68,7 +68,7 @@ def test_errors_that_an_operator_can_fix_fail_the_task(folder: str, monkeypatch:
     run_task(directory=folder, state="started", nodes=NODES)
     monkeypatch.setattr(lock, "current_holder", lambda: lock.Holder(os.getpid(), "now", "controller", "alice"))
     assert "Another recovery is running" in run_task(directory=folder, state="started", nodes=NODES)["msg"]
-    (Path(folder) / journals.JOURNAL).write_text("{")
+    (Path(folder) / journals.JOURNAL_FILE).write_text("{")
     assert run_task(directory=folder, state="step", step="x")["error_type"] == "FileError"
 
 

@@ -22,22 +22,22 @@ def run(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> Runner:
 
 
 def test_locks_a_node_for_one_holder(run: Runner, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(node_lock, "YIELD", 0)
+    monkeypatch.setattr(node_lock, "RACE_GRACE_PERIOD", 0)
     assert run(check=True)["locked"] is True
     assert not list(tmp_path.iterdir())
     results = run.four_runs()
     assert all(result["locked"] and result["free_bytes"] > 0 for result in results)
     for check in (True, False):
         refusal = run(check=check, holder=BOB)
-        assert (refusal["changed"], refusal["locked"], refusal["other"]) == (False, False, ALICE)
+        assert (refusal["changed"], refusal["locked"], refusal["other_holder"]) == (False, False, ALICE)
     predicted = run(check=True, holder=BOB, force_unlock="1")
-    assert (predicted["changed"], predicted["locked"], predicted["other"]) == (True, True, None)
+    assert (predicted["changed"], predicted["locked"], predicted["other_holder"]) == (True, True, None)
     assert run(holder=BOB, force_unlock="1")["locked"] is True
-    assert run()["other"] == BOB
+    assert run()["other_holder"] == BOB
 
 
 def test_returns_the_free_space_even_if_the_lock_fails(run: Runner, tmp_path: Path) -> None:
     result = run(path=str(tmp_path / "run" / "recovery.lock"))
-    assert (result["changed"], result["locked"], result["other"]) == (False, False, None)
+    assert (result["changed"], result["locked"], result["other_holder"]) == (False, False, None)
     assert result["problem"].endswith("recovery.lock: No such file or directory.")
     assert result["free_bytes"] > 0

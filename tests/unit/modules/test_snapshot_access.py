@@ -19,7 +19,7 @@ class Server:
     """Simulate a Vault that stores policies, roles and auth mounts."""
 
     def __init__(self, vault: FakeVault) -> None:
-        self.kept: dict[str, Any] = {"sys/auth": {"token/": {"type": "token"}}}
+        self.storage: dict[str, Any] = {"sys/auth": {"token/": {"type": "token"}}}
         vault.on("GET", "sys/leader", {"is_self": True})
         for path in ("sys/auth", "sys/policies/acl/vault-snapshot", ROLE, f"{ROLE}/role-id"):
             vault.on("GET", path, call=self.read)
@@ -28,17 +28,17 @@ class Server:
         vault.on("POST", f"{ROLE}/secret-id", {"data": {"secret_id": "the-secret-id"}})
 
     def read(self, request: RecordedRequest) -> Answer:
-        if request.path not in self.kept:
+        if request.path not in self.storage:
             return Answer(404, {"errors": []})
-        return Answer(200, {"data": self.kept[request.path]})
+        return Answer(200, {"data": self.storage[request.path]})
 
     def write(self, request: RecordedRequest) -> Answer:
         if request.path == "sys/auth/approle":
-            self.kept["sys/auth"]["approle/"] = request.json
+            self.storage["sys/auth"]["approle/"] = request.json
         else:
-            self.kept.setdefault(request.path, {}).update(request.json)
+            self.storage.setdefault(request.path, {}).update(request.json)
         if request.path == ROLE:
-            self.kept[f"{ROLE}/role-id"] = {"role_id": "the-role-id"}
+            self.storage[f"{ROLE}/role-id"] = {"role_id": "the-role-id"}
         return Answer(204)
 
 
@@ -55,9 +55,9 @@ def access(capsys: pytest.CaptureFixture[str], server: Server) -> Runner:
 def test_creates_policy_and_role(access: Runner, server: Server) -> None:
     results = access.four_runs()
     assert [result["role_id"] for result in results] == [None, "the-role-id", "the-role-id", "the-role-id"]
-    assert server.kept[ROLE]["token_policies"] == ["vault-snapshot"]
-    assert server.kept[ROLE]["token_no_default_policy"] is True
-    assert "sys/storage/raft/snapshot" in server.kept["sys/policies/acl/vault-snapshot"]["policy"]
+    assert server.storage[ROLE]["token_policies"] == ["vault-snapshot"]
+    assert server.storage[ROLE]["token_no_default_policy"] is True
+    assert "sys/storage/raft/snapshot" in server.storage["sys/policies/acl/vault-snapshot"]["policy"]
 
 
 @pytest.mark.parametrize(
@@ -71,15 +71,15 @@ def test_creates_policy_and_role(access: Runner, server: Server) -> None:
 )
 def test_corrects_drift(access: Runner, server: Server, path: str, drift: dict[str, Any]) -> None:
     access()
-    original = dict(server.kept[path])
-    server.kept[path].update(drift)
+    original = dict(server.storage[path])
+    server.storage[path].update(drift)
     access.four_runs()
-    assert server.kept[path] == original
+    assert server.storage[path] == original
 
 
 def test_ignores_defaults_and_order_in_the_vault_response(access: Runner, server: Server) -> None:
     access(bound_cidrs=["192.0.2.1/32", "192.0.2.2/32"])
-    server.kept[ROLE].update(bind_secret_id=True, token_bound_cidrs=["192.0.2.2/32", "192.0.2.1/32"])
+    server.storage[ROLE].update(bind_secret_id=True, token_bound_cidrs=["192.0.2.2/32", "192.0.2.1/32"])
     assert not access(bound_cidrs=["192.0.2.1/32", "192.0.2.2/32"])["changed"]
 
 
@@ -90,7 +90,7 @@ def test_hosts_can_enable_the_mount_simultaneously(access: Runner, server: Serve
 
     vault.clear("POST", "sys/auth/approle").on("POST", "sys/auth/approle", call=enabled_by_another_host)
     assert access()["role_id"] == "the-role-id"
-    del server.kept["sys/auth"]["approle/"]
+    del server.storage["sys/auth"]["approle/"]
     vault.clear("POST", "sys/auth/approle").on("POST", "sys/auth/approle", {"errors": ["no handler"]}, 400)
     assert "no handler" in access.fails()["msg"]
 
@@ -98,8 +98,8 @@ def test_hosts_can_enable_the_mount_simultaneously(access: Runner, server: Serve
 def test_writes_only_the_policy_without_a_role(access: Runner, server: Server) -> None:
     access.options.pop("role")
     access.four_runs()
-    assert ROLE not in server.kept
-    assert "approle/" not in server.kept["sys/auth"]
+    assert ROLE not in server.storage
+    assert "approle/" not in server.storage["sys/auth"]
 
 
 def test_returns_a_new_secret_id_only_to_a_task_with_no_log(access: Runner, vault: FakeVault) -> None:

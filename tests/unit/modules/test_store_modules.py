@@ -44,7 +44,7 @@ class TestBackup:
     def test_stores_a_snapshot_once_per_interval(self, backup: Runner, tmp_path: Path) -> None:
         before, applied, _again, after = backup.four_runs(min_interval=3600)
         assert [before["result"], applied["result"], after["result"]] == ["success", "success", "skipped"]
-        assert "valid snapshot" in after["skipped_because"]
+        assert "valid snapshot" in after["skip_reason"]
         name = applied["snapshot"]["name"]
         assert (tmp_path / "a" / name).read_bytes() == (tmp_path / "b" / name).read_bytes() == VALID_ARCHIVE
         assert [destination["verified"] for destination in applied["destinations"]] == [True, True]
@@ -84,4 +84,4 @@ class TestStores:
         (tmp_path / "x.snap").unlink()
         result = fetch.fails()
         assert result["error_type"] == "SnapshotError"
-        assert "cut short" in result["msg"]
+        assert "truncated" in result["msg"]

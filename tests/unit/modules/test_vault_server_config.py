@@ -42,7 +42,7 @@ def run(
         user=pwd.getpwuid(owner[0]).pw_name,
         config_file=str(tmp_path / "etc/vault.hcl"),
         config="ui = false\n",
-        trial_config="ui = false\n",
+        validation_config="ui = false\n",
         environment_file=str(tmp_path / "etc/vault.env"),
         environment_content=f"SECRET={SECRET}\n",
         unit_file=str(tmp_path / "vault.service"),

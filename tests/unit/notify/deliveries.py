@@ -11,13 +11,13 @@ from collections.abc import Callable, Sequence
 from datetime import datetime, timezone
 from typing import Any, Optional, Union
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, found
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import Finding, create_finding
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery, spool
-from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import Answer, HttpError
+from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import HttpError, Response
 
-Reply = Union[int, Answer, str, Callable[[list[str]], Any]]
-"""A status, an answer, "hang", "refuse", or a function of the received event IDs."""
+Reply = Union[int, Response, str, Callable[[list[str]], Any]]
+"""A status, a Response, "hang", "refuse", or a function of the received event IDs."""
 
 
 class Crashed(BaseException):
@@ -26,17 +26,18 @@ class Crashed(BaseException):
 
 def get_delivery_findings(memory: dict[str, Any]) -> list[Finding]:
     """Return the delivery problems that the next scan reports as findings."""
-    return [found(*problem, (problem.subject,)) for problem in spool.problems(memory)]
+    return [create_finding(*problem, (problem.subject,)) for problem in spool.problems(memory)]
 
 
 class World:
-    """Attributes:
+    """A simulated clock, disk and set of receivers, with these attributes:
+
     now: the current time.
-    replies: scripted answers of each receiver.
-    took: IDs that each receiver has acknowledged, in order.
-    calls, statuses: requests of the last run (receiver, IDs), and the answers.
+    replies: scripted responses of each receiver.
+    accepted_ids: IDs that each receiver has acknowledged, in order.
+    calls, statuses: requests of the last run (receiver, IDs), and their HTTP status codes.
     crash_at, crash_saved: number of the save at which the process dies, and whether that save succeeds.
-    unsure: acknowledgements (receiver, ID) that were not saved because of a crash.
+    unsaved_acks: acknowledgements (receiver, ID) that were not saved because of a crash.
     """
 
     def __init__(self, names: Sequence[str] = ("a", "b"), **config: Any) -> None:
@@ -46,10 +47,10 @@ class World:
         self.config = config
         self.disk: dict[str, Any] = {}
         self.replies: dict[str, Reply] = dict.fromkeys(names, 200)
-        self.took: dict[str, list[str]] = {name: [] for name in names}
+        self.accepted_ids: dict[str, list[str]] = {name: [] for name in names}
         self.calls: list[tuple[str, list[str]]] = []
         self.statuses: list[int] = []
-        self.unsure: set[tuple[str, str]] = set()
+        self.unsaved_acks: set[tuple[str, str]] = set()
         self._unsaved: list[tuple[str, str]] = []
         self.bodies: list[Any] = []
         self.crash_at: Optional[int] = None
@@ -79,7 +80,9 @@ class World:
         ]  # fmt: skip
         return delivery.Options.from_config({"destinations": destinations, **self.config}, "1.0.0")
 
-    def run(self, *events: dict[str, Any], store: str = "unreachable", later: float = 300.0) -> dict[str, Any]:
+    def run(
+        self, *events: dict[str, Any], store: str = "unreachable", advance_seconds: float = 300.0
+    ) -> dict[str, Any]:
         """Run the detector once, then advance the time, even after a failure."""
         memory = copy.deepcopy(self.disk)
         self.calls, self.statuses, self.bodies, self.saves, self._unsaved = [], [], [], 0, []
@@ -110,11 +113,11 @@ class World:
             )
             self.findings = get_delivery_findings(memory)
         except Crashed:
-            self.unsure.update(self._unsaved)
+            self.unsaved_acks.update(self._unsaved)
             raise
         finally:
             self.crash_at = None
-            self.now += later
+            self.now += advance_seconds
         return self.report
 
     def _clock(self) -> float:
@@ -131,7 +134,7 @@ class World:
         ca_cert: Optional[str],
         timeout: float,
         proxy: Optional[str],
-    ) -> Answer:
+    ) -> Response:
         name = url.split("//")[1].split(".", maxsplit=1)[0]
         payload = json.loads(body)
         self.bodies.append(payload)
@@ -143,11 +146,11 @@ class World:
         reply: Any = self.replies[name]
         reply = reply(ids) if callable(reply) else reply
         self.now += timeout if reply == "hang" else 0.01
-        self.statuses.append(reply.status if isinstance(reply, Answer) else reply if isinstance(reply, int) else 0)
+        self.statuses.append(reply.status if isinstance(reply, Response) else reply if isinstance(reply, int) else 0)
         if reply in ("hang", "refuse"):
-            raise HttpError("timeout" if reply == "hang" else "refused", f"{name}.example:443 is not there.")
-        answer = reply if isinstance(reply, Answer) else Answer(reply)
+            raise HttpError("timeout" if reply == "hang" else "refused", f"{name}.example:443 is unreachable.")
+        answer = reply if isinstance(reply, Response) else Response(reply)
         if 200 <= answer.status < 300:
-            self.took[name].extend(ids)
+            self.accepted_ids[name].extend(ids)
             self._unsaved.extend((name, event_id) for event_id in ids)
         return answer

@@ -11,7 +11,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import delivery, spool
-from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import Answer
+from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import Response
 from unit.notify.deliveries import Crashed, World, get_delivery_findings
 
 
@@ -31,10 +31,10 @@ def get_counts(report: dict[str, Any]) -> tuple[int, int, int, int]:
 # Conditions
 
 
-@pytest.mark.parametrize("store", ["unready", "unreachable", "blind", "unconfigured"])
+@pytest.mark.parametrize("store", ["unready", "unreachable", "unknown", "unconfigured"])
 def test_all_events_are_sent_while_the_log_store_is_not_ready(world: World, store: str) -> None:
     assert get_counts(world.run(world.event(), world.event(), store=store)) == (2, 0, 0, 0)
-    assert world.took == {"a": ["e1", "e2"], "b": []}
+    assert world.accepted_ids == {"a": ["e1", "e2"], "b": []}
 
 
 def test_nothing_is_sent_while_the_log_store_is_ready(world: World) -> None:
@@ -57,18 +57,18 @@ def test_always_mode_keeps_events_until_a_webhook_accepts_them() -> None:
 
 def test_event_is_kept_until_the_log_store_had_time_to_store_it(world: World) -> None:
     world.run(world.event(), store="ready")
-    assert world.run(store="ready", later=299)["waiting"] == 1
+    assert world.run(store="ready", advance_seconds=299)["waiting"] == 1
     assert world.run(store="ready")["waiting"] == 1
     assert world.run(store="ready")["waiting"] == 0
     world.run(store="unreachable")
-    assert world.took["a"] == []
+    assert world.accepted_ids["a"] == []
 
 
 def test_event_is_sent_if_the_log_store_fails_within_the_hold_time(world: World) -> None:
     world.run(world.event(), store="ready")
     world.run(store="ready")
     world.run(store="unready")
-    assert world.took["a"] == ["e1"]
+    assert world.accepted_ids["a"] == ["e1"]
 
 
 def test_hold_time_restarts_after_an_outage_of_the_log_store(world: World) -> None:
@@ -87,7 +87,7 @@ def test_clock_that_was_set_back_does_not_delay_events_for_years(world: World) -
     world.now -= 10 * 365 * 86400
     world.replies = {"a": 200, "b": 200}
     world.run(store="unready")
-    assert world.took["a"] == ["e1"]
+    assert world.accepted_ids["a"] == ["e1"]
     world.now += 10 * 365 * 86400
     world.run(world.event(), store="ready")
     world.now -= 10 * 365 * 86400
@@ -106,7 +106,7 @@ def test_only_severe_events_are_sent(least: str, sent: int) -> None:
 def test_report_about_lost_alerts_is_always_sent() -> None:
     world = World(min_severity="critical")
     world.run(world.event("medium", rule="delivery.rejected", subject="b"))
-    assert world.took["a"] == ["e1"]
+    assert world.accepted_ids["a"] == ["e1"]
 
 
 def test_without_destinations_no_event_is_kept() -> None:
@@ -120,11 +120,11 @@ def test_without_destinations_no_event_is_kept() -> None:
 def test_next_destination_gets_events_that_the_previous_one_did_not_accept(world: World) -> None:
     world.replies["a"] = "refuse"
     assert get_counts(world.run(world.event())) == (1, 0, 0, 0)
-    assert world.took == {"a": [], "b": ["e1"]}
+    assert world.accepted_ids == {"a": [], "b": ["e1"]}
     world.replies["a"] = 200
     world.now += 3600
     world.run()
-    assert world.took["a"] == []
+    assert world.accepted_ids["a"] == []
 
 
 def test_all_mode_sends_each_event_once_to_every_destination() -> None:
@@ -134,12 +134,12 @@ def test_all_mode_sends_each_event_once_to_every_destination() -> None:
     world.replies["b"] = 200
     world.now += 3600
     assert get_counts(world.run()) == (1, 0, 0, 0)
-    assert world.took == {"a": ["e1"], "b": ["e1"]}
+    assert world.accepted_ids == {"a": ["e1"], "b": ["e1"]}
 
 
 def test_most_severe_event_is_sent_first(world: World) -> None:
     world.run(world.event("medium"), world.event("critical"), world.event("high"), world.event("critical"))
-    assert world.took["a"] == ["e2", "e4", "e3", "e1"]
+    assert world.accepted_ids["a"] == ["e2", "e4", "e3", "e1"]
 
 
 def test_batch_has_at_most_fifty_events(world: World) -> None:
@@ -161,9 +161,9 @@ def test_resolved_event_goes_only_to_the_destination_that_has_the_alert(world: W
     world.replies["a"] = 200
     world.now += 3600
     world.run(world.event(state="resolved", finding="f"))
-    assert world.took == {"a": [], "b": ["e1", "e2"]}
+    assert world.accepted_ids == {"a": [], "b": ["e1", "e2"]}
     world.run(world.event(state="resolved", finding="f"))
-    assert world.took["b"] == ["e1", "e2"]
+    assert world.accepted_ids["b"] == ["e1", "e2"]
 
 
 def test_resolved_event_of_an_unsent_alert_is_not_sent(world: World) -> None:
@@ -180,13 +180,13 @@ def test_resolved_event_is_queued_behind_its_alert(world: World) -> None:
     world.replies["a"] = 200
     world.now += 3600
     world.run()
-    assert world.took["a"] == ["e1", "e2"]
+    assert world.accepted_ids["a"] == ["e1", "e2"]
 
 
 def test_resolved_event_of_a_sent_alert_is_sent_even_if_the_log_store_is_ready(world: World) -> None:
     world.run(world.event(finding="f"), world.event())
     world.run(world.event(state="resolved", finding="f"), world.event(), store="ready")
-    assert world.took["a"] == ["e1", "e2", "e3"]
+    assert world.accepted_ids["a"] == ["e1", "e2", "e3"]
 
 
 def test_resolved_event_of_a_sent_alert_is_kept_after_the_hold_time(world: World) -> None:
@@ -197,7 +197,7 @@ def test_resolved_event_of_a_sent_alert_is_kept_after_the_hold_time(world: World
     world.replies["a"] = 200
     world.now += 3600
     world.run(store="ready")
-    assert world.took["a"] == ["e1", "e2"]
+    assert world.accepted_ids["a"] == ["e1", "e2"]
 
 
 def test_resolved_event_of_an_alert_in_the_log_store_is_not_sent(world: World) -> None:
@@ -215,15 +215,15 @@ def test_resolved_event_is_not_sent_if_the_finding_is_open_again(world: World) -
     world.replies["a"] = 200
     world.now += 3600
     assert world.run(world.event(finding="f"))["waiting"] == 0
-    assert world.took["a"] == ["e1", "e3"]
+    assert world.accepted_ids["a"] == ["e1", "e3"]
 
 
 def test_resolved_event_is_not_sent_before_an_earlier_held_event(world: World) -> None:
     world.run(world.event(finding="f"))
-    world.run(world.event(state="reminded", finding="f"), store="ready", later=1)
-    world.run(world.event(state="resolved", finding="f"), store="ready", later=1)
+    world.run(world.event(state="reminded", finding="f"), store="ready", advance_seconds=1)
+    world.run(world.event(state="resolved", finding="f"), store="ready", advance_seconds=1)
     world.run()
-    assert world.took["a"] == ["e1", "e2", "e3"]
+    assert world.accepted_ids["a"] == ["e1", "e2", "e3"]
 
 
 def test_pagerduty_gets_resolve_actions() -> None:
@@ -240,7 +240,7 @@ def test_pagerduty_gets_resolve_actions() -> None:
 def test_refused_event_goes_to_the_next_destination_and_is_reported(world: World) -> None:
     world.replies["a"] = 403
     assert get_counts(world.run(world.event())) == (1, 0, 1, 0)
-    assert world.took["b"] == ["e1"]
+    assert world.accepted_ids["b"] == ["e1"]
     assert list_findings(world) == [("delivery.rejected", "a")]
     assert world.findings[0].summary == "The webhook a refused 1 alert (HTTP 403)."
     assert world.report["destinations"]["a"]["problem"] == "It returned HTTP 403."
@@ -257,8 +257,8 @@ def test_event_that_all_destinations_refuse_is_dropped_and_reported(world: World
 def test_one_invalid_event_does_not_block_the_others(world: World) -> None:
     world.replies["a"] = lambda ids: 400 if "e3" in ids else 200
     assert get_counts(world.run(*[world.event() for _number in range(5)])) == (5, 0, 1, 0)
-    assert sorted(world.took["a"]) == ["e1", "e2", "e4", "e5"]
-    assert world.took["b"] == ["e3"]
+    assert sorted(world.accepted_ids["a"]) == ["e1", "e2", "e4", "e5"]
+    assert world.accepted_ids["b"] == ["e3"]
     assert list_findings(world) == [("delivery.rejected", "a")]
 
 
@@ -297,7 +297,7 @@ def test_refusal_by_one_destination_is_reported_to_the_others() -> None:
 def test_refusal_by_the_only_destination_is_reported_to_it() -> None:
     world = World(("a",))
     world.run(world.event("medium", rule="delivery.rejected", subject="a"))
-    assert world.took["a"] == ["e1"]
+    assert world.accepted_ids["a"] == ["e1"]
 
 
 def test_refused_refusal_reports_do_not_cause_an_endless_loop() -> None:
@@ -325,31 +325,31 @@ def test_refused_refusal_reports_do_not_cause_an_endless_loop() -> None:
 def test_temporary_failure_causes_back_off(reply: Any) -> None:
     world = World(("a",))
     world.replies["a"] = reply
-    assert get_counts(world.run(world.event(), later=1)) == (0, 1, 0, 0)
+    assert get_counts(world.run(world.event(), advance_seconds=1)) == (0, 1, 0, 0)
     assert list_findings(world) == []
     world.replies["a"] = 200
-    assert get_counts(world.run(later=58)) == (0, 1, 0, 0)
+    assert get_counts(world.run(advance_seconds=58)) == (0, 1, 0, 0)
     assert world.calls == []
     world.now += 3
     assert get_counts(world.run()) == (1, 0, 0, 0)
-    assert world.took["a"] == ["e1"]
+    assert world.accepted_ids["a"] == ["e1"]
 
 
 def test_back_off_doubles_up_to_half_an_hour_and_is_reset_by_a_success() -> None:
     world = World(("a",))
     world.replies["a"] = 500
     waits = []
-    world.run(world.event(), later=0)
+    world.run(world.event(), advance_seconds=0)
     for _iteration in range(8):
         waits.append(world.report["destinations"]["a"]["retry_in"])
         world.now += waits[-1] + 1
-        world.run(later=0)
+        world.run(advance_seconds=0)
     assert waits == [60, 120, 240, 480, 960, 1800, 1800, 1800]
     world.replies["a"] = 200
     world.now += 1801
     world.run()
     world.replies["a"] = 500
-    assert world.run(world.event(), later=0)["destinations"]["a"]["retry_in"] == 60
+    assert world.run(world.event(), advance_seconds=0)["destinations"]["a"]["retry_in"] == 60
 
 
 def test_back_off_has_full_jitter() -> None:
@@ -365,31 +365,31 @@ def test_back_off_has_full_jitter() -> None:
     for _iteration in range(3):
         world.run(world.event())
     assert ceilings == [60, 120, 240]
-    assert all(0 <= delivery._uniform(60) <= 60 for _iteration in range(100))
+    assert all(0 <= delivery._full_jitter(60) <= 60 for _iteration in range(100))
 
 
 @pytest.mark.parametrize(("asked", "waited"), [(600, 600), (86400, 3600)])
 def test_retry_after_is_respected_up_to_an_hour(asked: float, waited: float) -> None:
     world = World(("a",))
-    world.replies["a"] = Answer(429, b"", asked)
-    world.run(world.event(), later=waited - 10)
+    world.replies["a"] = Response(429, b"", asked)
+    world.run(world.event(), advance_seconds=waited - 10)
     world.replies["a"] = 200
-    assert world.run(later=20)["waiting"] == 1
+    assert world.run(advance_seconds=20)["waiting"] == 1
     assert world.run()["waiting"] == 0
 
 
 def test_short_retry_after_is_awaited_within_the_delivery() -> None:
-    replies = [Answer(429, b"", 1), Answer(429, b"", 2), Answer(200)]
+    replies = [Response(429, b"", 1), Response(429, b"", 2), Response(200)]
     world = World(("a",))
     world.replies["a"] = lambda _ids: replies.pop(0)
     before = world.now
-    assert get_counts(world.run(world.event(), later=0)) == (1, 0, 0, 0)
+    assert get_counts(world.run(world.event(), advance_seconds=0)) == (1, 0, 0, 0)
     assert 3 <= world.now - before < 4
 
 
 def test_short_retry_after_is_awaited_at_most_three_times() -> None:
     world = World(("a",))
-    world.replies["a"] = Answer(429, b"", 0)
+    world.replies["a"] = Response(429, b"", 0)
     assert get_counts(world.run(world.event())) == (0, 1, 0, 0)
     assert len(world.calls) == 4
 
@@ -399,7 +399,7 @@ def test_hanging_webhooks_do_not_delay_the_next_run() -> None:
     world = World(names)
     world.replies = dict.fromkeys(names, "hang")
     started = world.now
-    world.run(world.event(), later=0)
+    world.run(world.event(), advance_seconds=0)
     assert world.now - started <= 60
 
 
@@ -407,7 +407,7 @@ def test_slow_first_destination_leaves_time_for_the_second() -> None:
     world = World(budget=8)
     world.replies["a"] = "hang"
     world.run(world.event())
-    assert world.took["b"] == ["e1"]
+    assert world.accepted_ids["b"] == ["e1"]
 
 
 def test_events_beyond_the_time_budget_stay_queued() -> None:
@@ -424,7 +424,7 @@ def test_events_beyond_the_time_budget_stay_queued() -> None:
     assert 0 < report["sent"] < 5
     world.replies["a"] = 202
     assert world.run()["waiting"] == 0
-    assert len(world.took["a"]) == len(set(world.took["a"])) == 10
+    assert len(world.accepted_ids["a"]) == len(set(world.accepted_ids["a"])) == 10
 
 
 # The spool
@@ -452,7 +452,7 @@ def test_number_of_dropped_events_is_kept_until_it_is_reported() -> None:
     world.replies["a"] = 200
     world.now += 3600
     world.run()
-    assert drop_notice["id"] in world.took["a"]
+    assert drop_notice["id"] in world.accepted_ids["a"]
     assert world.findings[0].evidence == {"dropped": 1}
     world.run(world.event("medium", rule="delivery.dropped", evidence={"dropped": 1}))
     assert list_findings(world) == []
@@ -464,8 +464,8 @@ def test_crash_between_acknowledgement_and_save_repeats_only_unsaved_events() ->
     with pytest.raises(Crashed):
         world.run(*[world.event() for _number in range(120)])
     world.run()
-    repeated = [name for name in set(world.took["a"]) if world.took["a"].count(name) > 1]
-    assert len(set(world.took["a"])) == 120
+    repeated = [name for name in set(world.accepted_ids["a"]) if world.accepted_ids["a"].count(name) > 1]
+    assert len(set(world.accepted_ids["a"])) == 120
     assert sorted(repeated, key=lambda name: int(name[1:])) == [f"e{number}" for number in range(51, 101)]
 
 
@@ -475,7 +475,7 @@ def test_crash_after_the_save_repeats_nothing() -> None:
     with pytest.raises(Crashed):
         world.run(*[world.event() for _number in range(120)])
     world.run()
-    assert len(world.took["a"]) == len(set(world.took["a"])) == 120
+    assert len(world.accepted_ids["a"]) == len(set(world.accepted_ids["a"])) == 120
 
 
 def test_repeated_events_are_recognized(world: World) -> None:
@@ -483,14 +483,14 @@ def test_repeated_events_are_recognized(world: World) -> None:
     world.run(first, first)
     world.run(first, second)
     world.run(first, second)
-    assert world.took["a"] == ["e1", "e2"]
+    assert world.accepted_ids["a"] == ["e1", "e2"]
 
 
 def test_full_disk_does_not_prevent_sending_and_is_reported(world: World) -> None:
     world.disk_full = True
     with pytest.raises(FileError, match="No space left"):
         world.run(world.event())
-    assert world.took["a"] == ["e1"]
+    assert world.accepted_ids["a"] == ["e1"]
 
 
 def test_state_of_a_removed_destination_is_deleted(world: World) -> None:
@@ -515,7 +515,7 @@ def test_report_findings_and_spool_contain_no_secrets(world: World) -> None:
     world.replies = {"a": "refuse", "b": 401}
     world.run(world.event())
     problems = {name: state["problem"] for name, state in world.report["destinations"].items()}
-    assert problems == {"a": "a.example:443 is not there.", "b": "It returned HTTP 401."}
+    assert problems == {"a": "a.example:443 is unreachable.", "b": "It returned HTTP 401."}
     assert "secret" not in f"{world.report}{world.findings}{world.disk}{world.options()}"
 
 

@@ -23,7 +23,7 @@ def _reject_odd_ids(ids: list[str]) -> int:
 replies = st.sampled_from([200, 200, 200, 500, 429, 400, 401, "hang", "refuse", _reject_odd_ids])
 step = st.fixed_dictionaries(
     {
-        "store": st.sampled_from(["ready", "ready", "unready", "unreachable", "blind"]),
+        "store": st.sampled_from(["ready", "ready", "unready", "unreachable", "unknown"]),
         "a": replies,
         "b": replies,
         "begin": st.lists(st.tuples(st.integers(0, 5), st.sampled_from(["low", *ALERT_SEVERITIES])), max_size=4),
@@ -40,13 +40,13 @@ class Host:
     def __init__(self, config: dict[str, Any]) -> None:
         self.world = World(("a", "b"), hold_seconds=HOLD_SECONDS, **config)
         self.events: dict[str, dict[str, Any]] = {}
-        self.begun: dict[int, dict[str, Any]] = {}
-        self.known: dict[str, dict[str, Any]] = {}
+        self.open_findings: dict[int, dict[str, Any]] = {}
+        self.delivery_findings: dict[str, dict[str, Any]] = {}
         self.pending: list[dict[str, Any]] = []
         self.rejected: dict[str, set[str]] = {}
-        self.covered: set[str] = set()
+        self.stored_ids: set[str] = set()
         self.ready_since: float | None = None
-        self.dropped_told = 0
+        self.reported_drops = 0
 
     def add(self, **options: Any) -> dict[str, Any]:
         event = self.world.event(**options)
@@ -54,40 +54,40 @@ class Host:
         self.pending.append(event)
         return event
 
-    def about_delivery(self) -> None:
+    def report_delivery_problems(self) -> None:
         findings = {finding.fingerprint: finding for finding in get_delivery_findings(self.world.disk)}
-        for name in set(self.known) - set(findings):
-            self.add(**{**self.known.pop(name), "state": "resolved"})
-        for name in set(findings) - set(self.known):
+        for name in set(self.delivery_findings) - set(findings):
+            self.add(**{**self.delivery_findings.pop(name), "state": "resolved"})
+        for name in set(findings) - set(self.delivery_findings):
             problem = findings[name]
-            self.known[name] = {
+            self.delivery_findings[name] = {
                 "severity": problem.severity,
                 "rule": problem.rule,
                 "subject": problem.subject,
                 "finding": name,
             }
-            self.add(**self.known[name], evidence=dict(problem.evidence))
-            self.dropped_told += problem.evidence.get("dropped", 0)
+            self.add(**self.delivery_findings[name], evidence=dict(problem.evidence))
+            self.reported_drops += problem.evidence.get("dropped", 0)
 
     def step(self, scenario: dict[str, Any]) -> None:
         world = self.world
-        self.about_delivery()
+        self.report_delivery_problems()
         for number in scenario["end"]:
-            if number in self.begun:
-                self.add(**{**self.begun.pop(number), "state": "resolved"})
+            if number in self.open_findings:
+                self.add(**{**self.open_findings.pop(number), "state": "resolved"})
         for number, severity in scenario["begin"]:
-            state = "reminded" if number in self.begun else "new"
-            self.begun.setdefault(number, {"severity": severity, "finding": f"finding {number}"})
-            self.add(**{**self.begun[number], "state": state})
+            state = "reminded" if number in self.open_findings else "new"
+            self.open_findings.setdefault(number, {"severity": severity, "finding": f"finding {number}"})
+            self.add(**{**self.open_findings[number], "state": state})
         world.replies = {"a": scenario["a"], "b": scenario["b"]}
         world.crash_at, world.crash_saved = scenario["crash"] or (None, False)
         started, crashed = world.now, False
         try:
-            world.run(*self.pending, store=scenario["store"], later=scenario["later"])
+            world.run(*self.pending, store=scenario["store"], advance_seconds=scenario["later"])
             self.pending = []
         except Crashed:
             crashed = True
-        self.note_store(scenario["store"], started, saved=world.saves > 1 or not crashed or world.crash_saved)
+        self.record_store_state(scenario["store"], started, saved=world.saves > 1 or not crashed or world.crash_saved)
         for (name, ids), status in zip(world.calls, world.statuses):
             if status == 401 or (status == 400 and len(ids) == 1):
                 for event_id in ids:
@@ -97,7 +97,7 @@ class Host:
             if scenario["store"] == "ready" and world.config["when"] == "degraded":
                 assert all(self.events[event_id]["state"] == "resolved" for event_id in ids)
 
-    def note_store(self, store: str, now: float, *, saved: bool) -> None:
+    def record_store_state(self, store: str, now: float, *, saved: bool) -> None:
         if not saved:
             return
         if store != "ready":
@@ -106,14 +106,14 @@ class Host:
         self.ready_since = now if self.ready_since is None else self.ready_since
         if self.world.config["when"] == "degraded":
             dequeued_ids = set(self.events) - {entry["event"]["id"] for entry in self.world.disk["queue"]}
-            self.covered |= {
+            self.stored_ids |= {
                 event_id
                 for event_id in dequeued_ids
-                if now - max(self.ready_since, self.began(event_id)) >= HOLD_SECONDS - 2
+                if now - max(self.ready_since, self.get_event_time(event_id)) >= HOLD_SECONDS - 2
             }
 
-    def began(self, event_id: str) -> float:
-        return spool._seconds(self.events[event_id]["time"])
+    def get_event_time(self, event_id: str) -> float:
+        return spool._parse_timestamp(self.events[event_id]["time"])
 
 
 @settings(max_examples=200, deadline=None)
@@ -128,14 +128,14 @@ def test_every_alert_is_accepted_or_reported_and_none_is_accepted_twice(
 ) -> None:
     host = Host({"to": to, "when": when, "spool_max": spool_max})
     world = host.world
-    healthy_step = {"store": "blind", "a": 200, "b": 200, "begin": [], "end": [], "crash": None, "later": 4000}
+    healthy_step = {"store": "unknown", "a": 200, "b": 200, "begin": [], "end": [], "crash": None, "later": 4000}
     for item in steps:
         host.step(item)
     for _iteration in range(4):
         host.step(healthy_step)
     assert world.disk["queue"] == []
 
-    accepted_ids = {name: set(ids) for name, ids in world.took.items()}
+    accepted_ids = {name: set(ids) for name, ids in world.accepted_ids.items()}
     lost_ids = []
     for item, event in host.events.items():
         if event["state"] == "resolved" or (event["severity"] not in ALERT_SEVERITIES):
@@ -145,7 +145,7 @@ def test_every_alert_is_accepted_or_reported_and_none_is_accepted_twice(
         delivered = (
             any(item in ids for ids in accepted_ids.values()) if to == "first" else len(responders) == len(recipients)
         )
-        if not (delivered or len(responders) == len(recipients) or item in host.covered):
+        if not (delivered or len(responders) == len(recipients) or item in host.stored_ids):
             lost_ids.append(item)
     if to == "all":
         # An event that a destination accepted before it was dropped is not lost, so it is not counted.
@@ -154,14 +154,16 @@ def test_every_alert_is_accepted_or_reported_and_none_is_accepted_twice(
             if spool_max == 3
             else lost_ids
         )
-    assert len(lost_ids) <= host.dropped_told + world.disk["dropped"]
+    assert len(lost_ids) <= host.reported_drops + world.disk["dropped"]
     assert spool_max == 3 or not lost_ids
 
-    for name, ids in world.took.items():
+    for name, ids in world.accepted_ids.items():
         for item in set(ids):
-            assert ids.count(item) == 1 or (name, item) in world.unsure
+            assert ids.count(item) == 1 or (name, item) in world.unsaved_acks
         announced: set[str] = set()
         for item in ids:
             event = host.events[item]
-            assert event["state"] != "resolved" or event["fingerprint"] in announced or (name, item) in world.unsure
+            assert (
+                event["state"] != "resolved" or event["fingerprint"] in announced or (name, item) in world.unsaved_acks
+            )
             announced.add(event["fingerprint"])

@@ -182,7 +182,7 @@ def test_batches_respect_order_number_and_size(kind: str) -> None:
     events = [make_event(number, summary="&" * (number * 20)) for number in range(170)]
     events[100]["evidence"] = {"much": "x" * 200_000}
     events[101]["evidence"] = {"much": "x" * 200_000}
-    parts = receivers.batches(kind, events)
+    parts = receivers.split_batches(kind, events)
     assert [item for part in parts for item in part] == events
     if kind == "webhook":
         assert len(parts) < 10
@@ -203,7 +203,7 @@ def test_every_body_is_strict_json_and_headers_and_urls_are_valid(
     hostile_event = make_event(
         state=state, host=host, subject=subject, summary=summary, evidence={"\ud800": [subject, summary]}
     )
-    (batch,) = receivers.batches(kind, [hostile_event])
+    (batch,) = receivers.split_batches(kind, [hostile_event])
     request, body = build_request(kind, *batch)
     assert "\ud800" not in request.body.decode("utf-8")
     assert json.loads(json.dumps(body)) == body

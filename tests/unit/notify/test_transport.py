@@ -46,27 +46,27 @@ stop_servers = threading.Event()
 
 
 @pytest.fixture(autouse=True)
-def _servers_end() -> Iterator[None]:
+def _stop_servers() -> Iterator[None]:
     stop_servers.clear()
     yield
     stop_servers.set()
 
 
-def post(url: str, ca_cert: str | None, timeout: float) -> transport.Answer:
+def post(url: str, ca_cert: str | None, timeout: float) -> transport.Response:
     return transport.post(url, b"x", {}, ca_cert, timeout)
 
 
-GET_AND_POST = pytest.mark.parametrize("ask", [transport.get, post])
+GET_AND_POST = pytest.mark.parametrize("send_request", [transport.get, post])
 
 
 def expect_http_error(
     url: str,
     ca_cert: str | None = None,
     timeout: float = LONG_TIMEOUT,
-    ask: Callable[[str, str | None, float], transport.Answer] = transport.get,
+    send_request: Callable[[str, str | None, float], transport.Response] = transport.get,
 ) -> transport.HttpError:
     with assert_ends_in_time(), pytest.raises(transport.HttpError) as caught:
-        ask(url, ca_cert, timeout)
+        send_request(url, ca_cert, timeout)
     assert "secret" not in str(caught.value)
     return caught.value
 
@@ -77,7 +77,7 @@ def make_url(server: Server, scheme: str = "http", host: str = "127.0.0.1") -> s
 
 def test_get_returns_the_status() -> None:
     with serving(OK) as server:
-        assert transport.get(make_url(server), None, 5) == transport.Answer(200)
+        assert transport.get(make_url(server), None, 5) == transport.Response(200)
     head = server.requests[0].decode()
     assert head.startswith("GET /secret/path?token=secret HTTP/1.1\r\n")
     assert f"\r\nHost: 127.0.0.1:{server.port}\r\n" in head
@@ -125,7 +125,7 @@ def test_environment_is_ignored(authority: Authority, monkeypatch: pytest.Monkey
 
 
 def test_tls_before_1_2_is_rejected(authority: Authority) -> None:
-    context = transport._context(str(authority.ca_file))
+    context = transport._create_tls_context(str(authority.ca_file))
     assert context.minimum_version.name == "TLSv1_2"
     assert context.check_hostname
     assert context.verify_mode.name == "CERT_REQUIRED"
@@ -187,15 +187,21 @@ def make_trickle_handler(piece: bytes, head: bytes = b"") -> object:
     ],
 )
 @GET_AND_POST
-def test_unresponsive_server_does_not_block_beyond_the_deadline(treatment: Any, ask: Any) -> None:
+def test_unresponsive_server_does_not_block_beyond_the_deadline(treatment: Any, send_request: Any) -> None:
     with serving(treatment) as server:
-        assert expect_http_error(make_url(server), timeout=SHORT_TIMEOUT, ask=ask).kind in ("timeout", "protocol")
+        assert expect_http_error(make_url(server), timeout=SHORT_TIMEOUT, send_request=send_request).kind in (
+            "timeout",
+            "protocol",
+        )
 
 
 def test_endless_headers_fail_a_post_but_not_a_probe() -> None:
     handler: Any = make_trickle_handler(b"X-Header: 1\r\n", b"HTTP/1.1 200 OK\r\n")
     with serving(handler) as server:
-        assert expect_http_error(make_url(server), timeout=SHORT_TIMEOUT, ask=post).kind in ("timeout", "protocol")
+        assert expect_http_error(make_url(server), timeout=SHORT_TIMEOUT, send_request=post).kind in (
+            "timeout",
+            "protocol",
+        )
     with serving(handler) as server, assert_ends_in_time():
         assert transport.get(make_url(server), None, 4 * SHORT_TIMEOUT).status == 200
 
@@ -223,14 +229,14 @@ def test_server_that_does_not_read_the_request_does_not_block() -> None:
     ],
 )
 @GET_AND_POST
-def test_answer_with_an_endless_body_is_valid(head: bytes, ask: Any) -> None:
+def test_response_with_an_endless_body_is_valid(head: bytes, send_request: Any) -> None:
     def handle(sock: socket.socket) -> None:
         read_request(sock)
         sock.sendall(head)
         stop_servers.wait(HANG_SECONDS)
 
     with serving(handle) as server, assert_ends_in_time():
-        assert ask(make_url(server), None, 4 * SHORT_TIMEOUT).status == 200
+        assert send_request(make_url(server), None, 4 * SHORT_TIMEOUT).status == 200
 
 
 def test_body_is_read_up_to_a_limit() -> None:
@@ -252,9 +258,9 @@ def test_body_is_read_up_to_a_limit() -> None:
     [b"", b"\0\xff\r\n\r\n", b"HTTP/1.1 abc\r\n\r\n", b"HTTP/1.1 2000 OK\r\n\r\n", b"x" * 100_000],
 )
 @GET_AND_POST
-def test_error_for_an_invalid_response_omits_its_content(garbage: bytes, ask: Any) -> None:
+def test_error_for_an_invalid_response_omits_its_content(garbage: bytes, send_request: Any) -> None:
     with serving(garbage) as server:
-        error = expect_http_error(make_url(server), ask=ask)
+        error = expect_http_error(make_url(server), send_request=send_request)
     assert error.kind == "protocol"
     assert len(str(error)) < 200
     assert str(error).isprintable()
@@ -314,7 +320,7 @@ def test_next_address_is_tried_if_one_does_not_respond(monkeypatch: pytest.Monke
         assert transport.get(make_url(server, host="two.example"), None, 5).status == 200
 
 
-def post_via_proxy(server: Server, authority: Authority, proxy_url: str) -> transport.Answer:
+def post_via_proxy(server: Server, authority: Authority, proxy_url: str) -> transport.Response:
     return transport.post(make_url(server, "https"), b"x", {}, str(authority.ca_file), 2, proxy=proxy_url)
 
 
@@ -371,7 +377,7 @@ def test_error_names_the_proxy_that_refused(authority: Authority) -> None:
     ],
 )
 def test_retry_after_is_a_number_or_a_date(value: str, seconds: float | None) -> None:
-    assert transport._seconds(value) == seconds
+    assert transport._parse_retry_after(value) == seconds
 
 
 @pytest.mark.parametrize(

@@ -62,22 +62,22 @@ def test_a_file_without_a_complete_configuration(tmp_path: Path, content: bytes)
 
 @given(st.binary(max_size=200))
 def test_random_data_is_parsed_without_an_error(noise: bytes) -> None:
-    result = folder._configuration(noise)
+    result = folder._parse_configuration(noise)
     assert result is None or all(peer["id"] and peer["address"] for peer in result[1])
 
 
-def test_the_survey_of_a_data_folder(data: Path) -> None:
-    result = folder.survey(data)
+def test_inspects_a_data_folder(data: Path) -> None:
+    result = folder.inspect_data(data)
     assert (result["present"], result["in_use"], len(result["peers"])) == (True, False, 2)
     size = (data / "vault.db").stat().st_size + 3
     assert result["data_bytes"] == size
-    folder.keep_aside(data, "stamp", move=False)
-    (data / "aside-killed.partial").mkdir()
-    second_result = folder.survey(data)
-    assert (second_result["data_bytes"], second_result["aside"]) == (size, ["aside-stamp"])
-    assert folder.survey(data / "raft")["present"] is False
+    folder.back_up_data(data, "timestamp", move=False)
+    (data / "custodes-backup-killed.partial").mkdir()
+    second_result = folder.inspect_data(data)
+    assert (second_result["data_bytes"], second_result["backups"]) == (size, ["custodes-backup-timestamp"])
+    assert folder.inspect_data(data / "raft")["present"] is False
     with pytest.raises(FileError, match=r"Cannot read Vault's data folder .*/nowhere: No such file or directory"):
-        folder.survey(data / "nowhere")
+        folder.inspect_data(data / "nowhere")
 
 
 def test_addresses_that_accept_a_connection() -> None:
@@ -86,7 +86,7 @@ def test_addresses_that_accept_a_connection() -> None:
         closed.close()
         peers = [{"address": reachable}, {"address": refused}, {"address": "[broken"}]
         urls = [f"https://{reachable}", f"https://{refused}"]
-        assert folder.answering(peers, urls) == [f"https://{reachable}", reachable]
+        assert folder.reachable_addresses(peers, urls) == [f"https://{reachable}", reachable]
 
 
 def test_a_running_vault_is_detected_by_its_lock(data: Path) -> None:
@@ -95,11 +95,11 @@ def test_a_running_vault_is_detected_by_its_lock(data: Path) -> None:
         assert folder.is_in_use(data / "vault.db")
         ticks = iter(range(100))
         with pytest.raises(QuorumError, match=r"Vault still has .* open, 5 s after it was stopped"):
-            folder.wait_released(data, 5, sleep=lambda _seconds: None, monotonic=lambda: float(next(ticks)))
+            folder.wait_until_closed(data, 5, sleep=lambda _seconds: None, monotonic=lambda: float(next(ticks)))
         with pytest.raises(QuorumError, match=r"Cannot write peers\.json: Vault is running with the data in"):
             write_peers(data, [])
     assert not folder.is_in_use(data / "vault.db")
-    folder.wait_released(data, 0)
+    folder.wait_until_closed(data, 0)
 
 
 # ---- copy or move data aside
@@ -111,36 +111,36 @@ def read_files(path: Path) -> dict[str, bytes]:
 
 def test_a_copy_is_complete_and_is_made_only_once(data: Path) -> None:
     before = read_files(data)
-    assert folder.keep_aside(data, "s", move=False) == (True, data / "aside-s")
-    assert read_files(data / "aside-s") == before
-    assert (data / "aside-s" / "vault.db").stat().st_mode & 0o777 == 0o600
+    assert folder.back_up_data(data, "s", move=False) == (True, data / "custodes-backup-s")
+    assert read_files(data / "custodes-backup-s") == before
+    assert (data / "custodes-backup-s" / "vault.db").stat().st_mode & 0o777 == 0o600
     (data / "vault.db").write_bytes(b"later")
-    assert folder.keep_aside(data, "s", move=False) == (False, data / "aside-s")
-    assert read_files(data / "aside-s") == before
+    assert folder.back_up_data(data, "s", move=False) == (False, data / "custodes-backup-s")
+    assert read_files(data / "custodes-backup-s") == before
 
 
 def test_an_interrupted_copy_starts_from_the_beginning(data: Path) -> None:
     before = read_files(data)
-    (data / "aside-s.partial").mkdir()
-    (data / "aside-s.partial" / "rest").write_bytes(b"half")
-    folder.keep_aside(data, "s", move=False)
-    assert read_files(data / "aside-s") == before
-    assert not (data / "aside-s.partial").exists()
+    (data / "custodes-backup-s.partial").mkdir()
+    (data / "custodes-backup-s.partial" / "rest").write_bytes(b"half")
+    folder.back_up_data(data, "s", move=False)
+    assert read_files(data / "custodes-backup-s") == before
+    assert not (data / "custodes-backup-s.partial").exists()
 
 
-def test_a_move_moves_all_data_and_loses_none(data: Path) -> None:
+def test_move_preserves_all_data(data: Path) -> None:
     before = read_files(data)
     (data / "lost+found").mkdir()
-    assert folder.keep_aside(data, "s", move=True)[0]
-    assert sorted(entry.name for entry in data.iterdir()) == ["aside-s", "lost+found"]
-    assert read_files(data / "aside-s") == before
-    assert not folder.keep_aside(data, "s", move=True)[0]
+    assert folder.back_up_data(data, "s", move=True)[0]
+    assert sorted(entry.name for entry in data.iterdir()) == ["custodes-backup-s", "lost+found"]
+    assert read_files(data / "custodes-backup-s") == before
+    assert not folder.back_up_data(data, "s", move=True)[0]
     # Vault was restarted in between, so its new data is kept next to the data that was moved earlier.
     (data / "vault.db").write_bytes(b"second")
-    assert folder.keep_aside(data, "s", move=True)[0]
-    assert read_files(data / "aside-s") == {**before, "vault.db.1": b"second"}
+    assert folder.back_up_data(data, "s", move=True)[0]
+    assert read_files(data / "custodes-backup-s") == {**before, "vault.db.1": b"second"}
     with pytest.raises(FileError, match="No such file or directory"):
-        folder.keep_aside(data / "nowhere", "s", move=True)
+        folder.back_up_data(data / "nowhere", "s", move=True)
 
 
 @pytest.mark.parametrize("move", [False, True])
@@ -149,23 +149,23 @@ def test_folder_without_vault_data_is_not_changed(tmp_path: Path, move: bool) ->
     with pytest.raises(
         QuorumError, match=r"Cannot find Vault's Raft data in .*: the folder contains passwd\. Nothing was moved"
     ):
-        folder.keep_aside(tmp_path, "s", move=move)
+        folder.back_up_data(tmp_path, "s", move=move)
     # An interrupted run has already moved the database.
-    (tmp_path / "aside-s").mkdir()
-    assert folder.keep_aside(tmp_path, "s", move=move)[0] is move
+    (tmp_path / "custodes-backup-s").mkdir()
+    assert folder.back_up_data(tmp_path, "s", move=move)[0] is move
 
 
-def test_a_link_that_replaces_the_aside_folder_is_not_followed(data: Path, tmp_path: Path) -> None:
+def test_does_not_follow_a_link_that_replaces_the_backup_folder(data: Path, tmp_path: Path) -> None:
     elsewhere, before = tmp_path / "elsewhere", read_files(data)
     elsewhere.mkdir(mode=0o711)
-    (data / "aside-s").symlink_to(elsewhere)
+    (data / "custodes-backup-s").symlink_to(elsewhere)
     with pytest.raises(
-        FileError, match=f"Cannot save the data of {data} in {data}/aside-s: .* is a link, which is not"
+        FileError, match=f"Cannot save the data of {data} in {data}/custodes-backup-s: .* is a link, which is not"
     ):
-        folder.keep_aside(data, "s", move=True)
-    (data / "aside-t.partial").symlink_to(elsewhere)
-    folder.keep_aside(data, "t", move=False)
-    assert read_files(data / "aside-t") == before
+        folder.back_up_data(data, "s", move=True)
+    (data / "custodes-backup-t.partial").symlink_to(elsewhere)
+    folder.back_up_data(data, "t", move=False)
+    assert read_files(data / "custodes-backup-t") == before
     assert (list(elsewhere.iterdir()), elsewhere.stat().st_mode & 0o777) == ([], 0o711)
 
 
@@ -179,12 +179,12 @@ def test_the_copy_does_not_write_through_a_planted_link(
 
     def mkdir_and_plant(name: str, mode: int, *, dir_fd: int) -> None:
         mkdir(name, mode, dir_fd=dir_fd)
-        if name == "aside-s.partial":
+        if name == "custodes-backup-s.partial":
             (data / name / planted).symlink_to(elsewhere / "file" if planted == "vault.db" else elsewhere)
 
     monkeypatch.setattr(os, "mkdir", mkdir_and_plant)
     with pytest.raises(FileError, match=r"Cannot save the data of .* in .*: File exists"):
-        folder.keep_aside(data, "s", move=False)
+        folder.back_up_data(data, "s", move=False)
     assert read_files(elsewhere) == {"file": b"of root"}
     assert read_files(data) == before
 
@@ -193,8 +193,8 @@ def test_the_copy_does_not_follow_a_link_in_the_data(data: Path, tmp_path: Path)
     (tmp_path / "secret").write_bytes(b"of root")
     (data / "raft" / "link").symlink_to(tmp_path / "secret")
     with pytest.raises(FileError, match="raft/link is a link, which is not followed"):
-        folder.keep_aside(data, "s", move=False)
-    assert not list(data.glob("aside-s*"))
+        folder.back_up_data(data, "s", move=False)
+    assert not list(data.glob("custodes-backup-s*"))
 
 
 # ---- peers.json and the modules
@@ -217,10 +217,10 @@ def test_the_modules(data: Path, capsys: pytest.CaptureFixture[str]) -> None:
     non_voters = [{**peers[0], "non_voter": True}]
     refusal = Runner(capsys, "vault_raft_peers_json", path=str(data), peers=non_voters).fails()
     assert refusal["error_type"] == "QuorumError"
-    aside = Runner(capsys, "vault_raft_data_aside", path=str(data), stamp="20261124T053000Z")
-    aside.four_runs()
-    assert "The stamp '../../etc' is invalid" in aside.fails(stamp="../../etc")["msg"]
-    aside.four_runs(move=True)
+    backup = Runner(capsys, "vault_raft_data_backup", path=str(data), timestamp="20261124T053000Z")
+    backup.four_runs()
+    assert "The timestamp '../../etc' is invalid" in backup.fails(timestamp="../../etc")["msg"]
+    backup.four_runs(move=True)
     info = Runner(capsys, "vault_raft_peers_info", path=str(data))()
     assert (info["changed"], info["present"]) == (False, False)
 

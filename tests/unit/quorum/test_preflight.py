@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.nodes import Node, own_id
+from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.nodes import Node, find_node_id
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.preflight import (
     NOTHING,
     RECOVER,
@@ -22,7 +22,7 @@ from hypothesis import strategies as st
 
 PEERS = [{"id": f"vault-{number}", "address": f"10.0.0.{number}:8201", "non_voter": False} for number in (1, 2, 3)]
 NODES = "vault-1 at 10.0.0.1:8201, vault-2 at 10.0.0.2:8201, vault-3 at 10.0.0.3:8201"
-ASIDE_FOLDER = "aside-20261218T000000Z"
+BACKUP_FOLDER = "custodes-backup-20261218T000000Z"
 DATA = {
     "present": True,
     "in_use": True,
@@ -30,8 +30,8 @@ DATA = {
     "peers": PEERS,
     "data_bytes": 100,
     "free_bytes": 1000,
-    "aside": [ASIDE_FOLDER],
-    "answering": [],
+    "backups": [BACKUP_FOLDER],
+    "reachable_addresses": [],
 }
 STATES: dict[str, dict[str, Any]] = {
     "dead": {"reachable": False},
@@ -45,8 +45,8 @@ STATES: dict[str, dict[str, Any]] = {
 def node(number: int, state: str, *, connected: bool = True, url: str = "", node_id: str = "", **data: Any) -> Node:
     facts = {"reachable": True, "seal": {"type": "shamir"}, **STATES[state]}
     address = url or f"https://10.0.0.{number}:8200"
-    survey = {**DATA, "in_use": state != "dead", **data} if connected else {}
-    return Node(f"vault-{number}", address, connected, survey, NodeHealth(url=address, **facts).to_dict(), node_id)
+    raft_data = {**DATA, "in_use": state != "dead", **data} if connected else {}
+    return Node(f"vault-{number}", address, connected, raft_data, NodeHealth(url=address, **facts).to_dict(), node_id)
 
 
 def cluster(*states: str) -> list[Node]:
@@ -58,7 +58,7 @@ EARLIER_PLAN = {
     "lost": ["vault-2", "vault-3"],
     "peers": PEERS[:1],
     "seal_type": "shamir",
-    "stamp": ASIDE_FOLDER.removeprefix("aside-"),
+    "timestamp": BACKUP_FOLDER.removeprefix("custodes-backup-"),
 }
 LOST = ["vault-3", "vault-2"]
 
@@ -69,7 +69,11 @@ def test_one_of_three_survives(state: str) -> None:
     assert (decision.action, decision.problems) == (RECOVER, [])
     assert (decision.survivors, decision.lost) == (["vault-1"], ["vault-2", "vault-3"])
     assert decision.peers == PEERS[:1]
-    assert (decision.aside, decision.rejoin, decision.remarks) == (["vault-2", "vault-3"], ["vault-2", "vault-3"], [])
+    assert (decision.to_reset, decision.to_rejoin, decision.follow_ups) == (
+        ["vault-2", "vault-3"],
+        ["vault-2", "vault-3"],
+        [],
+    )
     assert decision.seal_type == "shamir"
 
 
@@ -81,8 +85,8 @@ def test_auto_unseal_of_unknown_type_is_not_mistaken_for_shamir() -> None:
 
 def test_an_unreachable_lost_host_causes_a_warning() -> None:
     decision = plan([*cluster("standby", "dead"), node(3, "dead", connected=False)], LOST, None)
-    assert (decision.action, decision.aside, decision.rejoin) == (RECOVER, ["vault-2"], ["vault-2"])
-    [remark] = decision.remarks
+    assert (decision.action, decision.to_reset, decision.to_rejoin) == (RECOVER, ["vault-2"], ["vault-2"])
+    [remark] = decision.follow_ups
     assert remark.startswith("vault-3 is unreachable: make sure that Vault never starts there again")
 
 
@@ -114,7 +118,7 @@ def test_an_unreachable_lost_host_causes_a_warning() -> None:
 def test_the_recovery_is_refused(nodes: list[Node], lost: list[str], why: str) -> None:
     decision = plan(nodes, lost, None)
     assert why in " ".join(decision.problems)
-    assert (decision.aside, decision.rejoin) == ([], [])
+    assert (decision.to_reset, decision.to_rejoin) == ([], [])
 
 
 MIXED_PEERS = [
@@ -154,14 +158,14 @@ def test_a_lost_node_without_a_host_is_named_by_its_node_id() -> None:
     assert "-e " not in problem
     decision = plan(nodes, LOST, None)
     assert (decision.action, decision.problems, decision.lost) == (RECOVER, [], ["vault-2", "vault-3"])
-    assert (decision.aside, decision.rejoin, decision.peers) == (["vault-2"], ["vault-2"], PEERS[:1])
-    assert decision.remarks[0].startswith("vault-3 has no host in the inventory: make sure that Vault never starts")
+    assert (decision.to_reset, decision.to_rejoin, decision.peers) == (["vault-2"], ["vault-2"], PEERS[:1])
+    assert decision.follow_ups[0].startswith("vault-3 has no host in the inventory: make sure that Vault never starts")
     earlier_plan = {**EARLIER_PLAN, "survivors": decision.survivors, "lost": decision.lost, "peers": decision.peers}
     second_decision = plan(cluster("active", "dead"), LOST, earlier_plan)
-    assert (second_decision.action, second_decision.rejoin, second_decision.remarks) == (
+    assert (second_decision.action, second_decision.to_rejoin, second_decision.follow_ups) == (
         REJOIN,
         ["vault-2"],
-        decision.remarks,
+        decision.follow_ups,
     )
 
 
@@ -210,9 +214,9 @@ def test_survivors_that_an_earlier_run_stopped_are_not_lost() -> None:
 
 def test_lost_nodes_only_rejoin_once_the_survivors_have_a_leader() -> None:
     decision = plan(cluster("active", "sealed", "dead"), LOST, EARLIER_PLAN)
-    assert (decision.action, decision.aside, decision.rejoin) == (REJOIN, ["vault-3"], ["vault-2", "vault-3"])
+    assert (decision.action, decision.to_reset, decision.to_rejoin) == (REJOIN, ["vault-3"], ["vault-2", "vault-3"])
     # A node that has joined can become the leader later.
-    assert plan(cluster("serving", "active", "dead"), LOST, EARLIER_PLAN, served=True).action == REJOIN
+    assert plan(cluster("serving", "active", "dead"), LOST, EARLIER_PLAN, survivors_served=True).action == REJOIN
 
 
 @pytest.mark.parametrize(
@@ -235,24 +239,24 @@ def test_lost_nodes_only_rejoin_once_the_survivors_have_a_leader() -> None:
 def test_refuses_to_resume_an_earlier_run(nodes: list[Node], lost: list[str], why: str) -> None:
     decision = plan(nodes, lost, EARLIER_PLAN)
     assert why in " ".join(decision.problems)
-    assert decision.aside == []
+    assert decision.to_reset == []
 
 
-def test_no_second_peers_json_if_lost_nodes_may_vote_or_answer_again() -> None:
-    decision = plan(cluster("sealed", "sealed", "sealed"), LOST, EARLIER_PLAN, served=True)
+def test_does_not_rewrite_peers_json_if_lost_nodes_may_be_back() -> None:
+    decision = plan(cluster("sealed", "sealed", "sealed"), LOST, EARLIER_PLAN, survivors_served=True)
     assert "Another peers.json could create a second cluster" in " ".join(decision.problems)
     decision = plan(cluster("sealed", "standby", "dead"), LOST, EARLIER_PLAN)
     assert "vault-2, which an earlier run declared lost, answers again" in " ".join(decision.problems)
 
 
 @pytest.mark.parametrize("earlier_plan", [None, EARLIER_PLAN])
-def test_a_lost_host_joins_with_an_empty_data_folder_but_not_without_one(earlier_plan: dict[str, Any] | None) -> None:
-    empty = node(3, "dead", present=False, index=0, peers=[], aside=[])
-    assert plan([*cluster("standby", "dead"), empty], LOST, earlier_plan).rejoin == ["vault-2", "vault-3"]
+def test_data_folder_of_a_lost_host_may_be_empty_but_must_exist(earlier_plan: dict[str, Any] | None) -> None:
+    empty = node(3, "dead", present=False, index=0, peers=[], backups=[])
+    assert plan([*cluster("standby", "dead"), empty], LOST, earlier_plan).to_rejoin == ["vault-2", "vault-3"]
     missing = replace(empty, data={"problem": "Cannot read Vault's data folder /nowhere: No such file or directory."})
     decision = plan([*cluster("standby", "dead"), missing], LOST, earlier_plan)
     assert "vault-3 is reachable, but its data was not found: Cannot read Vault's data" in " ".join(decision.problems)
-    assert (decision.aside, decision.rejoin) == ([], [])
+    assert (decision.to_reset, decision.to_rejoin) == ([], [])
 
 
 # ---- the cluster is alive, but the controller cannot reach it
@@ -262,8 +266,8 @@ def test_a_lost_host_joins_with_an_empty_data_folder_but_not_without_one(earlier
 def test_node_declared_lost_is_alive_if_a_survivor_reaches_it(seen: str) -> None:
     unreachable_nodes = [node(number, "dead", connected=False) for number in (2, 3)]
     for nodes in (
-        [node(1, "standby", answering=[seen]), *unreachable_nodes],
-        [node(1, "standby", answering=[seen]), unreachable_nodes[0]],
+        [node(1, "standby", reachable_addresses=[seen]), *unreachable_nodes],
+        [node(1, "standby", reachable_addresses=[seen]), unreachable_nodes[0]],
     ):
         if len(nodes) == 2 and seen.startswith("https"):
             continue  # The API address of a node without a host is not known.
@@ -286,12 +290,12 @@ def test_node_declared_lost_is_alive_if_a_survivor_reaches_it(seen: str) -> None
     ],
 )
 def test_an_earlier_run_was_killed_before_it_changed_data(states: tuple[str, ...], why: str) -> None:
-    nodes = [node(number, state, aside=[]) for number, state in enumerate(states, 1)]
+    nodes = [node(number, state, backups=[]) for number, state in enumerate(states, 1)]
     decision = plan(nodes, LOST, EARLIER_PLAN)
     assert why in " ".join(decision.problems)
-    assert (decision.aside, decision.rejoin) == ([], [])
+    assert (decision.to_reset, decision.to_rejoin) == ([], [])
     assert plan(
-        [node(number, "serving", aside=[]) for number in (2, 3)] + [node(1, "active", aside=[])], [], EARLIER_PLAN
+        [node(number, "serving", backups=[]) for number in (2, 3)] + [node(1, "active", backups=[])], [], EARLIER_PLAN
     ) == (plan(cluster("active", "serving", "serving"), [], None))
 
 
@@ -306,7 +310,7 @@ def test_nodes_of_two_clusters_are_refused() -> None:
         [with_cluster_id(leader, "a"), with_cluster_id(follower, "b")],
     ):
         [problem] = plan(nodes, [], None).problems
-        assert problem.startswith("These are not the nodes of one cluster with one active node: vault-1 is active in ")
+        assert problem.startswith("Found more than one cluster or more than one active node: vault-1 is active in ")
     assert plan([with_cluster_id(leader, "a"), with_cluster_id(follower, "a")], [], None).action == NOTHING
 
 
@@ -319,8 +323,8 @@ def test_moves_data_only_on_unreachable_nodes_declared_lost(states: list[str], n
     nodes = cluster(*states)
     for earlier_plan in (None, EARLIER_PLAN):
         decision = plan(nodes, lost, earlier_plan)
-        assert set(decision.aside) <= set(lost)
-        assert not any(member.answers for member in nodes if member.name in decision.aside)
+        assert set(decision.to_reset) <= set(lost)
+        assert not any(member.api_reachable for member in nodes if member.name in decision.to_reset)
     if sum(state != "dead" for state in states) > 1:
         assert plan(nodes, lost, None).action != RECOVER or plan(nodes, lost, None).problems
 
@@ -339,14 +343,14 @@ def test_moves_data_only_on_unreachable_nodes_declared_lost(states: list[str], n
     ],
 )
 def test_the_node_id_of_a_host(one: Node, wanted: str | None) -> None:
-    assert own_id(one, PEERS) == wanted
+    assert find_node_id(one, PEERS) == wanted
 
 
 def test_the_node_id_of_an_ipv6_host() -> None:
     peers = [{**PEERS[0], "address": "[2001:db8:0::1]:8201"}, {**PEERS[1], "address": "[2001:db8::2]:8201"}]
-    assert own_id(Node("db", "https://[2001:db8::1]:8200", True, {}, {}), peers) == "vault-1"
+    assert find_node_id(Node("db", "https://[2001:db8::1]:8200", True, {}, {}), peers) == "vault-1"
 
 
 def test_a_shared_address_does_not_identify_a_node() -> None:
     same_host_peers = [{**peer, "address": f"127.0.0.1:{number}"} for number, peer in enumerate(PEERS, 1)]
-    assert own_id(Node("db", "https://127.0.0.1:8200", True, {}, {}), same_host_peers) is None
+    assert find_node_id(Node("db", "https://127.0.0.1:8200", True, {}, {}), same_host_peers) is None

@@ -20,7 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.erro
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
 
 NODES = ["https://vault-1:8200", "https://vault-2:8200"]
-LOCKED = {"item": "vault-1", "path": "/run/l", "locked": True, "other": None, "problem": ""}
+LOCKED = {"item": "vault-1", "path": "/run/l", "locked": True, "other_holder": None, "problem": ""}
 
 
 def make_holder(identity: str, **overrides: Any) -> dict[str, Any]:
@@ -36,7 +36,7 @@ def lock(holder: dict[str, Any], *results: dict[str, Any], **options: Any) -> di
 
 def test_error_names_the_holder_the_nodes_and_a_solution() -> None:
     other = make_holder("5d0c1f7a", since="2026-11-24T03:00:00+00:00")
-    held_locks = [{**LOCKED, "item": host, "locked": False, "other": other} for host in ("vault-2", "vault-3")]
+    held_locks = [{**LOCKED, "item": host, "locked": False, "other_holder": other} for host in ("vault-2", "vault-3")]
     with pytest.raises(RecoveryError) as caught:
         lock(make_holder("1"), LOCKED, *held_locks)
     for phrase in (
@@ -49,7 +49,7 @@ def test_error_names_the_holder_the_nodes_and_a_solution() -> None:
         assert phrase in str(caught.value)
     # A damaged lock has only an ID.
     with pytest.raises(RecoveryError, match="by not known on the controller not known"):
-        lock(make_holder("1"), {**held_locks[0], "other": {"id": "2"}})
+        lock(make_holder("1"), {**held_locks[0], "other_holder": {"id": "2"}})
 
 
 def test_warns_if_the_nodes_or_the_store_cannot_be_locked() -> None:
@@ -72,7 +72,7 @@ def test_locks_the_snapshot_store_if_no_node_is_a_host(tmp_path: Path) -> None:
     lock(make_holder("1"), store=store, writes=False)
     assert not list(tmp_path.iterdir())
     assert lock(make_holder("1"), store=store) == lock(make_holder("1"), store=store) == {"store": True}
-    assert FilesystemStore(str(tmp_path)).listing() == []
+    assert FilesystemStore(str(tmp_path)).list_snapshots() == []
     for writes in (False, True):
         with pytest.raises(RecoveryError, match=f"Its lock is {tmp_path}/recovery-lock-1.snap.json. "):
             lock(make_holder("2"), store=store, nodes=NODES[1:], writes=writes)

@@ -16,11 +16,15 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import playbook_lock as lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError, read_json
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.playbook_lock import HeldError, Holder
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.playbook_lock import Holder, LockHeldError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import INIT, JOURNAL, Journal
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.process import PROOF, Recovery
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import FAILED, RECOVERED, Ending
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import (
+    INIT_FILE,
+    JOURNAL_FILE,
+    Journal,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.process import CANARY_STEP, Recovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import FAILED, RECOVERED, RunResult
 
 NODES = ["https://vault-1:8200", "https://vault-2:8200"]
 START = datetime(2026, 11, 24, 3, 0, tzinfo=timezone.utc)
@@ -54,10 +58,10 @@ class TestJournal:
 
     def test_is_written_after_each_change(self, tmp_path: Path) -> None:
         journal = Journal.new(tmp_path, NODES, START)
-        assert not (tmp_path / JOURNAL).exists()
+        assert not (tmp_path / JOURNAL_FILE).exists()
         changes: list[Callable[[], None]] = [
             lambda: journal.begin_run(time_at(1)),
-            lambda: journal.note(restore="begun"),
+            lambda: journal.record_facts(restore="begun"),
             lambda: journal.add("Restore", {"leader": "v"}, time_at(3)),
         ]
         for change in changes:
@@ -91,31 +95,31 @@ class TestJournal:
         assert reloaded.data["started_at"].startswith("2026-11-24T03:00:00.000")
 
     @pytest.mark.parametrize(("value", "expected"), [(None, None), ("", None), ("begun", "begun"), ("done", "done")])
-    def test_has_the_state_of_the_restore(self, tmp_path: Path, value: Any, expected: Any) -> None:
+    def test_records_the_restore_state(self, tmp_path: Path, value: Any, expected: Any) -> None:
         assert Journal(tmp_path, {"restore": value}).restore == expected
         assert Journal(tmp_path, {}).restore is None
 
     def test_close_removes_the_keys(self, tmp_path: Path) -> None:
         journal = Journal.new(tmp_path, NODES, START)
         journal.begin_run(START)
-        journal.note(initializing=True)
-        (tmp_path / INIT).write_text("{}")
+        journal.record_facts(initializing=True)
+        (tmp_path / INIT_FILE).write_text("{}")
         (tmp_path / "init.1.json").write_text("{}")
         journal.close()
         journal.close()
         assert [path.name for path in tmp_path.iterdir()] == ["init.1.json"]
 
     def test_reports_keys_that_cannot_be_removed(self, tmp_path: Path) -> None:
-        (tmp_path / INIT).mkdir()
+        (tmp_path / INIT_FILE).mkdir()
         journal = Journal.new(tmp_path, NODES, START)
-        journal.note(initializing=True)
+        journal.record_facts(initializing=True)
         with pytest.raises(FileError, match=r"Cannot remove .*/init\.json.*Remove the file yourself"):
             journal.close()
 
     def test_close_keeps_keys_that_the_recovery_did_not_create(self, tmp_path: Path) -> None:
-        (tmp_path / INIT).write_text("{}")
+        (tmp_path / INIT_FILE).write_text("{}")
         Journal.new(tmp_path, NODES, START).close()
-        assert (tmp_path / INIT).exists()
+        assert (tmp_path / INIT_FILE).exists()
 
 
 class TestStart:
@@ -123,7 +127,7 @@ class TestStart:
         result = recovery.start(NODES, START)
         assert (result["changed"], result["resumed"], result["journal"]["runs"]) == (True, False, 1)
         assert folder.stat().st_mode & 0o777 == 0o700
-        assert read_json(folder / JOURNAL) == result["journal"]
+        assert read_json(folder / JOURNAL_FILE) == result["journal"]
 
     def test_continues_a_killed_run(self, recovery: Recovery) -> None:
         recovery.start(NODES, START)
@@ -139,23 +143,23 @@ class TestStart:
     ) -> None:
         Recovery(folder, writes=True).start(NODES, START)
         Recovery(folder, writes=True).step("Restore", {}, {"restore": "done"}, time_at(60))
-        (folder / INIT).write_text("{}")
+        (folder / INIT_FILE).write_text("{}")
         result = Recovery(folder, writes=writes).start(NODES, time_at(60 + hours * 3600))
         assert (result["resumed"], "restore" in result["journal"]) == (resumed, resumed)
         archived_journal = folder / "journal-20261124T030000Z.json"
         assert archived_journal.exists() is (writes and not resumed)
         # The keys stay, because only they show which cluster they belong to.
-        assert (folder / INIT).exists()
-        assert read_json(archived_journal if archived_journal.exists() else folder / JOURNAL)["restore"] == "done"
+        assert (folder / INIT_FILE).exists()
+        assert read_json(archived_journal if archived_journal.exists() else folder / JOURNAL_FILE)["restore"] == "done"
 
     @pytest.mark.parametrize("nodes", [["https://vault-9:8200"], [*NODES, "https://vault-9:8200"], NODES[::-1], []])
     def test_refuses_the_journal_of_another_cluster(self, recovery: Recovery, folder: Path, nodes: list[str]) -> None:
         recovery.start(NODES, START)
         recovery.step("Initialize", {}, {"temporary_cluster_id": "id-1"}, time_at(1))
-        before = (folder / JOURNAL).read_bytes()
+        before = (folder / JOURNAL_FILE).read_bytes()
         with pytest.raises(RecoveryError, match=f"unfinished recovery of {', '.join(NODES)}"):
             recovery.start(nodes, time_at(60))
-        assert (folder / JOURNAL).read_bytes() == before
+        assert (folder / JOURNAL_FILE).read_bytes() == before
 
     def test_run_without_changes_does_not_block_another_recovery(self, recovery: Recovery, folder: Path) -> None:
         recovery.start(NODES, START)
@@ -186,13 +190,13 @@ class TestStart:
     ) -> None:
         recovery.start(NODES, START)
         monkeypatch.setattr(lock, "current_holder", lambda: Holder(os.getpid(), "now", "controller", "alice"))
-        with pytest.raises(HeldError, match="Another recovery is running"):
+        with pytest.raises(LockHeldError, match="Another recovery is running"):
             recovery.start(NODES, time_at(1))
-        assert read_json(folder / JOURNAL)["runs"] == 1
+        assert read_json(folder / JOURNAL_FILE)["runs"] == 1
 
     def test_refuses_a_damaged_journal(self, recovery: Recovery, folder: Path) -> None:
         folder.mkdir(parents=True)
-        (folder / JOURNAL).write_text("{")
+        (folder / JOURNAL_FILE).write_text("{")
         with pytest.raises(FileError, match="is damaged"):
             recovery.start(NODES, START)
 
@@ -219,7 +223,7 @@ class TestStep:
         assert recovery.step("Read", {}, {"secrets": secrets}, time_at(14))["journal"]["readable_at"] is None
 
     @pytest.mark.parametrize("secrets", [[], [READABLE_CANARY, UNREADABLE_CANARY]])
-    def test_a_later_failed_read_removes_the_time(self, recovery: Recovery, secrets: list[Any]) -> None:
+    def test_later_failed_read_clears_readable_at(self, recovery: Recovery, secrets: list[Any]) -> None:
         recovery.start(NODES, START)
         recovery.step("Read", {}, {"secrets": [READABLE_CANARY]}, time_at(14))
         assert recovery.step("Other", {}, {"restore": "done"}, time_at(15))["journal"]["readable_at"] is not None
@@ -238,12 +242,12 @@ class TestStep:
 class TestEnd:
     def start(self, recovery: Recovery, folder: Path) -> None:
         recovery.start(NODES, START)
-        (folder / INIT).write_text('{"root_token": "hvs.t"}')
-        recovery.step(PROOF, {}, {"secrets": [READABLE_CANARY], "initializing": True}, time_at(14.25))
+        (folder / INIT_FILE).write_text('{"root_token": "hvs.t"}')
+        recovery.step(CANARY_STEP, {}, {"secrets": [READABLE_CANARY], "initializing": True}, time_at(14.25))
 
     def test_success_writes_the_record_and_removes_the_journal(self, recovery: Recovery, folder: Path) -> None:
         self.start(recovery, folder)
-        result = recovery.end(Ending(RECOVERED, 900, versions={"ansible": "2.19"}), time_at(20))
+        result = recovery.end(RunResult(RECOVERED, 900, versions={"ansible": "2.19"}), time_at(20))
         names = [f"recovery-20261124T030020Z.{kind}" for kind in ("json", "md", "html")]
         assert result["record_files"] == [str(folder / name) for name in names]
         assert sorted(path.name for path in folder.iterdir()) == sorted(["recovery.lock", *names])
@@ -255,9 +259,9 @@ class TestEnd:
 
     def test_failure_keeps_journal_and_keys_for_the_next_run(self, recovery: Recovery, folder: Path) -> None:
         self.start(recovery, folder)
-        result = recovery.end(Ending(FAILED, 900, problem="The leader refused."), time_at(20))
+        result = recovery.end(RunResult(FAILED, 900, problem="The leader refused."), time_at(20))
         assert (result["record"]["status"], result["record"]["problem"]) == ("failed", "The leader refused.")
-        assert {JOURNAL, INIT} <= {path.name for path in folder.iterdir()}
+        assert {JOURNAL_FILE, INIT_FILE} <= {path.name for path in folder.iterdir()}
         assert recovery.start(NODES, time_at(60))["resumed"] is True
 
     def test_refuses_success_if_the_canaries_were_not_read(self, recovery: Recovery, folder: Path) -> None:
@@ -265,8 +269,8 @@ class TestEnd:
         self.start(recovery, folder)
         recovery.start(NODES, time_at(16))
         with pytest.raises(RecoveryError, match="this run did not read the canaries"):
-            recovery.end(Ending(RECOVERED, 900), time_at(20))
-        assert {JOURNAL, INIT} <= {path.name for path in folder.iterdir()}
+            recovery.end(RunResult(RECOVERED, 900), time_at(20))
+        assert {JOURNAL_FILE, INIT_FILE} <= {path.name for path in folder.iterdir()}
 
     def test_refuses_success_of_a_run_that_was_not_started(
         self, recovery: Recovery, folder: Path, monkeypatch: pytest.MonkeyPatch
@@ -274,14 +278,14 @@ class TestEnd:
         self.start(recovery, folder)
         monkeypatch.setattr(lock, "current_holder", lambda: Holder(os.getpid(), "later", "controller", "root"))
         with pytest.raises(RecoveryError, match="--start-at-task"):
-            recovery.end(Ending(RECOVERED, 900), time_at(20))
+            recovery.end(RunResult(RECOVERED, 900), time_at(20))
 
     @pytest.mark.parametrize("status", [RECOVERED, FAILED])
     def test_releases_the_lock(
         self, recovery: Recovery, folder: Path, monkeypatch: pytest.MonkeyPatch, status: str
     ) -> None:
         self.start(recovery, folder)
-        recovery.end(Ending(status, 900), time_at(20))
+        recovery.end(RunResult(status, 900), time_at(20))
         monkeypatch.setattr(lock, "current_holder", lambda: Holder(os.getpid(), "now", "controller", "alice"))
         recovery.start(NODES, time_at(60))
 
@@ -292,7 +296,7 @@ class TestCheckMode:
         assert recovery.start(NODES, START)["journal"]["nodes"] == NODES
         recovery.step("One", {}, {"restore": "begun", "secrets": [READABLE_CANARY]}, time_at(1))
         for status in (FAILED, RECOVERED):
-            result = recovery.end(Ending(status, 900), time_at(2))
+            result = recovery.end(RunResult(status, 900), time_at(2))
             assert result["record"]["steps"] == []
             assert "record_files" not in result
         assert not folder.exists()
@@ -303,5 +307,5 @@ class TestCheckMode:
         recovery = Recovery(folder, writes=False)
         assert recovery.start(NODES, time_at(60))["resumed"] is True
         recovery.step("One", {}, {"restore": "begun"}, time_at(61))
-        recovery.end(Ending(RECOVERED, 900), time_at(62))
+        recovery.end(RunResult(RECOVERED, 900), time_at(62))
         assert {path.name: path.read_bytes() for path in folder.iterdir()} == before

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import ask, judge
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import check_origin, query_node
 from lab.pki import Authority
 
 ID = "45c5a04b-1d4e-4bd6-a2f8-d9d0a1c1ddbc"
@@ -23,7 +23,7 @@ URL = "https://vault-1:8200"
 
 
 @contextmanager
-def serving(answer: bytes, context: ssl.SSLContext | None = None) -> Iterator[int]:
+def serving(response: bytes, context: ssl.SSLContext | None = None) -> Iterator[int]:
     """Answer connections on loopback with these bytes."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
 
@@ -35,7 +35,7 @@ def serving(answer: bytes, context: ssl.SSLContext | None = None) -> Iterator[in
                     return
                 with suppress(OSError), context.wrap_socket(sock, server_side=True) if context else sock as peer:
                     peer.recv(65536)
-                    peer.sendall(answer)
+                    peer.sendall(response)
 
         thread = threading.Thread(target=serve, daemon=True)
         thread.start()
@@ -62,37 +62,37 @@ def make_http_response(status: str, body: object) -> bytes:
 )
 def test_reads_the_cluster_from_a_response_with_any_status(status: str, body: Any, known: tuple[Any, ...]) -> None:
     with serving(make_http_response(status, body)) as port:
-        answer = ask(f"http://127.0.0.1:{port}", None, 10)
-    assert answer["reachable"] is True
-    assert (answer["cluster_id"], answer["cluster_name"], answer["sealed"]) == known
-    assert answer["problem"] is None
+        response = query_node(f"http://127.0.0.1:{port}", None, 10)
+    assert response["reachable"] is True
+    assert (response["cluster_id"], response["cluster_name"], response["sealed"]) == known
+    assert response["problem"] is None
 
 
 @pytest.mark.parametrize("body", [[1], "text", 7, None])
 def test_reports_a_response_that_is_not_from_vault(body: object) -> None:
     with serving(make_http_response("200 OK", body)) as port:
-        answer = ask(f"http://127.0.0.1:{port}", None, 10)
-    assert (answer["cluster_id"], answer["problem"]) == (None, "its response is not from a Vault server")
+        response = query_node(f"http://127.0.0.1:{port}", None, 10)
+    assert (response["cluster_id"], response["problem"]) == (None, "its response is not from a Vault server")
 
 
 def test_reports_a_response_that_is_not_http() -> None:
     with serving(b"SSH-2.0-OpenSSH\r\n") as port:
-        answer = ask(f"http://127.0.0.1:{port}", None, 10)
-    assert answer["reachable"] is True
-    assert answer["problem"]
+        response = query_node(f"http://127.0.0.1:{port}", None, 10)
+    assert response["reachable"] is True
+    assert response["problem"]
 
 
 def test_reports_a_refused_connection() -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
-    answer = ask(f"https://127.0.0.1:{port}", None, 10)
-    assert answer["reachable"] is False
-    assert "refused" in answer["problem"]
+    response = query_node(f"https://127.0.0.1:{port}", None, 10)
+    assert response["reachable"] is False
+    assert "refused" in response["problem"]
 
 
 @pytest.mark.parametrize("url", ["", "vault-1:8200", "https://", "https://h:port"])
 def test_invalid_address_is_unreachable(url: str) -> None:
-    assert ask(url, None, 1)["reachable"] is False
+    assert query_node(url, None, 1)["reachable"] is False
 
 
 def test_reports_a_response_with_an_invalid_certificate(tmp_path: Path) -> None:
@@ -102,43 +102,48 @@ def test_reports_a_response_with_an_invalid_certificate(tmp_path: Path) -> None:
     body = make_http_response("200 OK", {"cluster_id": ID, "sealed": False})
     for ca, problem in ((trusted_ca, "None"), (other_ca, "its certificate does not verify")):
         with serving(body, context) as port:
-            answer = ask(f"https://127.0.0.1:{port}", ca.ca_file.read_text(), 10)
-        assert (answer["reachable"], answer["cluster_id"]) == (True, ID)
-        assert str(answer["problem"]).startswith(problem)
+            response = query_node(f"https://127.0.0.1:{port}", ca.ca_file.read_text(), 10)
+        assert (response["reachable"], response["cluster_id"]) == (True, ID)
+        assert str(response["problem"]).startswith(problem)
 
 
-def make_answer(**facts: Any) -> dict[str, Any]:
+def make_response(**facts: Any) -> dict[str, Any]:
     defaults = {"reachable": True, "cluster_id": None, "cluster_name": None, "sealed": False, "problem": None}
     return {"url": URL, "from": "vault-9", **defaults, **facts}
 
 
 @pytest.mark.parametrize(
-    ("answers", "facts", "result", "expected"),
+    ("responses", "facts", "result", "expected"),
     [
-        ([make_answer(cluster_id=ID)], {}, "failed", f"{URL} (queried from vault-9) reports its cluster ID {ID}"),
-        ([make_answer(reachable=False), make_answer(cluster_id=ID)], {}, "failed", "is still running"),
-        ([make_answer(cluster_id=ID)], {"isolated": True}, "passed", "vault_recovery_origin_isolated is set"),
-        ([make_answer(cluster_id="another")], {}, "passed", "No node of the origin cluster answers"),
-        ([make_answer(reachable=False)], {}, "passed", "(queried from vault-9)"),
-        ([make_answer(sealed=True)], {}, "not checked", f"{URL} is sealed"),
-        ([make_answer(problem="its certificate does not verify: x")], {}, "not checked", "does not verify: x"),
+        ([make_response(cluster_id=ID)], {}, "failed", f"{URL} (queried from vault-9) reports its cluster ID {ID}"),
+        ([make_response(reachable=False), make_response(cluster_id=ID)], {}, "failed", "is still running"),
+        ([make_response(cluster_id=ID)], {"isolated": True}, "passed", "vault_recovery_origin_isolated is set"),
+        ([make_response(cluster_id="another")], {}, "passed", "No node of the origin cluster answers"),
+        ([make_response(reachable=False)], {}, "passed", "(queried from vault-9)"),
+        ([make_response(sealed=True)], {}, "not checked", f"{URL} is sealed"),
+        ([make_response(problem="its certificate does not verify: x")], {}, "not checked", "does not verify: x"),
         # An unverified response can stop a recovery, but it cannot allow one.
         (
-            [make_answer(cluster_id="another", problem="its certificate does not verify: x")],
+            [make_response(cluster_id="another", problem="its certificate does not verify: x")],
             {},
             "not checked",
             "verify: x",
         ),
-        ([make_answer(cluster_id=ID, problem="its certificate does not verify: x")], {}, "failed", "is still running"),
-        ([make_answer()], {}, "not checked", "reports no ID"),
-        ([make_answer(cluster_id=ID)], {"cluster_id": None}, "not checked", "the manifest has no cluster ID"),
+        (
+            [make_response(cluster_id=ID, problem="its certificate does not verify: x")],
+            {},
+            "failed",
+            "is still running",
+        ),
+        ([make_response()], {}, "not checked", "reports no ID"),
+        ([make_response(cluster_id=ID)], {"cluster_id": None}, "not checked", "the manifest has no cluster ID"),
         ([], {}, "not checked", "could not be queried"),
-        ([], {"asked": [], "cluster_id": None}, "not checked", "the snapshot has no manifest"),
-        ([], {"asked": []}, "passed", "no known address except those of the nodes to recover"),
+        ([], {"origin_urls": [], "cluster_id": None}, "not checked", "the snapshot has no manifest"),
+        ([], {"origin_urls": []}, "passed", "no known address except those of the nodes to recover"),
     ],
 )
-def test_verdict(answers: list[dict[str, Any]], facts: dict[str, Any], result: str, expected: str) -> None:
-    arguments = {"asked": [URL], "cluster_id": ID, "isolated": False, **facts}
-    verdict = judge(answers, arguments["asked"], arguments["cluster_id"], arguments["isolated"])
+def test_verdict(responses: list[dict[str, Any]], facts: dict[str, Any], result: str, expected: str) -> None:
+    arguments = {"origin_urls": [URL], "cluster_id": ID, "isolated": False, **facts}
+    verdict = check_origin(responses, arguments["origin_urls"], arguments["cluster_id"], arguments["isolated"])
     assert verdict[0] == result
     assert expected in verdict[1]

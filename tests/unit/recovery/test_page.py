@@ -17,12 +17,12 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import playbook_lock as lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import read_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import process
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import JOURNAL, Journal
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import JOURNAL_FILE, Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.page import html
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import (
     FAILED,
     RECOVERED,
-    Ending,
+    RunResult,
     build_record,
     markdown,
     summary_lines,
@@ -60,7 +60,7 @@ DATA: dict[str, Any] = {
     "nodes": NODES,
     "runs": 1,
     "steps": [
-        make_step("Choose the snapshot", 0, 2, passed_over=["prod-newer.snap"]),
+        make_step("Choose the snapshot", 0, 2, skipped_snapshots=["prod-newer.snap"]),
         make_step("Restore the snapshot", 2, 8, peers=3.25, leader=NODES[0]),
         make_step("Tolerates the loss of a node", 10, 10, problem=""),
     ],
@@ -106,8 +106,8 @@ def make_record(
     failure_details = (
         {"problem": "The leader refused.", "failed_task": "Restore the snapshot"} if status == FAILED else {}
     )
-    ending = Ending(status, objective, 93600, versions={"ansible": "2.19.0"}, **failure_details)
-    return build_record(Journal(Path("/x"), {**DATA, **overrides}), ending, START + timedelta(seconds=ended))
+    run_result = RunResult(status, objective, 93600, versions={"ansible": "2.19.0"}, **failure_details)
+    return build_record(Journal(Path("/x"), {**DATA, **overrides}), run_result, START + timedelta(seconds=ended))
 
 
 def render_text(status: str = RECOVERED, **overrides: Any) -> str:
@@ -365,8 +365,8 @@ class TestUnwritablePage:
         return recovery
 
     def end(self, recovery: process.Recovery, status: str) -> dict[str, Any]:
-        recovery.step(process.PROOF, {}, {}, START + timedelta(seconds=10))
-        return recovery.end(Ending(status, 900, problem="a\ud800b"), START + timedelta(seconds=20))
+        recovery.step(process.CANARY_STEP, {}, {}, START + timedelta(seconds=10))
+        return recovery.end(RunResult(status, 900, problem="a\ud800b"), START + timedelta(seconds=20))
 
     @pytest.mark.parametrize("status", [RECOVERED, FAILED])
     def test_does_not_change_the_outcome(
@@ -379,7 +379,7 @@ class TestUnwritablePage:
         (warning,) = result["warnings"]
         assert "Cannot write the HTML page of the recovery" in warning
         assert "Is a directory" in warning
-        assert (tmp_path / JOURNAL).exists() is (status == FAILED)
+        assert (tmp_path / JOURNAL_FILE).exists() is (status == FAILED)
         monkeypatch.setattr(lock, "current_holder", lambda: lock.Holder(os.getpid(), "now", "controller", "alice"))
         recovery.start(NODES, START + timedelta(seconds=60))
 

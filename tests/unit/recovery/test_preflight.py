@@ -10,7 +10,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.briefing import describe_plan
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.plan_summary import describe_plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.preflight import (
     CONTINUE,
     INITIALIZE,
@@ -18,10 +18,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.pref
     REPLACE,
     VERIFY,
     Plan,
-    Situation,
+    PlanInputs,
     plan,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.requirements import ROOM
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.requirements import FREE_SPACE_FACTOR
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
 from hypothesis import given
 from hypothesis import strategies as st
@@ -57,14 +57,14 @@ SNAPSHOT: dict[str, Any] = {
     "state_size": 100 * 2**20,
     "manifest": {"vault_version": "1.21.0", "seal_type": "awskms"},
 }
-BASE_SITUATION = Situation([fresh_node(URL), fresh_node(OTHER), fresh_node(THIRD)], SNAPSHOT)
+BASE_INPUTS = PlanInputs([fresh_node(URL), fresh_node(OTHER), fresh_node(THIRD)], SNAPSHOT)
 STARTED: dict[str, Any] = {"restore": "begun"}
 KEYS: dict[str, Any] = {"has_init_file": True}
 SNAPSHOT_OF_ID_2 = {"snapshot": {**SNAPSHOT, "manifest": {**SNAPSHOT["manifest"], "cluster_id": "id-2"}}}
 
 
 def decide(nodes: list[dict[str, Any]], **facts: Any) -> Plan:
-    return plan(replace(BASE_SITUATION, nodes=nodes, **facts))
+    return plan(replace(BASE_INPUTS, nodes=nodes, **facts))
 
 
 @pytest.mark.parametrize(
@@ -74,16 +74,16 @@ def decide(nodes: list[dict[str, Any]], **facts: Any) -> Plan:
         # An earlier attempt left its keys and its journal, but its nodes were emptied.
         ([fresh_node(), fresh_node(OTHER)], {**KEYS, "restore": "done"}, INITIALIZE),
         # The run was killed between initialization and restore. The token identifies the cluster, unless it is sealed.
-        ([serving_node(), serving_node(OTHER)], {**KEYS, "own_token": True}, CONTINUE),
-        ([serving_node(), fresh_node(OTHER)], {**KEYS, "own_token": True}, CONTINUE),
+        ([serving_node(), serving_node(OTHER)], {**KEYS, "temporary_token_valid": True}, CONTINUE),
+        ([serving_node(), fresh_node(OTHER)], {**KEYS, "temporary_token_valid": True}, CONTINUE),
         ([sealed_node(), fresh_node(OTHER)], KEYS, CONTINUE),
         # The run was killed during the restore. While the temporary token is valid, nothing was restored yet.
-        ([serving_node()], {**KEYS, **STARTED, "own_token": True}, CONTINUE),
-        ([serving_node()], {**KEYS, **STARTED, "own_token": False}, VERIFY),
+        ([serving_node()], {**KEYS, **STARTED, "temporary_token_valid": True}, CONTINUE),
+        ([serving_node()], {**KEYS, **STARTED, "temporary_token_valid": False}, VERIFY),
         ([sealed_node()], {**KEYS, **STARTED}, VERIFY),
         ([sealed_node()], STARTED, VERIFY),
         # After a restore, the nodes were emptied and initialized again. The token identifies the cluster.
-        ([serving_node()], {**KEYS, "own_token": True, "restore": "done"}, CONTINUE),
+        ([serving_node()], {**KEYS, "temporary_token_valid": True, "restore": "done"}, CONTINUE),
         # The run was killed after the restore.
         ([serving_node()], {"restore": "done"}, VERIFY),
         ([sealed_node()], {**KEYS, "restore": "done"}, VERIFY),
@@ -97,7 +97,7 @@ def decide(nodes: list[dict[str, Any]], **facts: Any) -> Plan:
         # The cluster has data, and the operator confirmed its name.
         ([serving_node()], {**SNAPSHOT_OF_ID_2, "restore": "done", "confirm": "prod"}, REPLACE),
         ([serving_node(), serving_node(OTHER)], {"confirm": "prod"}, REPLACE),
-        ([serving_node()], {**KEYS, "own_token": False, "confirm": "prod"}, REPLACE),
+        ([serving_node()], {**KEYS, "temporary_token_valid": False, "confirm": "prod"}, REPLACE),
         ([serving_node()], {**STARTED, "confirm": "prod"}, REPLACE),
         ([serving_node(name=None)], {"confirm": "vault"}, REPLACE),
         ([sealed_node(), serving_node(OTHER)], {"confirm": "prod"}, REPLACE),
@@ -121,13 +121,13 @@ def test_selects_the_action(nodes: list[dict[str, Any]], facts: dict[str, Any], 
         ([serving_node(name=None)], {"confirm": ""}, "the cluster 'vault'. To replace that data"),
         ([serving_node(), fresh_node(OTHER)], {}, "holds the data of the cluster"),
         # The keys belong to another cluster.
-        ([serving_node()], {**KEYS, "own_token": False}, "holds the data of the cluster"),
+        ([serving_node()], {**KEYS, "temporary_token_valid": False}, "holds the data of the cluster"),
         ([serving_node()], STARTED, "holds the data of the cluster"),
         # A restore was recorded, but the nodes are neither in the origin cluster nor in the temporary one.
         ([serving_node()], {**SNAPSHOT_OF_ID_2, "restore": "done"}, "holds the data of the cluster"),
         (
             [serving_node()],
-            {**SNAPSHOT_OF_ID_2, **KEYS, **STARTED, "own_token": False},
+            {**SNAPSHOT_OF_ID_2, **KEYS, **STARTED, "temporary_token_valid": False},
             "holds the data of the cluster",
         ),
         # Two clusters can have the same name.
@@ -142,8 +142,12 @@ def test_selects_the_action(nodes: list[dict[str, Any]], facts: dict[str, Any], 
             {"confirm": "prod"},
             "belong to different clusters (prod, test)",
         ),
-        ([sealed_node()], {"lost_init": True}, "If the cluster may hold data, do not empty it: remove init.json"),
-        ([serving_node()], {"lost_init": True, "confirm": "prod"}, "init.json in the recovery folder has no keys"),
+        ([sealed_node()], {"init_file_empty": True}, "If the cluster may hold data, do not empty it: remove init.json"),
+        (
+            [serving_node()],
+            {"init_file_empty": True, "confirm": "prod"},
+            "init.json in the recovery folder has no keys",
+        ),
         ([sealed_node()], {}, "initialized but sealed: it may hold data"),
         ([sealed_node()], {"confirm": "prod"}, "initialized but sealed"),
         ([sealed_node(), fresh_node(OTHER)], {"confirm": "prod"}, "initialized but sealed"),
@@ -155,7 +159,7 @@ def test_selects_the_action(nodes: list[dict[str, Any]], facts: dict[str, Any], 
         ([fresh_node(), fresh_node(OTHER, seal={"type": "shamir"})], {}, "have different seal types (awskms, shamir)"),
         (
             [fresh_node()],
-            {"free": {"vault-1": 300 * 2**20 - 1}},
+            {"free_bytes": {"vault-1": 300 * 2**20 - 1}},
             "vault-1 has 299 MiB free for Vault's data, but the restore needs 300 MiB",
         ),
     ],
@@ -168,7 +172,9 @@ def test_refuses(nodes: list[dict[str, Any]], facts: dict[str, Any], expected: s
 
 
 def test_reports_all_problems_together() -> None:
-    decision = decide([serving_node(), node(OTHER, version="1.2.0", seal={"type": "shamir"})], free={"a": 0, "b": 0})
+    decision = decide(
+        [serving_node(), node(OTHER, version="1.2.0", seal={"type": "shamir"})], free_bytes={"a": 0, "b": 0}
+    )
     assert len(decision.problems) == 5
 
 
@@ -193,9 +199,7 @@ def test_refuses_if_the_origin_is_running() -> None:
     assert (alive.action, alive.problems) == (None, ["It is alive."])
     unknown = decide([fresh_node()], origin=("not checked", "It is sealed."))
     assert unknown.action == INITIALIZE
-    assert "Not checked: the origin cluster is not running (It is sealed.)" in describe_plan(
-        BASE_SITUATION, unknown, NOW
-    )
+    assert "Not checked: the origin cluster is not running (It is sealed.)" in describe_plan(BASE_INPUTS, unknown, NOW)
 
 
 OPENBAO = {"version": "2.6.2", "product": "OpenBao"}
@@ -204,21 +208,21 @@ OPENBAO = {"version": "2.6.2", "product": "OpenBao"}
 @pytest.mark.parametrize(
     ("target", "facts", "refused"),
     [
-        (fresh_node(**OPENBAO), {"proof_by_shares": True}, True),
-        (fresh_node(**OPENBAO), {"proof_by_shares": True, "generate_root_enabled": True}, False),
-        (fresh_node(**OPENBAO), {"replace_by_shares": True}, False),
-        (fresh_node(), {"proof_by_shares": True}, False),
-        (serving_node(), {"replace_by_shares": True, "confirm": "prod"}, False),
-        (serving_node(), {"replace_by_shares": True, "confirm": "prod", "generate_root": True}, False),
-        (serving_node(), {"replace_by_shares": True, "confirm": "prod", "generate_root": False}, True),
+        (fresh_node(**OPENBAO), {"verify_with_key_shares": True}, True),
+        (fresh_node(**OPENBAO), {"verify_with_key_shares": True, "generate_root_enabled": True}, False),
+        (fresh_node(**OPENBAO), {"replace_with_key_shares": True}, False),
+        (fresh_node(), {"verify_with_key_shares": True}, False),
+        (serving_node(), {"replace_with_key_shares": True, "confirm": "prod"}, False),
+        (serving_node(), {"replace_with_key_shares": True, "confirm": "prod", "generate_root": True}, False),
+        (serving_node(), {"replace_with_key_shares": True, "confirm": "prod", "generate_root": False}, True),
         (serving_node(), {"confirm": "prod", "generate_root": False}, False),
-        (serving_node(), {"restore": "done", "replace_by_shares": True, "generate_root": False}, False),
+        (serving_node(), {"restore": "done", "replace_with_key_shares": True, "generate_root": False}, False),
     ],
 )
 def test_refuses_if_a_required_root_token_cannot_be_generated(
     target: dict[str, Any], facts: dict[str, Any], refused: bool
 ) -> None:
-    decision = decide([target], other_product=True, **facts)
+    decision = decide([target], allow_other_product=True, **facts)
     assert (decision.action is None) is refused
     assert any("a root token from key shares" in problem for problem in decision.problems) is refused
 
@@ -285,7 +289,7 @@ def get_check_results(decision: Plan) -> list[str]:
 
 
 def test_incomplete_checks_are_reported_as_not_checked() -> None:
-    assert get_check_results(plan(BASE_SITUATION)) == [
+    assert get_check_results(plan(BASE_INPUTS)) == [
         "passed",
         "passed",
         "passed",
@@ -294,24 +298,24 @@ def test_incomplete_checks_are_reported_as_not_checked() -> None:
         "not checked",
         "passed",
     ]
-    assert get_check_results(plan(replace(BASE_SITUATION, free={"vault-1": 2**40}))) == [
+    assert get_check_results(plan(replace(BASE_INPUTS, free_bytes={"vault-1": 2**40}))) == [
         *["passed"] * 5,
         "not checked",
         "passed",
     ]
     for snapshot in ({**SNAPSHOT, "manifest": None}, {"path": "x", "state_size": 1}):
-        assert get_check_results(plan(replace(BASE_SITUATION, snapshot=snapshot)))[1:3] == ["not checked"] * 2
+        assert get_check_results(plan(replace(BASE_INPUTS, snapshot=snapshot)))[1:3] == ["not checked"] * 2
     assert get_check_results(decide([dead_node()])) == ["failed", *["not checked"] * 4, "passed"]
 
 
 def test_accepts_the_minimum_free_space() -> None:
-    required_bytes = ROOM * SNAPSHOT["state_size"]
-    assert decide([fresh_node()], free={"vault-1": required_bytes}).action == INITIALIZE
+    required_bytes = FREE_SPACE_FACTOR * SNAPSHOT["state_size"]
+    assert decide([fresh_node()], free_bytes={"vault-1": required_bytes}).action == INITIALIZE
 
 
 def test_plan_has_the_seal_type() -> None:
-    assert plan(BASE_SITUATION).seal_type == "awskms"
-    assert plan(BASE_SITUATION).to_dict() == asdict(plan(BASE_SITUATION))
+    assert plan(BASE_INPUTS).seal_type == "awskms"
+    assert plan(BASE_INPUTS).to_dict() == asdict(plan(BASE_INPUTS))
 
 
 NODES = st.lists(
@@ -322,37 +326,37 @@ NODES = st.lists(
     max_size=5,
 )
 SITUATIONS = st.builds(
-    Situation,
+    PlanInputs,
     nodes=NODES,
     snapshot=st.just(SNAPSHOT),
-    own_token=st.sampled_from([None, True, False]),
+    temporary_token_valid=st.sampled_from([None, True, False]),
     has_init_file=st.booleans(),
     restore=st.sampled_from([None, "begun", "done"]),
     confirm=st.sampled_from(["", "prod", "other", "vault", "Prod"]),
-    free=st.sampled_from([{}, {"vault-1": 0}, {"vault-1": 2**40}]),
+    free_bytes=st.sampled_from([{}, {"vault-1": 0}, {"vault-1": 2**40}]),
 )
 
 
 @given(SITUATIONS)
-def test_random_situations_never_lose_unconfirmed_data(situation: Situation) -> None:
-    decision = plan(situation)
-    names = [health["cluster_name"] or "vault" for health in situation.nodes if health["initialized"]]
+def test_random_situations_never_lose_unconfirmed_data(inputs: PlanInputs) -> None:
+    decision = plan(inputs)
+    names = [health["cluster_name"] or "vault" for health in inputs.nodes if health["initialized"]]
     # A plan has an action or problems, and no action if a node is unreachable.
     assert (decision.action is None) is bool(decision.problems)
-    if not all(health["reachable"] for health in situation.nodes):
+    if not all(health["reachable"] for health in inputs.nodes):
         assert decision.action is None
     if decision.action == REPLACE:
-        assert {situation.confirm} >= {name for name in names if name != "vault"}
-        assert situation.confirm in names
-        assert situation.restore != "done"
+        assert {inputs.confirm} >= {name for name in names if name != "vault"}
+        assert inputs.confirm in names
+        assert inputs.restore != "done"
         assert decision.cluster_id
     if decision.action == INITIALIZE:
         assert not names
     if decision.action == CONTINUE:
-        assert situation.has_init_file
-        assert situation.own_token is not False
+        assert inputs.has_init_file
+        assert inputs.temporary_token_valid is not False
     if decision.action == VERIFY:
-        assert situation.restore is not None
+        assert inputs.restore is not None
     assert decision.action is not None or decision.steps == []
 
 
@@ -374,7 +378,7 @@ def test_refuses_a_snapshot_of_the_other_product(
     nodes, snapshot = [fresh_node(product=server[0], version=server[1])], {**SNAPSHOT, "manifest": manifest}
     (problem,) = decide(nodes, snapshot=snapshot).problems
     assert expected in problem
-    assert decide(nodes, snapshot=snapshot, other_product=True).action == INITIALIZE
+    assert decide(nodes, snapshot=snapshot, allow_other_product=True).action == INITIALIZE
 
 
 @pytest.mark.parametrize(
@@ -401,7 +405,7 @@ def test_refuses_a_login_that_cannot_work(method: str, options: dict[str, bool],
         ([serving_node(), sealed_node(OTHER)], "", None),
     ],
 )
-def test_nothing_to_do_only_while_the_recovered_cluster_serves(
+def test_rerun_is_a_no_op_only_if_the_recovered_cluster_is_serving(
     nodes: list[dict[str, Any]], confirm: str, action: str | None
 ) -> None:
     assert decide(nodes, confirm=confirm, recovered_cluster_id="id-1").action == action
@@ -409,7 +413,13 @@ def test_nothing_to_do_only_while_the_recovered_cluster_serves(
 
 def test_summary_has_the_age_the_rejected_snapshots_and_the_required_throughput() -> None:
     snapshot = {**SNAPSHOT, "size": 900_000_000, "rejected": [{"name": "newer.snap", "problem": "it is truncated"}]}
-    situation = replace(BASE_SITUATION, snapshot=snapshot, login_method="approle")
-    text = "\n".join(describe_plan(situation, plan(situation), NOW))
-    for expected in ("1 h 30 min ago", "Passed over newer.snap: it is truncated", "30 MB/s", THIRD, "Login: approle"):
+    inputs = replace(BASE_INPUTS, snapshot=snapshot, login_method="approle")
+    text = "\n".join(describe_plan(inputs, plan(inputs), NOW))
+    for expected in (
+        "1 h 30 min ago",
+        "Skipped snapshot newer.snap: it is truncated",
+        "30 MB/s",
+        THIRD,
+        "Login: approle",
+    ):
         assert expected in text

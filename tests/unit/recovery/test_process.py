@@ -16,12 +16,12 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import playbook_lock as lock
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import INIT, JOURNAL
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.process import PROOF, Recovery
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import INIT_FILE, JOURNAL_FILE
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.process import CANARY_STEP, Recovery
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import (
     FAILED,
     RECOVERED,
-    Ending,
+    RunResult,
     duration,
     markdown,
 )
@@ -48,8 +48,8 @@ def complete_recovery(folder: Path, **facts: Any) -> dict[str, Any]:
     recovery = Recovery(folder, writes=True)
     recovery.start(NODES, time_at(0))
     recovery.step("Choose the snapshot", {}, {"snapshot": SNAPSHOT, "initializing": True}, time_at(2))
-    recovery.step(PROOF, {}, {"secrets": [READABLE_CANARY], **facts}, time_at(12))
-    return recovery.end(Ending(RECOVERED, 900, versions={"ansible": "2.19"}), time_at(20))
+    recovery.step(CANARY_STEP, {}, {"secrets": [READABLE_CANARY], **facts}, time_at(12))
+    return recovery.end(RunResult(RECOVERED, 900, versions={"ansible": "2.19"}), time_at(20))
 
 
 class TestRun:
@@ -61,8 +61,8 @@ class TestRun:
     def test_reports_a_missed_objective(self, folder: Path) -> None:
         recovery = Recovery(folder, writes=True)
         recovery.start(NODES, time_at(0))
-        recovery.step(PROOF, {}, {"secrets": [READABLE_CANARY]}, time_at(12))
-        result = recovery.end(Ending(RECOVERED, 10), time_at(20))
+        recovery.step(CANARY_STEP, {}, {"secrets": [READABLE_CANARY]}, time_at(12))
+        result = recovery.end(RunResult(RECOVERED, 10), time_at(20))
         assert result["record"]["rto_met"] is False
         assert any("MISSED" in line for line in result["summary"])
 
@@ -73,8 +73,8 @@ class TestRun:
         assert record["rto_seconds"] is None
 
     def test_keeps_only_the_record_after_a_success(self, folder: Path) -> None:
-        (folder / INIT).parent.mkdir(parents=True)
-        (folder / INIT).write_text("{}")
+        (folder / INIT_FILE).parent.mkdir(parents=True)
+        (folder / INIT_FILE).write_text("{}")
         files = [Path(name) for name in complete_recovery(folder)["record_files"]]
         assert sorted(path.name for path in folder.iterdir()) == sorted(
             ["recovery.lock", *(file.name for file in files)]
@@ -86,7 +86,7 @@ class TestRun:
         recovery = Recovery(folder, writes=True)
         recovery.start(NODES, time_at(0))
         recovery.step("Begin the restore", {}, {"restore": "begun"}, time_at(5))
-        failed = recovery.end(Ending(FAILED, 900, problem="the leader went away"), time_at(9))
+        failed = recovery.end(RunResult(FAILED, 900, problem="the leader went away"), time_at(9))
         assert (failed["record"]["status"], failed["record"]["problem"]) == ("failed", "the leader went away")
         resumed = Recovery(folder, writes=True).start(NODES, time_at(60))
         assert resumed["resumed"] is True
@@ -97,8 +97,8 @@ class TestRun:
         Recovery(folder, writes=True).start(NODES, time_at(0))
         recovery = Recovery(folder, writes=True)
         recovery.start(NODES, time_at(100))
-        recovery.step(PROOF, {}, {"secrets": [READABLE_CANARY]}, time_at(103))
-        record = recovery.end(Ending(RECOVERED, 900), time_at(104))["record"]
+        recovery.step(CANARY_STEP, {}, {"secrets": [READABLE_CANARY]}, time_at(103))
+        record = recovery.end(RunResult(RECOVERED, 900), time_at(104))["record"]
         assert [step["seconds"] for step in record["steps"]] == [3]
         assert record["rto_seconds"] == 103
 
@@ -114,7 +114,7 @@ class TestRun:
 
     def test_reports_a_damaged_journal(self, folder: Path) -> None:
         folder.mkdir()
-        (folder / JOURNAL).write_text("{")
+        (folder / JOURNAL_FILE).write_text("{")
         with pytest.raises(FileError, match=r"journal\.json is damaged"):
             Recovery(folder, writes=True).start(NODES, time_at(0))
 
@@ -123,7 +123,7 @@ def test_check_mode_writes_nothing(folder: Path) -> None:
     recovery = Recovery(folder, writes=False)
     assert recovery.start(NODES, time_at(0))["resumed"] is False
     recovery.step("Preflight", {}, {"checks": []}, time_at(1))
-    assert "record_files" not in recovery.end(Ending(RECOVERED, 900), time_at(2))
+    assert "record_files" not in recovery.end(RunResult(RECOVERED, 900), time_at(2))
     assert not folder.exists()
 
 

@@ -16,8 +16,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.jour
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import (
     FAILED,
     RECOVERED,
-    SNAPSHOT,
-    Ending,
+    SNAPSHOT_FIELDS,
+    RunResult,
     build_record,
     duration,
     markdown,
@@ -58,13 +58,13 @@ def make_record(
     **data: Any,
 ) -> dict[str, Any]:
     journal = Journal(Path("/nowhere"), {**DATA, **data})
-    ending = Ending(status, objective, rpo_objective, problem, versions={"ansible": "2.19.0"})
-    return build_record(journal, ending, NOW)
+    run_result = RunResult(status, objective, rpo_objective, problem, versions={"ansible": "2.19.0"})
+    return build_record(journal, run_result, NOW)
 
 
 def test_record_has_all_fields() -> None:
     result = make_record()
-    assert result["snapshot"] == {name: DATA["snapshot"][name] for name in SNAPSHOT}
+    assert result["snapshot"] == {name: DATA["snapshot"][name] for name in SNAPSHOT_FIELDS}
     assert result["rejected_snapshots"] == [{"path": "/backups/newer.snap", "problem": "it is cut | short"}]
     assert result["operator"] == f"{getpass.getuser()}@{platform.node()}"
     assert result["finished_at"] == "2026-11-24T03:01:00.000+00:00"

@@ -208,16 +208,16 @@ DAMAGED_ARCHIVES: dict[str, tuple[Callable[[], bytes], str]] = {
     "plain tar": (lambda: archives.tar(archives.members()), r"it is not a gzip file: it starts with b'm"),
     "one byte of gzip": (
         lambda: VALID_ARCHIVE[:1],
-        r"header of meta\.json after 0 of 512 bytes: it was cut short at 1 bytes",
+        r"header of meta\.json after 0 of 512 bytes: it was truncated at 1 bytes",
     ),
     "gzip of nothing": (lambda: archives.gzip(b""), r"tar in it ends in the middle of the header of meta\.json"),
     "no gzip trailer": (
         lambda: VALID_ARCHIVE[:-8],
-        r"in the middle of the checksum of the gzip stream: it was cut short",
+        r"in the middle of the checksum of the gzip stream: it was truncated",
     ),
     "half the gzip trailer": (
         lambda: VALID_ARCHIVE[:-4],
-        r"in the middle of the checksum of the gzip stream: it was cut short",
+        r"in the middle of the checksum of the gzip stream: it was truncated",
     ),
     "wrong gzip checksum": (
         lambda: VALID_ARCHIVE[:-8] + bytes(4) + VALID_ARCHIVE[-4:],
@@ -466,13 +466,13 @@ class TestDamaged:
     def test_detects_truncation_at_any_length(self) -> None:
         rng = random.Random(20261124)  # noqa: S311
         for length in (rng.randrange(GZIP_HEADER, len(VALID_ARCHIVE)) for _unused in range(200)):
-            assert f"it was cut short at {length} bytes" in get_error(VALID_ARCHIVE[:length])
+            assert f"it was truncated at {length} bytes" in get_error(VALID_ARCHIVE[:length])
 
     def test_detects_a_truncated_tar_in_a_complete_gzip_stream(self) -> None:
         """A writer produces such a file if its input ends early."""
         tar = archives.tar(archives.members())
         for length in range(0, len(tar), 512):
-            assert "it was cut short" in get_error(archives.gzip(tar[:length]))
+            assert "it was truncated" in get_error(archives.gzip(tar[:length]))
 
     def test_error_has_the_position_in_state_bin(self) -> None:
         reader = SnapshotReader()
@@ -548,7 +548,7 @@ def peak_memory(step: Callable[[], object]) -> int:
 
 class TestMemory:
     # Two decompressed blocks, two blocks of input, and a reserve for small objects.
-    BOUND = 2 * archive.INFLATE_SIZE + 2 * archive.READ_SIZE + 2**19
+    MEMORY_LIMIT = 2 * archive.INFLATE_SIZE + 2 * archive.READ_SIZE + 2**19
 
     @pytest.mark.parametrize("place", BOMBS)
     def test_stops_early_at_a_gzip_bomb(self, place: str) -> None:
@@ -560,7 +560,7 @@ class TestMemory:
             with pytest.raises(SnapshotCorruptError, match=re.escape(message)):
                 reader.feed(data)
 
-        assert peak_memory(feed) < self.BOUND
+        assert peak_memory(feed) < self.MEMORY_LIMIT
         # The reader stopped the decompression at the error, not at the end of the data.
         assert len(reader._gzip.unconsumed_tail) > len(data) // 2
 
@@ -575,7 +575,7 @@ class TestMemory:
         )
         data = make_gzip_bomb(head)
         reader = SnapshotReader()
-        assert peak_memory(lambda: reader.feed(data)) < self.BOUND
+        assert peak_memory(lambda: reader.feed(data)) < self.MEMORY_LIMIT
         with pytest.raises(
             SnapshotCorruptError, match=r"the tar in it ends in the middle of the padding of state\.bin"
         ):
@@ -586,4 +586,4 @@ class TestMemory:
         path = tmp_path / "vault.snap"
         archives.write_archive(path, archives.Entries(mebibytes * 2**20, 2**16, 2**19), level=0)
         assert path.stat().st_size > mebibytes * 2**20
-        assert peak_memory(lambda: archive.verify_file(path)) < self.BOUND
+        assert peak_memory(lambda: archive.verify_file(path)) < self.MEMORY_LIMIT

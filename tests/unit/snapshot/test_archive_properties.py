@@ -161,8 +161,8 @@ def test_detects_every_relevant_change_in_a_valid_gzip_stream(position: int, mas
 
 @reproducible
 @given(st.binary(max_size=2000), st.booleans(), st.booleans())
-def test_random_bytes_raise_only_the_documented_error(data: bytes, in_gzip: bool, behind_meta: bool) -> None:
-    if behind_meta:
+def test_random_bytes_raise_only_the_documented_error(data: bytes, in_gzip: bool, after_meta: bool) -> None:
+    if after_meta:
         data = VALID_TAR[:1024] + data
     assert is_refused([archives.gzip(data, 0) if in_gzip else data])
 

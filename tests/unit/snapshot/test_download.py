@@ -19,10 +19,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot impo
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import (
     SNAPSHOT_API,
-    Taken,
+    SnapshotFile,
     file_name,
-    find_young,
-    take,
+    find_recent,
+    take_snapshot,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import SnapshotCorruptError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import (
@@ -63,18 +63,20 @@ def dest(tmp_path: Path) -> Iterator[Path]:
     assert not [path for path in folder.iterdir() if "partial" in path.name]
 
 
-def download(vault: FakeVault, dest: Path, *body: Any) -> Taken:
+def download(vault: FakeVault, dest: Path, *body: Any) -> SnapshotFile:
     vault.on("GET", SNAPSHOT_API, Stream(body or split_into_chunks()), at=OTHER)
-    return take(vault.client(token="hvs.t"), dest, 600.0, now=lambda: NOW, monotonic=iter([10.0, 12.5]).__next__)
+    return take_snapshot(
+        vault.client(token="hvs.t"), dest, 600.0, now=lambda: NOW, monotonic=iter([10.0, 12.5]).__next__
+    )
 
 
-class TestTaken:
+class TestTakeSnapshot:
     def test_downloads_from_the_leader_and_writes_a_manifest(self, cluster: FakeVault, dest: Path) -> None:
         snapshot = download(cluster, dest)
         assert snapshot.path == dest / "prod-20261124T053000Z.snap"
         assert snapshot.path.read_bytes() == VALID_ARCHIVE
         assert snapshot.path.stat().st_mode & 0o777 == 0o600
-        assert (snapshot.info.index, snapshot.duration, snapshot.kept, snapshot.taken_at) == (4711, 2.5, False, NOW)
+        assert (snapshot.info.index, snapshot.duration, snapshot.reused, snapshot.taken_at) == (4711, 2.5, False, NOW)
         assert snapshot.manifest == read_manifest(snapshot.path)
         assert snapshot.manifest["node"] == OTHER
         assert snapshot.manifest["seal_type"] == "shamir"
@@ -84,7 +86,10 @@ class TestTaken:
     def test_decompresses_the_response_of_a_proxy(self, cluster: FakeVault, dest: Path) -> None:
         body = Stream(split_into_chunks(gzip.compress(VALID_ARCHIVE)))
         cluster.on("GET", SNAPSHOT_API, body, at=OTHER, headers={"Content-Encoding": "gzip"})
-        assert take(cluster.client(token="hvs.t"), dest, 600.0, now=lambda: NOW).path.read_bytes() == VALID_ARCHIVE
+        assert (
+            take_snapshot(cluster.client(token="hvs.t"), dest, 600.0, now=lambda: NOW).path.read_bytes()
+            == VALID_ARCHIVE
+        )
 
     def test_seal_type_is_null_if_an_old_vault_does_not_report_it(self, cluster: FakeVault, dest: Path) -> None:
         node(cluster, OTHER, 200, recovery_seal=True)
@@ -106,13 +111,13 @@ class TestTaken:
     def test_is_not_visible_in_the_folder_before_the_verification(self, cluster: FakeVault, dest: Path) -> None:
         visible_files: list[list[str]] = []
 
-        class Watched(Stream):
+        class ObservedBody(Stream):
             def read(self, _size: int = -1) -> bytes:
                 visible_files.append([path.name for path in dest.iterdir() if not path.name.startswith(".")])
                 return super().read()
 
-        cluster.on("GET", SNAPSHOT_API, Watched(split_into_chunks()), at=OTHER)
-        take(cluster.client(token="hvs.t"), dest, 1.0)
+        cluster.on("GET", SNAPSHOT_API, ObservedBody(split_into_chunks()), at=OTHER)
+        take_snapshot(cluster.client(token="hvs.t"), dest, 1.0)
         assert len(visible_files) > 2
         assert not any(visible_files)
 
@@ -131,7 +136,7 @@ class TestTaken:
 
 
 INCOMPLETE_DOWNLOADS: dict[str, tuple[list[Any], type[Exception], str]] = {
-    "cut short with a 200": (split_into_chunks(VALID_ARCHIVE[:-500]), SnapshotCorruptError, "is incomplete or damaged"),
+    "truncated with a 200": (split_into_chunks(VALID_ARCHIVE[:-500]), SnapshotCorruptError, "is incomplete or damaged"),
     "empty": ([b""], SnapshotCorruptError, "is incomplete or damaged"),
     "one byte too many": ([VALID_ARCHIVE, b"x"], SnapshotCorruptError, "is incomplete or damaged"),
     "a page": ([b"<html>"], SnapshotCorruptError, "is incomplete or damaged"),
@@ -201,7 +206,7 @@ def test_error_for_a_manifest_says_that_the_snapshot_is_complete(cluster: FakeVa
 def test_refused_request_writes_nothing(cluster: FakeVault, dest: Path) -> None:
     cluster.on("GET", SNAPSHOT_API, errors("permission denied"), 403, at=OTHER)
     with pytest.raises(VaultPermissionError):
-        take(cluster.client(token="hvs.t"), dest, 1.0)
+        take_snapshot(cluster.client(token="hvs.t"), dest, 1.0)
     assert list(dest.iterdir()) == []
 
 
@@ -211,17 +216,22 @@ class TestExisting:
         path.write_bytes(data)
         return path
 
-    def find(self, dest: Path) -> Taken | None:
-        return find_young(dest, timedelta(seconds=3600), NOW)
+    def find(self, dest: Path) -> SnapshotFile | None:
+        return find_recent(dest, timedelta(seconds=3600), NOW)
 
-    @pytest.mark.parametrize(("age", "kept"), [(0, True), (3600, True), (3601, False)])
-    def test_reuses_a_snapshot_up_to_the_maximum_age(self, dest: Path, age: int, kept: bool) -> None:
+    @pytest.mark.parametrize(("age", "reused"), [(0, True), (3600, True), (3601, False)])
+    def test_reuses_a_snapshot_up_to_the_maximum_age(self, dest: Path, age: int, reused: bool) -> None:
         path = self.put(dest, age)
         for location in (dest, path):
             snapshot = self.find(location)
-            assert (snapshot is not None) is kept
+            assert (snapshot is not None) is reused
             if snapshot is not None:
-                assert (snapshot.path, snapshot.kept, snapshot.manifest, snapshot.info.index) == (path, True, {}, 4711)
+                assert (snapshot.path, snapshot.reused, snapshot.manifest, snapshot.info.index) == (
+                    path,
+                    True,
+                    {},
+                    4711,
+                )
 
     def test_returns_the_manifest(self, dest: Path) -> None:
         path = self.put(dest, 0)

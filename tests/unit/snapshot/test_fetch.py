@@ -15,10 +15,10 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import fetch as fetches
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalogue import overview
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import fetch as fetch_module
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import SnapshotError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import Fetched, fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import FetchResult, fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
 from lab import archives
 from unit.snapshot.world import NOW, MemoryStore
@@ -43,7 +43,7 @@ def store() -> MemoryStore:
 
 def run_fetch(
     dest: Path, *stores: MemoryStore, name: str = "latest", candidates: int = 3, check: bool = False
-) -> Fetched:
+) -> FetchResult:
     return fetch(stores, name, dest, candidates, NOW, check)
 
 
@@ -91,8 +91,8 @@ class TestLatest:
         assert fetched.rejected[0]["problem"]
         assert (tmp_path / "x.snap").read_bytes() == make_snapshot(1)
 
-    @pytest.mark.parametrize("odd", ["long name", "deep", "version", "seal"])
-    def test_skips_objects_that_are_not_from_a_backup(self, tmp_path: Path, odd: str) -> None:
+    @pytest.mark.parametrize("foreign_object", ["long name", "deep", "version", "seal"])
+    def test_skips_objects_that_are_not_from_a_backup(self, tmp_path: Path, foreign_object: str) -> None:
         folder, dest = tmp_path / "store", tmp_path / "dest"
         folder.mkdir()
         dest.mkdir()
@@ -104,16 +104,16 @@ class TestLatest:
             "version": json.dumps({"sha256": sha256, "vault_version": 5}),
             "seal": json.dumps({"sha256": sha256, "seal_type": ["awskms"]}),
         }
-        new = f"{'x' * (226 if odd == 'long name' else 1)}-{NOW:%Y%m%dT%H%M%SZ}.snap"
+        new = f"{'x' * (226 if foreign_object == 'long name' else 1)}-{NOW:%Y%m%dT%H%M%SZ}.snap"
         old = f"x-{NOW - DAY:%Y%m%dT%H%M%SZ}.snap"
-        for name, manifest in ((old, manifests["long name"]), (new, manifests[odd])):
+        for name, manifest in ((old, manifests["long name"]), (new, manifests[foreign_object])):
             (folder / name).write_bytes(data)
             (folder / f"{name}.json").write_text(manifest)
         fetched = fetch([FilesystemStore(str(folder))], "latest", dest, 3, NOW)
         assert fetched.copy.entry.name == old
         ((problem, name),) = ((rejection["problem"], rejection["name"]) for rejection in fetched.rejected)
         assert name == new
-        assert "too long for a snapshot name" in problem if odd == "long name" else "is damaged" in problem
+        assert "too long for a snapshot name" in problem if foreign_object == "long name" else "is damaged" in problem
 
     def test_prefers_another_copy_to_an_older_snapshot(self, store: MemoryStore, tmp_path: Path) -> None:
         other = MemoryStore("b")
@@ -154,11 +154,11 @@ class TestLatest:
 
     def test_reports_an_unreachable_store(self, store: MemoryStore, tmp_path: Path) -> None:
         other = MemoryStore("b")
-        store.fails["listing"] = FileError("no route")
+        store.errors["list_snapshots"] = FileError("no route")
         name = add(other, NOW)
         fetched = run_fetch(tmp_path, store, other)
         assert (fetched.copy.entry.name, fetched.unreachable) == (name, [{"store": "a", "problem": "no route"}])
-        other.fails["listing"] = FileError("no key")
+        other.errors["list_snapshots"] = FileError("no key")
         with pytest.raises(FileError, match=r"\[a\] no route \[b\] no key"):
             run_fetch(tmp_path, store, other)
 
@@ -171,20 +171,20 @@ class TestLatest:
     ) -> None:
         add(store, NOW - DAY)
         add(store, NOW)
-        original = fetches.new_file
+        original = fetch_module.new_file
 
         @contextmanager
         def open_on_full_disk(path: Path) -> Any:
             with original(path) as file:
 
-                class Full:
+                class FullDiskFile:
                     def write(self, _data: bytes) -> None:
                         raise OSError(errno.ENOSPC, "No space left on device")
 
-                yield Full()
+                yield FullDiskFile()
                 file.flush()
 
-        monkeypatch.setattr(fetches, "new_file", open_on_full_disk)
+        monkeypatch.setattr(fetch_module, "new_file", open_on_full_disk)
         with pytest.raises(FileError, match="No space left on device"):
             run_fetch(tmp_path, store)
         assert store.changes().count("read") == 1
@@ -266,7 +266,7 @@ class TestOverview:
             add(store, NOW - DAY, flagged="it is empty"),
             add(store, NOW, none=True),
         ]
-        result = overview([store], 20, NOW)
+        result = summarize_stores([store], 20, NOW)
         assert [entry["name"] for entry in result["snapshots"]] == [names[1], names[0], names[2], names[3]]
         assert [entry["verified"] for entry in result["snapshots"]] == [True, True, True, False]
         assert result["latest"]["name"] == names[1]
@@ -276,16 +276,16 @@ class TestOverview:
     def test_limits_the_number_of_snapshots(self, store: MemoryStore) -> None:
         for day in range(50):
             add(store, NOW - day * DAY)
-        assert len(overview([store], 3, NOW)["snapshots"]) == 3
+        assert len(summarize_stores([store], 3, NOW)["snapshots"]) == 3
 
     def test_reports_a_damaged_manifest(self, store: MemoryStore) -> None:
         add(store, NOW)
-        store.fails["read_manifest"] = FileError("damaged")
-        (entry,) = overview([store], 3, NOW)["snapshots"]
+        store.errors["read_manifest"] = FileError("damaged")
+        (entry,) = summarize_stores([store], 3, NOW)["snapshots"]
         assert (entry["verified"], entry["problem"]) == (False, "damaged")
 
     def test_reports_an_unreachable_store(self, store: MemoryStore) -> None:
-        store.fails["listing"] = FileError("no route")
-        result = overview([store, MemoryStore("b")], 3, NOW)
+        store.errors["list_snapshots"] = FileError("no route")
+        result = summarize_stores([store, MemoryStore("b")], 3, NOW)
         assert [entry["problem"] for entry in result["stores"]] == ["no route", None]
         assert result["latest"] is None

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import filesystem, open_store
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import Stored
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import StoredSnapshot
 
 OLD_NAME, NEW_NAME = "vault-20261123T053000Z.snap", "vault-20261124T053000Z.snap"
 DAY = timedelta(days=1)
@@ -51,9 +51,9 @@ def test_lists_the_newest_first_and_whether_a_manifest_exists(store: filesystem.
     store.write_manifest(OLD_NAME, {})
     put(store, NEW_NAME)
 
-    assert store.listing() == [
-        Stored(NEW_NAME, datetime(2026, 11, 24, 5, 30, tzinfo=timezone.utc), 8, has_manifest=False),
-        Stored(OLD_NAME, datetime(2026, 11, 23, 5, 30, tzinfo=timezone.utc), 8, has_manifest=True),
+    assert store.list_snapshots() == [
+        StoredSnapshot(NEW_NAME, datetime(2026, 11, 24, 5, 30, tzinfo=timezone.utc), 8, has_manifest=False),
+        StoredSnapshot(OLD_NAME, datetime(2026, 11, 23, 5, 30, tzinfo=timezone.utc), 8, has_manifest=True),
     ]
 
 
@@ -64,7 +64,7 @@ def test_does_not_list_other_files(store: filesystem.FilesystemStore, folder: Pa
     (folder / "folder.snap").mkdir()
     (folder / "latest.snap").symlink_to(NEW_NAME)
 
-    assert [stored.name for stored in store.listing()] == [NEW_NAME]
+    assert [stored.name for stored in store.list_snapshots()] == [NEW_NAME]
 
 
 def test_lists_the_others_if_a_snapshot_is_deleted_meanwhile(
@@ -81,11 +81,11 @@ def test_lists_the_others_if_a_snapshot_is_deleted_meanwhile(
         return taken_at(name, mtime)
 
     monkeypatch.setattr(filesystem, "taken_at", delete_others)
-    assert len(store.listing()) == 1
+    assert len(store.list_snapshots()) == 1
 
 
 def test_missing_folder_counts_as_empty(store: filesystem.FilesystemStore, folder: Path) -> None:
-    assert store.listing() == []
+    assert store.list_snapshots() == []
     assert store.warnings() == []
     assert store.clean(DAY) == []
     assert not folder.exists()
@@ -97,7 +97,7 @@ def test_does_not_create_the_folder_without_its_mount_point(tmp_path: Path) -> N
     with pytest.raises(FileError, match="mount does not exist"):
         put(store, NEW_NAME)
     with pytest.raises(FileError, match="mount does not exist"):
-        store.listing()
+        store.list_snapshots()
     assert list(tmp_path.iterdir()) == []
 
 

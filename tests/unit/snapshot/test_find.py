@@ -14,7 +14,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotInfo
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import SnapshotError
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import Fetched, find
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import FetchResult, find
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import taken_at
 from lab import archives
 
@@ -31,7 +31,7 @@ def write_snapshot(folder: Path, name: str, mtime: int = MTIME, data: bytes = VA
     return str(path)
 
 
-def choose(path: object, candidates: int = 1) -> Fetched:
+def choose(path: object, candidates: int = 1) -> FetchResult:
     return find(Path(str(path)), candidates, NOW)
 
 

@@ -65,7 +65,7 @@ class TestSuccess:
             manifest = store.manifests[NAME]
             assert manifest == report.snapshot
         assert (manifest["flagged"], manifest["index"], manifest["seal_key_id"]) == (None, 4711, "alias/vault")
-        assert [destination["proof"] for destination in report.destinations] == ["checksum"] * 2
+        assert [destination["verification_method"] for destination in report.destinations] == ["checksum"] * 2
         assert len(world.vault.sent("GET", API)) == 1
 
     def test_revokes_the_token_of_its_login(self, world: World) -> None:
@@ -116,7 +116,7 @@ class TestSuccess:
 
     def test_failed_deletion_is_a_warning(self, world: World) -> None:
         add_nightly_snapshots(world, "a")
-        world.store("a").fails["delete"] = FileError("the lock holds it")
+        world.store("a").errors["delete"] = FileError("the lock holds it")
         report = world.run(destinations=PRUNED_STORES)
         assert report.ok
         assert "the lock holds it" in report.warnings[0]
@@ -128,18 +128,20 @@ class TestVerification:
     def test_reads_back_the_copy_if_the_store_has_no_checksum(self, world: World) -> None:
         world.store("a").checksum = lambda: None
         report = world.run()
-        assert [destination["proof"] for destination in report.destinations] == ["read back", "checksum"]
+        assert [destination["verification_method"] for destination in report.destinations] == ["read back", "checksum"]
         assert world.store("a").changes() == ["clean", "write", "read", "manifest"]
 
     def test_reads_back_every_copy_in_every_nth_run(self, world: World) -> None:
-        proofs = []
+        methods = []
         for day in range(5):
             world.now = NOW + day * DAY
-            proofs.append(world.run(read_back_every=2).destinations[1]["proof"])
-        assert proofs == ["checksum", "read back", "checksum", "read back", "checksum"]
+            methods.append(world.run(read_back_every=2).destinations[1]["verification_method"])
+        assert methods == ["checksum", "read back", "checksum", "read back", "checksum"]
 
     def test_read_back_can_be_disabled(self, world: World) -> None:
-        assert {world.run(read_back_every=0).destinations[0]["proof"] for _unused in range(3)} == {"checksum"}
+        assert {world.run(read_back_every=0).destinations[0]["verification_method"] for _unused in range(3)} == {
+            "checksum"
+        }
 
     @pytest.mark.parametrize("checksum", [False, None])
     def test_mismatched_copy_fails_and_gets_no_manifest(self, world: World, checksum: bool | None) -> None:
@@ -169,10 +171,10 @@ class TestVerification:
 
 
 class TestFailedDestination:
-    @pytest.mark.parametrize("step", ["listing", "writer", "write", "commit", "checksum", "write_manifest"])
+    @pytest.mark.parametrize("step", ["list_snapshots", "writer", "write", "commit", "checksum", "write_manifest"])
     def test_required_destination_fails_the_run(self, world: World, step: str) -> None:
         add_nightly_snapshots(world, "a", "b")
-        world.store("a").fails[step] = FileError("503 Slow Down")
+        world.store("a").errors[step] = FileError("503 Slow Down")
         report = world.run(destinations=PRUNED_STORES)
         assert (report.ok, report.result) == (False, "failed")
         assert report.problem is not None
@@ -190,7 +192,7 @@ class TestFailedDestination:
 
     def test_optional_destination_is_a_warning(self, world: World) -> None:
         add_nightly_snapshots(world, "a", "b")
-        world.store("a").fails["write"] = FileError("503 Slow Down")
+        world.store("a").errors["write"] = FileError("503 Slow Down")
         report = world.run(destinations=[{**PRUNED_STORES[0], "required": False}, PRUNED_STORES[1]])
         assert (report.ok, report.problem) == (True, None)
         assert report.warnings == ["The optional destination a failed: 503 Slow Down"]
@@ -198,12 +200,12 @@ class TestFailedDestination:
         assert "delete" in world.store("b").changes()
 
     def test_run_fails_if_all_optional_destinations_fail(self, world: World) -> None:
-        world.store("a").fails["write"] = FileError("503 Slow Down")
+        world.store("a").errors["write"] = FileError("503 Slow Down")
         assert world.run(destinations=[{"type": "filesystem", "path": "a", "required": False}]).result == "failed"
 
     def test_stops_the_download_if_all_destinations_fail(self, world: World) -> None:
         for store in (world.store("a"), world.store("b")):
-            store.fails["writer"] = FileError("no room")
+            store.errors["writer"] = FileError("no room")
         pieces = [VALID_ARCHIVE[start : start + 1] for start in range(len(VALID_ARCHIVE))]
         body = Stream(pieces)
         world.vault.clear("GET", API).on("GET", API, body)
@@ -214,7 +216,7 @@ class TestFailedDestination:
 
     def test_does_not_download_without_an_available_destination(self, world: World) -> None:
         for store in (world.store("a"), world.store("b")):
-            store.fails["listing"] = FileError("no route")
+            store.errors["list_snapshots"] = FileError("no route")
         report = world.run()
         assert "Cannot take a snapshot: all destinations have failed" in (report.problem or "")
         assert world.vault.sent("GET", API) == []
@@ -234,14 +236,14 @@ class TestFailedDestination:
         assert world.store("b").data == {NAME: VALID_ARCHIVE}
 
     def test_unexpected_exception_is_raised_after_the_other_copies_are_complete(self, world: World) -> None:
-        world.store("a").fails["write"] = KeyError("a bug")
+        world.store("a").errors["write"] = KeyError("a bug")
         with pytest.raises(KeyError):
             world.run()
         assert world.store("b").manifests[NAME]
         assert world.metric("last_run_result", '{result="failed"}') == 1
 
     def test_failed_cleanup_is_a_warning(self, world: World) -> None:
-        world.store("a").fails["clean"] = FileError("may not list uploads")
+        world.store("a").errors["clean"] = FileError("may not list uploads")
         report = world.run()
         assert report.ok
         assert "may not list uploads" in report.warnings[0]
@@ -351,14 +353,14 @@ class TestFlagged:
     def test_remembers_the_last_valid_snapshot_of_an_unavailable_destination(self, world: World) -> None:
         world.run(destinations=[PRUNED_STORES[0]])
         serve(world.vault, archives.archive(archives.members(STATE, archives.meta_json(len(STATE), Index=5))))
-        world.store("a").fails["listing"] = FileError("no route")
+        world.store("a").errors["list_snapshots"] = FileError("no route")
         world.now = NOW + DAY
         report = world.run(destinations=[{**PRUNED_STORES[0], "required": False}, PRUNED_STORES[1]])
         assert report.result == "flagged"
         assert "lower than before (5, was 4711)" in (report.problem or "")
 
     def test_reports_flags_and_failed_destinations_together(self, world: World) -> None:
-        world.store("a").fails["write"] = FileError("503 Slow Down")
+        world.store("a").errors["write"] = FileError("503 Slow Down")
         world.store("b").add(NOW - DAY, index=9000)
         report = world.run()
         assert report.result == "flagged"
@@ -424,7 +426,7 @@ class TestOnlyOnLeader:
         report = world.run(only_on_leader=True)
         assert (report.result, report.ok) == ("skipped", True)
         assert report.skipped == f"{URL} is not the leader: {OTHER} is"
-        assert world.stores["a"].done == []
+        assert world.stores["a"].operations == []
         assert world.metric("last_run_result", '{result="skipped"}') == 1
         assert world.vault.sent("POST", "auth/approle/login") == []
 
@@ -445,11 +447,11 @@ class TestCheckMode:
     def test_changes_nothing(self, world: World) -> None:
         report = world.run(check=True)
         assert report.ok
-        assert (world.stores["a"].done, list(world.folder.iterdir())) == ([], [])
+        assert (world.stores["a"].operations, list(world.folder.iterdir())) == ([], [])
         assert world.vault.sent("GET", API) == []
 
     def test_reports_unavailable_stores_and_a_missing_leader(self, world: World) -> None:
-        world.store("a").fails["listing"] = FileError("no route")
+        world.store("a").errors["list_snapshots"] = FileError("no route")
         assert "no route" in (world.run(check=True).problem or "")
         world.vault.clear("GET", "sys/leader", URL).on("GET", "sys/leader", {"is_self": False, "leader_address": ""})
         assert "reports no leader" in (world.run(check=True).problem or "")

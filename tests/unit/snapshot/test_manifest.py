@@ -18,15 +18,15 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError, write_json
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.page import html
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.preflight import Situation, plan
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.preflight import PlanInputs, plan
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.report import (
     RECOVERED,
-    Ending,
+    RunResult,
     build_record,
     markdown,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader, verify_file
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalogue import overview
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.description import describe
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import (
     SnapshotError,
@@ -150,7 +150,7 @@ DEEPLY_NESTED_JSON = b'{"index": 1, "x": ' + b"[" * 10**5 + b"]" * 10**5 + b"}"
 
 
 @pytest.mark.parametrize(
-    ("data", "why"),
+    ("data", "reason"),
     [
         (b'{"vault_version": 5}', "its vault_version is 5, not a line of"),
         (b'{"vault_version": "' + b"9" * 5000 + b'"}', "its vault_version is '9999"),
@@ -172,14 +172,14 @@ DEEPLY_NESTED_JSON = b'{"index": 1, "x": ' + b"[" * 10**5 + b"]" * 10**5 + b"}"
         (b"{" + b" " * MAX_LENGTH + b"}", f"larger than {MAX_LENGTH} bytes"),
     ],
 )
-def test_refuses_manifests_with_invalid_fields(snapshot: Path, data: bytes, why: str) -> None:
+def test_refuses_manifests_with_invalid_fields(snapshot: Path, data: bytes, reason: str) -> None:
     manifest_path(snapshot).write_bytes(data)
     for read in (
         lambda: read_manifest(snapshot),
         lambda: FilesystemStore(str(snapshot.parent)).read_manifest(snapshot.name),
         lambda: parse_manifest(data, f"{snapshot}.json"),
     ):
-        with pytest.raises(FileError, match=f"{snapshot}.json.*{why}"):
+        with pytest.raises(FileError, match=f"{snapshot}.json.*{reason}"):
             read()
 
 
@@ -216,16 +216,16 @@ def test_random_manifests_raise_only_documented_errors(changed: dict[str, Any]) 
             store = FilesystemStore(folder)
             with suppress(SnapshotError):
                 fetch([store], path.name, Path(folder, "fetched.snap"), 1, HALF_PAST_FIVE)
-            overview([store], 5, HALF_PAST_FIVE)
+            summarize_stores([store], 5, HALF_PAST_FIVE)
         except FileError as error:
             assert "is damaged" in str(error)  # noqa: PT017 - most values are valid
             return
         if not description["verified"]:
             return
-        plan(Situation(nodes=[NODE], snapshot=description))
+        plan(PlanInputs(nodes=[NODE], snapshot=description))
         journal = Journal.new(Path(folder), [], HALF_PAST_FIVE)
         journal.data["snapshot"] = description
-        record = build_record(journal, Ending(RECOVERED, 900), HALF_PAST_FIVE)
+        record = build_record(journal, RunResult(RECOVERED, 900), HALF_PAST_FIVE)
         write_json(Path(folder, "record.json"), record)
         assert markdown(record).encode()
         assert html(record, folder).encode()

@@ -17,7 +17,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.erro
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import manifest_path, verify
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import (
-    Restored,
+    RestoreResult,
     inspect_target,
     restore,
 )
@@ -87,7 +87,7 @@ def send(
     force: bool = True,
     timeout: float = 5.0,
     cluster_id: str | None = HEALTH["cluster_id"],
-) -> Restored:
+) -> RestoreResult:
     return restore(vault.client(token=TOKEN), path, force, 600.0, timeout, clock.sleep, clock.monotonic, cluster_id)
 
 

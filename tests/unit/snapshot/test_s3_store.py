@@ -90,7 +90,7 @@ def test_lists_all_pages(client: Any, stub: Stubber) -> None:
     )
     stub.add_response("list_objects_v2", {"Contents": second}, {**request, "ContinuationToken": "t"})
 
-    snapshots = make_store(client).listing()
+    snapshots = make_store(client).list_snapshots()
 
     assert [(stored.name, stored.size, stored.has_manifest) for stored in snapshots] == [
         ("manual.snap", 5, False),
@@ -105,7 +105,7 @@ def test_stops_at_a_repeated_page(client: Any, stub: Stubber) -> None:
         stub.add_response("list_objects_v2", {"IsTruncated": True, "NextContinuationToken": "t"}, None)
 
     with pytest.raises(FileError, match=r"Cannot list the snapshots in s3://backups/eu at .*ListObjectsV2"):
-        make_store(client).listing()
+        make_store(client).list_snapshots()
 
 
 def test_aborts_only_old_uploads_of_snapshots_under_the_prefix(client: Any, stub: Stubber) -> None:
@@ -191,7 +191,7 @@ def test_parts_have_the_same_size_for_any_block_size(monkeypatch: pytest.MonkeyP
     sent_parts: list[bytes] = []
 
     class Bucket:
-        def send(self, operation: str, doing: str, **arguments: Any) -> dict[str, Any]:
+        def send(self, operation: str, action: str, **arguments: Any) -> dict[str, Any]:
             if operation == "upload_part":
                 sent_parts.append(arguments["Body"].read())
             return {"UploadId": "id", "ETag": "tag"}
@@ -205,7 +205,7 @@ def test_parts_have_the_same_size_for_any_block_size(monkeypatch: pytest.MonkeyP
     upload.close()
 
     assert sorted(sent_parts) == [data[start : start + 10] for start in range(0, 47, 10)]
-    assert (written.size, written.at_once) == (47, False)
+    assert (written.size, written.single_part) == (47, False)
 
 
 def test_checksum_is_unknown_if_the_service_does_not_report_it(client: Any, stub: Stubber) -> None:
@@ -244,7 +244,7 @@ def test_hashes_the_body_once_under_tls_and_signs_the_checksum(endpoint: str | N
         return AWSResponse(request.url, 200, {}, HTTPResponse(BytesIO(), preload_content=False))
 
     client.meta.events.register("before-send.s3.PutObject", answer)
-    s3_upload.put(Bucket(OPTIONS, client), "key", "upload it", BytesIO(b"data"), {})
+    s3_upload.put_object(Bucket(OPTIONS, client), "key", "upload it", BytesIO(b"data"), {})
 
     (request,) = sent_requests
     assert request.headers["X-Amz-Content-SHA256"].decode() == payload
@@ -287,7 +287,7 @@ def test_lists_without_dateutil(monkeypatch: pytest.MonkeyPatch) -> None:
 
     client.meta.events.register("before-send.s3.ListObjectsV2", answer)
     monkeypatch.setattr(utils.dateutil.parser, "parse", None)
-    (snapshots,) = make_store(client).listing()
+    (snapshots,) = make_store(client).list_snapshots()
     assert (snapshots.name, snapshots.taken_at) == ("manual.snap", NOW)
 
 

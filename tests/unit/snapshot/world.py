@@ -15,7 +15,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import Report, run_job
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import taken_at
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import Stored
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import StoredSnapshot
 from unit.vault.fake import URL, FakeVault
 
 NOW = datetime(2026, 11, 24, 2, 0, tzinfo=timezone.utc)
@@ -25,24 +25,24 @@ class MemoryStore:
     """Store snapshots in dictionaries.
 
     Attributes:
-        fails: the exception that the method with this name raises.
+        errors: the exception that the method with this name raises.
         checksum: returns the result of `checksum_matches`, by default True.
-        done: the operations and the names of their snapshots, in order.
+        operations: the operations and the names of their snapshots, in order.
     """
 
     def __init__(self, label: str) -> None:
         self.label = label
         self.data: dict[str, bytes] = {}
         self.manifests: dict[str, dict[str, Any]] = {}
-        self.fails: dict[str, BaseException] = {}
+        self.errors: dict[str, BaseException] = {}
         self.checksum: Callable[[], bool | None] = lambda: True
         self.on_write: Callable[[], object] = lambda: None
-        self.done: list[tuple[str, str]] = []
+        self.operations: list[tuple[str, str]] = []
         self.lock = threading.Lock()
 
     def _fail(self, method: str) -> None:
-        if method in self.fails:
-            raise self.fails[method]
+        if method in self.errors:
+            raise self.errors[method]
 
     @contextmanager
     def writer(self, name: str) -> Iterator[MemoryStore]:
@@ -53,24 +53,25 @@ class MemoryStore:
         yield self
         self._fail("commit")
         self.data[name] = bytes(self.buffer)
-        self.done.append(("write", name))
+        self.operations.append(("write", name))
 
     def write(self, data: bytes) -> None:
         self.on_write()
         self._fail("write")
         self.buffer += data
 
-    def listing(self) -> list[Stored]:
-        self._fail("listing")
+    def list_snapshots(self) -> list[StoredSnapshot]:
+        self._fail("list_snapshots")
         entries = [
-            Stored(name, taken_at(name, 0), len(data), name in self.manifests) for name, data in self.data.items()
+            StoredSnapshot(name, taken_at(name, 0), len(data), name in self.manifests)
+            for name, data in self.data.items()
         ]
         return sorted(entries, key=lambda entry: (entry.taken_at, entry.name), reverse=True)
 
     @contextmanager
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:
         self._fail("reader")
-        self.done.append(("read", name))
+        self.operations.append(("read", name))
         yield iter([self.data[name][start : start + 1000] for start in range(0, len(self.data[name]), 1000)])
 
     def checksum_matches(self, name: str, sha256: str) -> bool | None:
@@ -80,24 +81,24 @@ class MemoryStore:
     def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
         self._fail("write_manifest")
         self.manifests[name] = dict(manifest)
-        self.done.append(("manifest", name))
+        self.operations.append(("manifest", name))
 
     def read_manifest(self, name: str) -> dict[str, Any] | None:
         self._fail("read_manifest")
         return self.manifests.get(name)
 
-    def locks(self) -> list[str]:
+    def list_locks(self) -> list[str]:
         return [name for name in self.manifests if name.startswith("recovery-lock-")]
 
     def delete(self, name: str) -> None:
         self._fail("delete")
         self.manifests.pop(name, None)
         del self.data[name]
-        self.done.append(("delete", name))
+        self.operations.append(("delete", name))
 
     def clean(self, older_than: timedelta) -> list[str]:
         self._fail("clean")
-        self.done.append(("clean", ""))
+        self.operations.append(("clean", ""))
         return []
 
     def warnings(self) -> list[str]:
@@ -121,7 +122,7 @@ class MemoryStore:
 
     def changes(self) -> list[str]:
         """Return the operations without the names."""
-        return [operation for operation, _name in self.done]
+        return [operation for operation, _name in self.operations]
 
 
 class World:

@@ -13,7 +13,11 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle, parse, verify_chain
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import (
+    Bundle,
+    parse_certificates,
+    verify_chain,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.errors import TlsError
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
@@ -54,8 +58,8 @@ def make_cert(
     issuer: CertPair | None = None,
     *,
     ca: bool = False,
-    begins: dt.timedelta = -DAY,
-    ends: dt.timedelta = 30 * DAY,
+    valid_from: dt.timedelta = -DAY,
+    valid_until: dt.timedelta = 30 * DAY,
     names: Sequence[str] = ("www.example.com",),
     key: Key | None = None,
     usage: Sequence[x509.ObjectIdentifier] = (),
@@ -68,8 +72,8 @@ def make_cert(
             subject_name=subject,
             public_key=key.public_key(),
             serial_number=x509.random_serial_number(),
-            not_valid_before=NOW + begins,
-            not_valid_after=NOW + ends,
+            not_valid_before=NOW + valid_from,
+            not_valid_after=NOW + valid_until,
         )
         .add_extension(x509.BasicConstraints(ca=ca, path_length=None), critical=True)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
@@ -89,11 +93,11 @@ def make_cert(
     return CertPair(builder.sign((issuer or CertPair(None, key)).key, hashes.SHA256()), key)  # type: ignore[arg-type]
 
 
-ROOT = make_cert("Root", ca=True, begins=-400 * DAY, ends=400 * DAY)
-REBUILT_ROOT = make_cert("Root", ca=True, begins=-400 * DAY, ends=400 * DAY)
+ROOT = make_cert("Root", ca=True, valid_from=-400 * DAY, valid_until=400 * DAY)
+REBUILT_ROOT = make_cert("Root", ca=True, valid_from=-400 * DAY, valid_until=400 * DAY)
 OTHER_ROOT = make_cert("Other root", ca=True)
-INTERMEDIATE = make_cert("Middle", ROOT, ca=True, begins=-400 * DAY, ends=300 * DAY)
-EXPIRED_INTERMEDIATE = make_cert("Old middle", ROOT, ca=True, begins=-400 * DAY, ends=-DAY)
+INTERMEDIATE = make_cert("Intermediate", ROOT, ca=True, valid_from=-400 * DAY, valid_until=300 * DAY)
+EXPIRED_INTERMEDIATE = make_cert("Old intermediate", ROOT, ca=True, valid_from=-400 * DAY, valid_until=-DAY)
 VALID_LEAF = make_cert("good", INTERMEDIATE)
 NO_CA = make_cert("no ca", make_cert("leaf", INTERMEDIATE))
 SELF_SIGNED = make_cert("alone")
@@ -102,14 +106,18 @@ CASES = {
     "good": ([VALID_LEAF, INTERMEDIATE], ROOT, ""),
     "good, with the root": ([VALID_LEAF, INTERMEDIATE, ROOT], ROOT, ""),
     "wrong order": ([VALID_LEAF, ROOT, INTERMEDIATE], ROOT, ""),
-    "expired": ([make_cert("x", INTERMEDIATE, begins=-9 * DAY, ends=-DAY), INTERMEDIATE], ROOT, "expired on"),
-    "not yet valid": ([make_cert("x", INTERMEDIATE, begins=DAY), INTERMEDIATE], ROOT, "is not valid before"),
+    "expired": (
+        [make_cert("x", INTERMEDIATE, valid_from=-9 * DAY, valid_until=-DAY), INTERMEDIATE],
+        ROOT,
+        "expired on",
+    ),
+    "not yet valid": ([make_cert("x", INTERMEDIATE, valid_from=DAY), INTERMEDIATE], ROOT, "is not valid before"),
     "the intermediate has expired": (
         [make_cert("x", EXPIRED_INTERMEDIATE), EXPIRED_INTERMEDIATE],
         ROOT,
-        "above it, CN=Old middle, expired on",
+        "at depth 1, CN=Old intermediate, expired on",
     ),
-    "no intermediate": ([VALID_LEAF], ROOT, "CN=Middle is missing from the chain"),
+    "no intermediate": ([VALID_LEAF], ROOT, "CN=Intermediate is missing from the chain"),
     "another root": ([make_cert("x", OTHER_ROOT)], ROOT, "CN=Other root is missing from the chain and from the bundle"),
     "another root, sent": (
         [make_cert("x", OTHER_ROOT), OTHER_ROOT],
@@ -158,9 +166,9 @@ def test_verdict_agrees_with_a_client(case: str, tmp_path: Path) -> None:
     verdict = verify_chain([cert.certificate for cert in chain], Bundle(root.pem, "the bundle"))
     assert reason in verdict.reason
     assert (verdict.reason == "") is (reason == "")
-    assert verdict.verifies is (reason == "")
-    assert (ssl_error(chain, root, tmp_path) == "") is verdict.verifies
-    assert (verdict.anchor is not None) is verdict.verifies
+    assert verdict.chain_valid is (reason == "")
+    assert (ssl_error(chain, root, tmp_path) == "") is verdict.chain_valid
+    assert (verdict.anchor is not None) is verdict.chain_valid
 
 
 def test_fields_of_a_valid_chain() -> None:
@@ -169,12 +177,12 @@ def test_fields_of_a_valid_chain() -> None:
     )
     assert verdict.host_matches is True
     assert verdict.subject == "CN=good"
-    assert verdict.issuer == "CN=Middle"
+    assert verdict.issuer == "CN=Intermediate"
     assert verdict.names == ["www.example.com"]
     assert 29.9 < verdict.days_left < 30.1
     assert verdict.anchor is not None
     assert verdict.anchor["subject"] == "CN=Root"
-    assert [cert["subject"] for cert in verdict.chain] == ["CN=good", "CN=Middle"]
+    assert [cert["subject"] for cert in verdict.chain] == ["CN=good", "CN=Intermediate"]
 
 
 @pytest.mark.parametrize(
@@ -192,13 +200,13 @@ def test_fields_of_a_valid_chain() -> None:
 )
 def test_host_name_matching(names: list[str], host: str, matches: bool) -> None:
     verdict = verify_chain([make_cert("x", ROOT, names=names).certificate], Bundle(ROOT.pem, "the bundle"), host)
-    assert verdict.verifies
+    assert verdict.chain_valid
     assert verdict.host_matches is matches
     assert (f"not for {host}" in verdict.reason) is not matches
 
 
 @pytest.mark.parametrize(
-    ("usage", "taken"),
+    ("usage", "accepted"),
     [
         ((), True),
         ((ExtendedKeyUsageOID.CLIENT_AUTH,), False),
@@ -206,19 +214,19 @@ def test_host_name_matching(names: list[str], host: str, matches: bool) -> None:
         ((ExtendedKeyUsageOID.CLIENT_AUTH, ExtendedKeyUsageOID.SERVER_AUTH), True),
     ],
 )
-def test_extended_key_usage_of_servers(usage: Sequence[x509.ObjectIdentifier], taken: bool, tmp_path: Path) -> None:
+def test_extended_key_usage_of_servers(usage: Sequence[x509.ObjectIdentifier], accepted: bool, tmp_path: Path) -> None:
     cert, bundle = make_cert("x", ROOT, usage=usage), Bundle(ROOT.pem, "the bundle")
     verdict = verify_chain([cert.certificate], bundle, "www.example.com")
-    assert verdict.verifies is taken
-    assert ("not valid for servers (extended key usage)" in verdict.reason) is not taken
-    assert (ssl_error([cert], ROOT, tmp_path) == "") is taken
+    assert verdict.chain_valid is accepted
+    assert ("not valid for servers (extended key usage)" in verdict.reason) is not accepted
+    assert (ssl_error([cert], ROOT, tmp_path) == "") is accepted
     # The purpose of a certificate in a file is unknown, so it is not checked.
     assert verify_chain([cert.certificate], bundle).reason == ""
 
 
 def test_any_extended_key_usage_is_accepted() -> None:
     cert = make_cert("x", ROOT, usage=[ExtendedKeyUsageOID.ANY_EXTENDED_KEY_USAGE])
-    assert verify_chain([cert.certificate], Bundle(ROOT.pem, "the bundle"), "www.example.com").verifies
+    assert verify_chain([cert.certificate], Bundle(ROOT.pem, "the bundle"), "www.example.com").chain_valid
 
 
 def rsa_key(bits: int) -> rsa.RSAPrivateKey:
@@ -235,7 +243,7 @@ def sign_with_hash(cert: CertPair, issuer: CertPair, algorithm: str) -> CertPair
 RSA_ROOT = make_cert("RSA root", ca=True, key=rsa_key(2048))
 SHA1_ROOT = sign_with_hash(RSA_ROOT, RSA_ROOT, "sha1")
 WEAK_ROOT = make_cert("Weak root", ca=True, key=rsa_key(1024))
-WEAK_INTERMEDIATE = make_cert("Weak middle", ROOT, ca=True, key=rsa_key(1024))
+WEAK_INTERMEDIATE = make_cert("Weak intermediate", ROOT, ca=True, key=rsa_key(1024))
 WEAK_CURVE = ec.generate_private_key(ec.SECP192R1())
 
 
@@ -252,9 +260,9 @@ WEAK_CURVE = ec.generate_private_key(ec.SECP192R1())
         (
             [make_cert("x", WEAK_INTERMEDIATE), WEAK_INTERMEDIATE],
             ROOT,
-            "The certificate 1 above it, CN=Weak middle, has a key",
+            "The certificate at depth 1, CN=Weak intermediate, has a key",
         ),
-        ([make_cert("x", WEAK_ROOT)], WEAK_ROOT, "The certificate 1 above it, CN=Weak root, has a key"),
+        ([make_cert("x", WEAK_ROOT)], WEAK_ROOT, "The certificate at depth 1, CN=Weak root, has a key"),
         (
             [sign_with_hash(make_cert("x", RSA_ROOT), RSA_ROOT, "sha1")],
             RSA_ROOT,
@@ -268,12 +276,12 @@ WEAK_CURVE = ec.generate_private_key(ec.SECP192R1())
 def test_weak_keys_and_signatures(chain: list[CertPair], root: CertPair, reason: str) -> None:
     verdict = verify_chain([cert.certificate for cert in chain], Bundle(root.pem, "the bundle"))
     assert reason in verdict.reason
-    assert verdict.verifies is (reason == "")
-    assert (verdict.anchor is None) is not verdict.verifies
+    assert verdict.chain_valid is (reason == "")
+    assert (verdict.anchor is None) is not verdict.chain_valid
 
 
 def test_strength_of_a_root_is_checked_only_for_a_host() -> None:
-    assert verify_chain([WEAK_ROOT.certificate], Bundle(WEAK_ROOT.pem, "the bundle")).verifies
+    assert verify_chain([WEAK_ROOT.certificate], Bundle(WEAK_ROOT.pem, "the bundle")).chain_valid
     assert (
         "too weak"
         in verify_chain([WEAK_ROOT.certificate], Bundle(WEAK_ROOT.pem, "the bundle"), "www.example.com").reason
@@ -287,4 +295,4 @@ def test_bundle_without_certificates_fails() -> None:
 
 def test_damaged_certificate_fails() -> None:
     with pytest.raises(TlsError, match=r"Certificate 2 of x\.pem is damaged"):
-        parse(ROOT.pem + b"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n", "x.pem")
+        parse_certificates(ROOT.pem + b"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n", "x.pem")

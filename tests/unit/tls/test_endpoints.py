@@ -51,20 +51,20 @@ def test_result_of_each_endpoint(host: str, reason: str) -> None:
     (result,) = verify_endpoints([Endpoint(host, 443)], [], BUNDLE, timeout=3, fetch_chain=fake_fetch_chain)
     fields = result.to_dict(0)
     assert fields["reason"] == reason
-    assert fields["good"] is (reason == "")
+    assert fields["valid"] is (reason == "")
 
 
 def test_server_name_replaces_the_host() -> None:
     (result,) = verify_endpoints(
         [Endpoint("10.0.0.7", 636, "www.example.com")], [], BUNDLE, fetch_chain=fake_fetch_chain
     )
-    assert result.to_dict(0)["good"]
+    assert result.to_dict(0)["valid"]
 
 
 def test_minimum_validity() -> None:
     (result,) = verify_endpoints([Endpoint("www.example.com", 443)], [], BUNDLE, fetch_chain=fake_fetch_chain)
     fields = result.to_dict(31)
-    assert not fields["good"]
+    assert not fields["valid"]
     assert "less than the required 31" in fields["reason"]
 
 
@@ -72,7 +72,7 @@ def test_parallel_limit_and_order_of_results() -> None:
     running, max_running, lock = 0, 0, threading.Lock()
     barrier = threading.Barrier(4, timeout=60)
 
-    def fetch(_endpoint: Endpoint, _timeout: float) -> Sequence[x509.Certificate]:
+    def fetch_peer_chain(_endpoint: Endpoint, _timeout: float) -> Sequence[x509.Certificate]:
         nonlocal running, max_running
         with lock:
             running += 1
@@ -83,9 +83,9 @@ def test_parallel_limit_and_order_of_results() -> None:
         return CHAIN
 
     endpoints = [Endpoint(f"host-{number}", 443) for number in range(40)]
-    result = verify_endpoints(endpoints, [], BUNDLE, parallel=4, fetch_chain=fetch)
+    result = verify_endpoints(endpoints, [], BUNDLE, parallel=4, fetch_chain=fetch_peer_chain)
     assert max_running == 4
-    assert [item.title for item in result] == [item.title for item in endpoints]
+    assert [item.name for item in result] == [item.name for item in endpoints]
 
 
 def test_files(tmp_path: Path) -> None:
@@ -95,7 +95,7 @@ def test_files(tmp_path: Path) -> None:
     key.write_bytes(VALID_LEAF.key_pem)
     paths = [str(full_chain), str(empty), str(key), str(tmp_path / "gone.pem")]
     fields = [item.to_dict(0) for item in verify_endpoints([], paths, BUNDLE)]
-    assert [item["good"] for item in fields] == [True, False, False, False]
+    assert [item["valid"] for item in fields] == [True, False, False, False]
     assert "contains no PEM certificate" in fields[1]["reason"]
     assert "contains no PEM certificate" in fields[2]["reason"]
     assert "cannot be read: No such file" in fields[3]["reason"]

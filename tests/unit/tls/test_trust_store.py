@@ -17,12 +17,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.tls import tr
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.errors import TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore import Keystore
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import (
-    certificates,
-    check_census,
-    read_roots,
+    check_endpoint_scan,
+    parse_roots,
+    split_bundle,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.store_files import BundleFile
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.trust_store import System, TrustStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.trust_store import SystemStore, TrustStore
 from cryptography.hazmat.primitives import hashes
 from hypothesis import given
 from hypothesis import strategies as st
@@ -31,7 +31,7 @@ from unit.tls.test_chain import DAY, NOW, CertPair, make_cert
 
 OLD, NEW, DISTRIBUTION = (make_cert(name, ca=True) for name in ("Old", "New", "Distribution"))
 REBUILT = make_cert("Old", ca=True)
-EXPIRED = make_cert("Ended", ca=True, begins=-9 * DAY, ends=-DAY)
+EXPIRED = make_cert("Ended", ca=True, valid_from=-9 * DAY, valid_until=-DAY)
 Options = dict[str, Any]
 
 
@@ -40,7 +40,7 @@ def make_root(name: str, cert: CertPair, state: str = "present") -> Options:
 
 
 def fingerprint(cert: CertPair) -> str:
-    return next(iter(certificates(cert.pem, "it")))
+    return next(iter(split_bundle(cert.pem, "test bundle")))
 
 
 class Host:
@@ -52,8 +52,8 @@ class Host:
         self.bundle = self.links / "ca-certificates.crt"
         for directory in (self.anchors, self.links):
             directory.mkdir(parents=True)
-        self.ran: list[str] = []
-        self.breaks: list[Callable[[], int]] = []
+        self.commands_run: list[str] = []
+        self.update_failures: list[Callable[[], int]] = []
         self.update()
 
     def update(self) -> None:
@@ -66,27 +66,27 @@ class Host:
         )
 
     def run(self, command: Sequence[str]) -> tuple[int, str]:
-        self.ran.append(command[0])
+        self.commands_run.append(command[0])
         if command[0] == "update-ca-certificates":
-            if self.breaks:
-                return self.breaks.pop(0)(), "no space left"
+            if self.update_failures:
+                return self.update_failures.pop(0)(), "no space left"
             self.update()
         return 0, ""
 
     @property
-    def system(self) -> System:
-        return System(str(self.anchors), str(self.bundle), ("update-ca-certificates",), str(self.links))
+    def system(self) -> SystemStore:
+        return SystemStore(str(self.anchors), str(self.bundle), ("update-ca-certificates",), str(self.links))
 
     def store(self, *roots: Options, **overrides: Any) -> TrustStore:
-        return TrustStore(read_roots(roots, NOW), self.system, self.run, **overrides)
+        return TrustStore(parse_roots(roots, NOW), self.system, self.run, **overrides)
 
     def apply(self, *roots: Options, bundles: Sequence[BundleFile] = ()) -> None:
         store = self.store(*roots)
         store.apply(store.plan(bundles))
 
     @property
-    def held(self) -> set[str]:
-        return set(certificates(self.bundle.read_bytes(), "it"))
+    def trusted_fingerprints(self) -> set[str]:
+        return set(split_bundle(self.bundle.read_bytes(), "test bundle"))
 
     def state(self) -> dict[str, tuple[bytes, int]]:
         files = [*self.anchors.rglob("*"), *self.links.rglob("*")]
@@ -100,7 +100,7 @@ def host(tmp_path: Path) -> Host:
 
 class TestRoots:
     def test_reads_a_root_certificate(self) -> None:
-        (root,) = read_roots([make_root("example-2026", OLD)], NOW)
+        (root,) = parse_roots([make_root("example-2026", OLD)], NOW)
         assert (root.subject, root.fingerprint) == ("CN=Old", OLD.certificate.fingerprint(hashes.SHA256()).hex())
         assert root.not_after == OLD.certificate.not_valid_after_utc
         assert root.pem == OLD.pem
@@ -110,8 +110,8 @@ class TestRoots:
         [
             (make_cert("leaf").pem, "is not a CA certificate"),
             (make_cert("leaf", OLD).pem, "is not a CA certificate"),
-            (make_cert("middle", OLD, ca=True).pem, "is not a root: CN=Old signed it"),
-            (make_cert("early", ca=True, begins=DAY).pem, "is not valid before"),
+            (make_cert("intermediate", OLD, ca=True).pem, "is not a root: CN=Old signed it"),
+            (make_cert("early", ca=True, valid_from=DAY).pem, "is not valid before"),
             (OLD.pem + NEW.pem, "but contains 2"),
             (OLD.pem + OLD.pem, "but contains 2"),
             (OLD.pem + OLD.key_pem, "includes a private key"),
@@ -124,15 +124,15 @@ class TestRoots:
     )
     def test_invalid_content_fails(self, content: bytes, reason: str) -> None:
         with pytest.raises(TlsError, match=reason) as caught:
-            read_roots([{"name": "x", "content": content.decode(), "state": "present"}], NOW)
+            parse_roots([{"name": "x", "content": content.decode(), "state": "present"}], NOW)
         assert "PRIVATE" not in str(caught.value)
 
     def test_expired_root_can_be_removed(self) -> None:
-        expired_root = make_cert("ended", ca=True, begins=-9 * DAY, ends=-DAY)
-        assert not read_roots([make_root("x", expired_root, "absent")], NOW)[0].present
+        expired_root = make_cert("ended", ca=True, valid_from=-9 * DAY, valid_until=-DAY)
+        assert not parse_roots([make_root("x", expired_root, "absent")], NOW)[0].present
 
     def test_expired_root_is_detected(self) -> None:
-        assert [root.expired for root in read_roots([make_root("x", EXPIRED), make_root("y", OLD)], NOW)] == [
+        assert [root.expired for root in parse_roots([make_root("x", EXPIRED), make_root("y", OLD)], NOW)] == [
             True,
             False,
         ]
@@ -140,44 +140,44 @@ class TestRoots:
     @pytest.mark.parametrize("name", ["", "../x", "a b", "-x", "a/b", "x\n", "ü", "x" * 101])
     def test_invalid_names_fail(self, name: str) -> None:
         with pytest.raises(TlsError, match="is not a valid root name"):
-            read_roots([make_root(name, OLD)], NOW)
+            parse_roots([make_root(name, OLD)], NOW)
 
     def test_duplicate_roots_fail(self) -> None:
         with pytest.raises(TlsError, match="Two roots have the name Old"):
-            read_roots([make_root("old", OLD), make_root("Old", NEW)], NOW)
+            parse_roots([make_root("old", OLD), make_root("Old", NEW)], NOW)
         with pytest.raises(TlsError, match="old and new are the same certificate"):
-            read_roots([make_root("old", OLD), make_root("new", OLD, "absent")], NOW)
+            parse_roots([make_root("old", OLD), make_root("new", OLD, "absent")], NOW)
 
     @given(st.text() | st.text().map(lambda text: f"-----BEGIN CERTIFICATE-----\n{text}\n-----END CERTIFICATE-----\n"))
     def test_arbitrary_content_fails(self, content: str) -> None:
         with pytest.raises(TlsError):
-            read_roots([{"name": "x", "content": content, "state": "present"}], NOW)
+            parse_roots([{"name": "x", "content": content, "state": "present"}], NOW)
 
     @given(st.binary(max_size=60), st.lists(st.sampled_from([OLD, NEW, DISTRIBUTION]), max_size=5))
     def test_text_around_certificates_is_ignored(self, noise: bytes, given: list[CertPair]) -> None:
         noise = noise.replace(b"-", b"")
-        result = certificates(noise.join([b"", *(cert.pem for cert in given), b""]), "it")
+        result = split_bundle(noise.join([b"", *(cert.pem for cert in given), b""]), "test bundle")
         assert result == {fingerprint(cert): cert.pem for cert in given}
 
 
-class TestCensus:
-    leaving = read_roots([make_root("old", OLD, "absent")], NOW)
+class TestEndpointScan:
+    roots_to_remove = parse_roots([make_root("old", OLD, "absent")], NOW)
 
-    def seen(self, cert: CertPair | None, **overrides: Any) -> Options:
+    def make_scan_result(self, cert: CertPair | None, **overrides: Any) -> Options:
         anchor = {"subject": "CN=it", "fingerprint_sha256": fingerprint(cert)} if cert else None
         return {"name": "www:443", "anchor": anchor, "checked_at": NOW.isoformat(), "reason": "", **overrides}
 
-    def check(self, *census: Options, max_age: float = 3600) -> None:
-        check_census(self.leaving, census, max_age, NOW)
+    def check(self, *endpoint_scan: Options, max_age: float = 3600) -> None:
+        check_endpoint_scan(self.roots_to_remove, endpoint_scan, max_age, NOW)
 
-    def test_census_without_the_old_root_passes(self) -> None:
-        self.check(self.seen(NEW), self.seen(DISTRIBUTION))
+    def test_endpoint_scan_without_the_old_root_passes(self) -> None:
+        self.check(self.make_scan_result(NEW), self.make_scan_result(DISTRIBUTION))
 
-    def test_census_is_not_needed_without_a_removal(self) -> None:
-        check_census([], [], 3600, NOW)
+    def test_endpoint_scan_is_not_needed_without_a_removal(self) -> None:
+        check_endpoint_scan([], [], 3600, NOW)
 
     @pytest.mark.parametrize(
-        ("more", "reason"),
+        ("overrides", "reason"),
         [
             ({"anchor": {"fingerprint_sha256": fingerprint(OLD)}}, "www:443 still chains to old"),
             ({"anchor": None, "reason": "It cannot be reached."}, "chains to: It cannot be reached. old stays trusted"),
@@ -191,16 +191,16 @@ class TestCensus:
             ({"anchor": "x"}, "is not a tls_endpoint_info result"),
         ],
     )
-    def test_root_is_not_removed(self, more: Options, reason: str) -> None:
+    def test_root_is_not_removed(self, overrides: Options, reason: str) -> None:
         with pytest.raises(TlsError, match=reason):
-            self.check(self.seen(NEW), self.seen(NEW, **more))
+            self.check(self.make_scan_result(NEW), self.make_scan_result(NEW, **overrides))
 
-    def test_empty_census_fails(self) -> None:
+    def test_empty_endpoint_scan_fails(self) -> None:
         with pytest.raises(TlsError, match="without an endpoint scan"):
             self.check()
 
-    def test_census_without_times_fails(self) -> None:
-        scan_result = self.seen(NEW)
+    def test_endpoint_scan_without_times_fails(self) -> None:
+        scan_result = self.make_scan_result(NEW)
         del scan_result["checked_at"]
         with pytest.raises(TlsError, match="checked_at"):
             self.check(scan_result)
@@ -210,11 +210,11 @@ class TestSystem:
     def test_trust_two_roots_then_remove_one(self, host: Host) -> None:
         host.apply(make_root("old", OLD))
         host.apply(make_root("old", OLD), make_root("new", NEW))
-        assert host.held == {fingerprint(cert) for cert in (DISTRIBUTION, OLD, NEW)}
+        assert host.trusted_fingerprints == {fingerprint(cert) for cert in (DISTRIBUTION, OLD, NEW)}
         host.apply(make_root("old", OLD, "absent"), make_root("new", NEW))
-        assert host.held == {fingerprint(cert) for cert in (DISTRIBUTION, NEW)}
+        assert host.trusted_fingerprints == {fingerprint(cert) for cert in (DISTRIBUTION, NEW)}
         assert not (host.links / "old.pem").is_symlink()
-        assert host.ran[-1] == "openssl"
+        assert host.commands_run[-1] == "openssl"
         assert not host.store(make_root("old", OLD, "absent"), make_root("new", NEW)).plan().changed
 
     def test_new_file_is_world_readable(self, host: Host) -> None:
@@ -223,12 +223,12 @@ class TestSystem:
 
     def test_plan_lists_removed_roots(self, host: Host) -> None:
         absent = make_root("old", OLD, "absent")
-        assert host.store(absent).plan().leaving == []
+        assert host.store(absent).plan().roots_to_remove == []
         host.apply(make_root("old", OLD))
-        assert [root.name for root in host.store(absent).plan().leaving] == ["old"]
+        assert [root.name for root in host.store(absent).plan().roots_to_remove] == ["old"]
         # Interrupted before the update.
         (host.anchors / "old.crt").unlink()
-        assert [root.name for root in host.store(absent).plan().leaving] == ["old"]
+        assert [root.name for root in host.store(absent).plan().roots_to_remove] == ["old"]
 
     @pytest.mark.parametrize("state", ["present", "absent"])
     def test_next_run_completes_an_interrupted_update(self, host: Host, state: str) -> None:
@@ -238,9 +238,9 @@ class TestSystem:
             host.apply(make_root("old", OLD))
             (host.anchors / "old.crt").unlink()
         plan = host.store(make_root("old", OLD, state)).plan()
-        assert (plan.changed, plan.update) == (True, True)
+        assert (plan.changed, plan.needs_update) == (True, True)
         host.apply(make_root("old", OLD, state))
-        assert (fingerprint(OLD) in host.held) is (state == "present")
+        assert (fingerprint(OLD) in host.trusted_fingerprints) is (state == "present")
         assert not host.store(make_root("old", OLD, state)).plan().changed
 
     def test_next_run_removes_stale_links(self, host: Host) -> None:
@@ -248,7 +248,7 @@ class TestSystem:
         (host.anchors / "old.crt").unlink()
         host.update()
         host.apply(make_root("old", OLD, "absent"))
-        assert host.ran[-1] == "openssl"
+        assert host.commands_run[-1] == "openssl"
 
     @pytest.mark.parametrize("state", ["present", "absent"])
     def test_other_certificate_with_the_same_name_is_kept(self, host: Host, state: str) -> None:
@@ -256,8 +256,8 @@ class TestSystem:
         with pytest.raises(TlsError, match=f"fingerprint {fingerprint(REBUILT)}|fingerprint {fingerprint(OLD)}"):
             host.store(make_root("root", REBUILT, state)).plan()
 
-    @pytest.mark.parametrize("leaves_it", [True, False])
-    def test_failed_update_is_rolled_back(self, host: Host, leaves_it: bool) -> None:
+    @pytest.mark.parametrize("rollback_succeeds", [True, False])
+    def test_failed_update_is_rolled_back(self, host: Host, rollback_succeeds: bool) -> None:
         host.apply(make_root("old", OLD))
         before = host.state()
 
@@ -265,23 +265,23 @@ class TestSystem:
             host.bundle.write_bytes(b"")
             return 1
 
-        host.breaks = [fail_halfway] if leaves_it else [fail_halfway, fail_halfway]
+        host.update_failures = [fail_halfway] if rollback_succeeds else [fail_halfway, fail_halfway]
         with pytest.raises(TlsError, match="exited with 1: no space left All changes were rolled back") as caught:
             host.apply(make_root("old", OLD), make_root("new", NEW))
-        assert ("again during the rollback" in str(caught.value)) is not leaves_it
+        assert ("again during the rollback" in str(caught.value)) is not rollback_succeeds
         assert host.state() == before
 
     def test_failed_removal_is_rolled_back(self, host: Host) -> None:
         host.apply(make_root("old", OLD))
         before = host.state()
-        host.breaks = [lambda: 1]
+        host.update_failures = [lambda: 1]
         with pytest.raises(TlsError, match="All changes were rolled back"):
             host.apply(make_root("old", OLD, "absent"))
         assert host.state() == before
 
     def test_update_without_effect_fails(self, host: Host) -> None:
         before = host.state()
-        host.breaks = [lambda: 0]
+        host.update_failures = [lambda: 0]
         with pytest.raises(TlsError, match=r"succeeded, but .* does not contain new. All changes were rolled back"):
             host.apply(make_root("new", NEW))
         assert host.state() == before
@@ -295,17 +295,17 @@ class TestSystem:
             host.apply(make_root("x", DISTRIBUTION, "absent"))
 
     def test_missing_update_program_fails(self, host: Host) -> None:
-        host.breaks = [lambda: 127, lambda: 127]
+        host.update_failures = [lambda: 127, lambda: 127]
         with pytest.raises(TlsError, match="Cannot find update-ca-certificates on this host: install it"):
             host.apply(make_root("new", NEW))
         assert not list(host.anchors.iterdir())
 
     @pytest.mark.parametrize("number", [0, 1, 2])
     def test_find_system(self, tmp_path: Path, number: int) -> None:
-        expected = trust_store.SYSTEMS[number]
-        assert trust_store.find_system(str(tmp_path)) is None
+        expected = trust_store.SYSTEM_STORES[number]
+        assert trust_store.find_system_store(str(tmp_path)) is None
         Path(str(tmp_path) + expected.anchors).mkdir(parents=True)
-        result = trust_store.find_system(str(tmp_path))
+        result = trust_store.find_system_store(str(tmp_path))
         assert result
         assert (result.anchors, result.update) == (str(tmp_path) + expected.anchors, expected.update)
         assert bool(result.links) is (number == 2)
@@ -325,32 +325,35 @@ class TestExpired:
         host.update()
         assert not host.store(make_root("x", EXPIRED)).plan().changed
         host.apply(make_root("x", EXPIRED), make_root("new", NEW))
-        assert {fingerprint(EXPIRED), fingerprint(NEW)} < host.held
+        assert {fingerprint(EXPIRED), fingerprint(NEW)} < host.trusted_fingerprints
         host.apply(make_root("x", EXPIRED, "absent"), make_root("new", NEW))
-        assert fingerprint(EXPIRED) not in host.held
+        assert fingerprint(EXPIRED) not in host.trusted_fingerprints
 
     def test_bundle(self, host: Host, tmp_path: Path) -> None:
         file = BundleFile(str(tmp_path / "app.pem"))
         store = TrustStore(
-            read_roots([make_root("x", EXPIRED), make_root("new", NEW)], NOW), None, host.run, anchors=False
+            parse_roots([make_root("x", EXPIRED), make_root("new", NEW)], NOW), None, host.run, manage_system=False
         )
         with pytest.raises(TlsError, match=r"not added to .*app\.pem"):
             store.plan([file])
         Path(file.path).write_bytes(EXPIRED.pem)
         store.apply(store.plan([file]))
-        assert list(certificates(Path(file.path).read_bytes(), "it")) == [fingerprint(EXPIRED), fingerprint(NEW)]
+        assert list(split_bundle(Path(file.path).read_bytes(), "test bundle")) == [
+            fingerprint(EXPIRED),
+            fingerprint(NEW),
+        ]
 
     def test_external_bundle(self, host: Host) -> None:
         with pytest.raises(TlsError, match="not added to external_bundle"):
             host.store(
-                make_root("x", EXPIRED), make_root("new", NEW), anchors=False, external_bundle=NEW.pem.decode()
+                make_root("x", EXPIRED), make_root("new", NEW), manage_system=False, external_bundle=NEW.pem.decode()
             ).plan()
-        host.store(make_root("x", EXPIRED), anchors=False, external_bundle=EXPIRED.pem.decode()).plan()
+        host.store(make_root("x", EXPIRED), manage_system=False, external_bundle=EXPIRED.pem.decode()).plan()
 
     def test_keystore(self, tmp_path: Path) -> None:
         (tmp_path / "password").write_text("changeit\n")
         keystore = Keystore(str(tmp_path / "trust.p12"), str(tmp_path / "password"), Keytool().run)
-        store = TrustStore(read_roots([make_root("x", EXPIRED)], NOW), None, Keytool().run, anchors=False)
+        store = TrustStore(parse_roots([make_root("x", EXPIRED)], NOW), None, Keytool().run, manage_system=False)
         with pytest.raises(TlsError, match=r"not added to .*trust\.p12"):
             store.plan((), [keystore])
         Path(keystore.path).write_text(f"Alias name: x\n\n{EXPIRED.pem.decode()}\n")
@@ -362,7 +365,7 @@ class TestBundles:
         file = BundleFile(str(tmp_path / "app.pem"), mode=0o640)
         host.apply(make_root("old", OLD), make_root("new", NEW), bundles=[file])
         bundle_path = Path(file.path)
-        assert list(certificates(bundle_path.read_bytes(), "it")) == [fingerprint(OLD), fingerprint(NEW)]
+        assert list(split_bundle(bundle_path.read_bytes(), "test bundle")) == [fingerprint(OLD), fingerprint(NEW)]
         assert bundle_path.stat().st_mode & 0o777 == 0o640
         assert not host.store(make_root("old", OLD), make_root("new", NEW)).plan([file]).changed
 
@@ -372,12 +375,12 @@ class TestBundles:
         host.apply(make_root("old", OLD), bundles=[file])
         assert predicted
         assert predicted.data == Path(file.path).read_bytes()
-        assert set(certificates(predicted.data, "it")) == {fingerprint(OLD), fingerprint(DISTRIBUTION)}
+        assert set(split_bundle(predicted.data, "test bundle")) == {fingerprint(OLD), fingerprint(DISTRIBUTION)}
         assert not host.store(make_root("old", OLD)).plan([file]).changed
         # The distribution removes a root.
         host.bundle.write_bytes(OLD.pem)
         host.apply(make_root("old", OLD), bundles=[file])
-        assert set(certificates(Path(file.path).read_bytes(), "it")) == {fingerprint(OLD)}
+        assert set(split_bundle(Path(file.path).read_bytes(), "test bundle")) == {fingerprint(OLD)}
 
     def test_bundle_with_an_unlisted_certificate_fails(self, host: Host, tmp_path: Path) -> None:
         file = BundleFile(str(tmp_path / "app.pem"))
@@ -387,7 +390,7 @@ class TestBundles:
                 TlsError, match=f"removed but is not listed in roots, with the fingerprint {fingerprint(OLD)}"
             ):
                 host.store(make_root("new", NEW)).plan([bundle])
-        assert [root.name for root in host.store(make_root("x", OLD, "absent")).plan([file]).leaving] == ["x"]
+        assert [root.name for root in host.store(make_root("x", OLD, "absent")).plan([file]).roots_to_remove] == ["x"]
 
     def test_empty_bundle_is_removed(self, host: Host, tmp_path: Path) -> None:
         file = BundleFile(str(tmp_path / "app.pem"))
@@ -412,36 +415,37 @@ class TestBundles:
         assert not (tmp_path / "a.pem").exists()
 
     def test_bundle_only_leaves_the_system_trust_store_unchanged(self, host: Host, tmp_path: Path) -> None:
-        store = TrustStore(read_roots([make_root("old", OLD)], NOW), host.system, host.run, anchors=False)
+        store = TrustStore(parse_roots([make_root("old", OLD)], NOW), host.system, host.run, manage_system=False)
         store.apply(store.plan([BundleFile(str(tmp_path / "app.pem"))]))
-        assert host.ran == []
-        assert fingerprint(OLD) not in host.held
+        assert host.commands_run == []
+        assert fingerprint(OLD) not in host.trusted_fingerprints
 
     def test_external_bundle(self, host: Host) -> None:
         external = OLD.pem.decode()
         assert [
-            root.name for root in host.store(make_root("x", OLD, "absent"), external_bundle=external).plan().leaving
+            root.name
+            for root in host.store(make_root("x", OLD, "absent"), external_bundle=external).plan().roots_to_remove
         ] == ["x"]
         with pytest.raises(TlsError, match="external_bundle has a certificate that would be removed"):
             host.store(make_root("new", NEW), external_bundle=external).plan()
 
-    @pytest.mark.parametrize(("mode", "is_"), [("0640", 0o640), ("640", 0o640), (0o640, 0o640)])
-    def test_permissions(self, mode: Any, is_: int) -> None:
+    @pytest.mark.parametrize(("mode", "expected"), [("0640", 0o640), ("640", 0o640), (0o640, 0o640)])
+    def test_permissions(self, mode: Any, expected: int) -> None:
         options = {"path": "x", "system": False, "owner": None, "group": None, "mode": mode}
-        assert BundleFile.from_options(options).mode == is_
+        assert BundleFile.from_options(options).mode == expected
 
     @pytest.mark.parametrize(
-        ("more", "reason"),
+        ("overrides", "reason"),
         [
             ({"mode": "rw"}, "not an octal"),
             ({"owner": "no-such"}, "does not exist"),
             ({"group": "no-such"}, "does not exist"),
         ],
     )
-    def test_invalid_permissions_fail(self, more: Options, reason: str) -> None:
+    def test_invalid_permissions_fail(self, overrides: Options, reason: str) -> None:
         with pytest.raises(TlsError, match=reason):
             BundleFile.from_options(
-                {"path": "x", "system": False, "owner": None, "group": None, "mode": "0644", **more}
+                {"path": "x", "system": False, "owner": None, "group": None, "mode": "0644", **overrides}
             )
 
 
@@ -450,12 +454,12 @@ class Keytool:
 
     def __init__(self) -> None:
         self.commands: list[Sequence[str]] = []
-        self.answer: tuple[int, str] | None = None
+        self.response: tuple[int, str] | None = None
 
     def run(self, command: Sequence[str]) -> tuple[int, str]:
         self.commands.append(command)
-        if self.answer:
-            return self.answer
+        if self.response:
+            return self.response
         options = dict(zip(command, command[1:], strict=False))
         path = Path(options["-keystore"])
         text = path.read_text() if path.exists() else ""
@@ -485,7 +489,7 @@ class TestKeystores:
         return Keystore(str(tmp_path / "trust.p12"), str(tmp_path / "password"), keytool.run)
 
     def store(self, *roots: Options) -> TrustStore:
-        return TrustStore(read_roots(roots, NOW), None, lambda _command: (127, ""), anchors=False)
+        return TrustStore(parse_roots(roots, NOW), None, lambda _command: (127, ""), manage_system=False)
 
     def apply(self, keystore: Keystore, *roots: Options) -> None:
         store = self.store(*roots)
@@ -496,7 +500,7 @@ class TestKeystores:
         self.apply(keystore, make_root("Old", OLD), make_root("new", NEW))
         assert keystore.entries() == {"old": fingerprint(OLD), "new": fingerprint(NEW)}
         plan = self.store(make_root("Old", OLD, "absent"), make_root("new", NEW)).plan((), [keystore])
-        assert [root.name for root in plan.leaving] == ["Old"]
+        assert [root.name for root in plan.roots_to_remove] == ["Old"]
         assert plan.diff()[0]["before"].startswith(f"Old {fingerprint(OLD)}\n")
         self.apply(keystore, make_root("Old", OLD, "absent"), make_root("new", NEW))
         assert keystore.entries() == {"new": fingerprint(NEW)}
@@ -529,7 +533,7 @@ class TestKeystores:
     def test_root_under_another_alias_fails(self, keystore: Keystore) -> None:
         Path(keystore.path).write_text(f"Alias name: theirs\n\n{OLD.pem.decode()}\n")
         absent_root = make_root("old", OLD, "absent")
-        assert [root.name for root in self.store(absent_root).plan((), [keystore]).leaving] == ["old"]
+        assert [root.name for root in self.store(absent_root).plan((), [keystore]).roots_to_remove] == ["old"]
         before = Path(keystore.path).read_bytes()
         with pytest.raises(TlsError, match=r"still has old: alias theirs also contains it\. Remove that"):
             self.apply(keystore, absent_root)
@@ -543,19 +547,19 @@ class TestKeystores:
 
     def test_keytool_error(self, keystore: Keystore, keytool: Keytool) -> None:
         Path(keystore.path).write_text("")
-        keytool.answer = (1, "keytool error: java.io.IOException: keystore password was incorrect")
+        keytool.response = (1, "keytool error: java.io.IOException: keystore password was incorrect")
         with pytest.raises(TlsError, match="password was incorrect Nothing was changed"):
             self.store(make_root("old", OLD)).plan((), [keystore])
 
     def test_missing_keytool_fails(self, keystore: Keystore, keytool: Keytool) -> None:
-        keytool.answer = (127, "")
+        keytool.response = (127, "")
         with pytest.raises(TlsError, match="Cannot find keytool"):
             self.apply(keystore, make_root("old", OLD))
         assert not Path(keystore.path).exists()
 
     def test_keytool_without_effect_fails(self, keystore: Keystore, keytool: Keytool) -> None:
         Path(keystore.path).write_text("")
-        keytool.answer = (0, "")
+        keytool.response = (0, "")
         with pytest.raises(TlsError, match="succeeded, but old is not present"):
             self.apply(keystore, make_root("old", OLD))
 
@@ -613,13 +617,13 @@ class TestModule:
         module.fails(roots=[make_root("old", OLD)], bundles=broken, reload_marker=str(tmp_path / "reload"))
         assert (tmp_path / "reload").exists()
 
-    def test_removal_requires_a_census(self, module: Runner, host: Host) -> None:
+    def test_removal_requires_an_endpoint_scan(self, module: Runner, host: Host) -> None:
         module(roots=[make_root("old", OLD)])
         result = module.fails(roots=[make_root("old", OLD, "absent")], check=True)
         assert "without an endpoint scan" in result["msg"]
         now = dt.datetime.now(dt.timezone.utc).isoformat()
         scan_result = {"name": "www:443", "anchor": {"fingerprint_sha256": fingerprint(NEW)}, "checked_at": now}
-        module.four_runs(roots=[make_root("old", OLD, "absent")], census=[scan_result])
-        # The root is already removed, so no census is required.
+        module.four_runs(roots=[make_root("old", OLD, "absent")], endpoint_scan=[scan_result])
+        # The root is already removed, so no scan is required.
         assert not module(roots=[make_root("old", OLD, "absent")])["changed"]
         assert not list(host.anchors.iterdir())

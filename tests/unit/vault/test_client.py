@@ -85,20 +85,20 @@ class TestTokenDestination:
     def test_does_not_send_the_token_from_https_to_http(self, vault: FakeVault) -> None:
         vault.on("GET", "sys/leader", {"ha_enabled": True, "is_self": False, "leader_address": "http://vault-2:8200"})
         with pytest.raises(VaultConfigError, match=r"http://vault-2:8200\. The token was not sent there") as caught:
-            vault.client(token=TOKEN).at_leader()
+            vault.client(token=TOKEN).for_leader()
         assert "api_addr" in str(caught.value)
         assert len(vault.seen) == 1
 
     def test_follows_an_http_leader_if_the_given_address_is_http(self, vault: FakeVault) -> None:
         vault.on("GET", "sys/leader", {"ha_enabled": True, "is_self": False, "leader_address": "http://vault-2:8200"})
-        assert vault.client("http://vault-1:8200").at_leader().connection.url == "http://vault-2:8200"
+        assert vault.client("http://vault-1:8200").for_leader().connection.url == "http://vault-2:8200"
 
     def test_uses_the_same_connection_options_for_the_leader(self, vault: FakeVault, tmp_path: Path) -> None:
         ca = tmp_path / "ca.pem"
         ca.touch()
         vault.on("GET", "sys/leader", {"ha_enabled": True, "is_self": False, "leader_address": OTHER})
         vault.on("GET", "x", {}, at=OTHER)
-        leader = vault.client(token=TOKEN, ca_cert=str(ca), namespace="team").at_leader()
+        leader = vault.client(token=TOKEN, ca_cert=str(ca), namespace="team").for_leader()
         leader.request("GET", "x")
         request = vault.seen[-1]
         assert (request.node, request.token, request.options["verify"]) == (OTHER, TOKEN, str(ca))
@@ -115,17 +115,17 @@ class TestTokenDestination:
     def test_uses_the_node_itself_if_it_is_the_leader(self, vault: FakeVault, message: dict[str, Any]) -> None:
         vault.on("GET", "sys/leader", message)
         client = vault.client()
-        assert client.at_leader() is client
+        assert client.for_leader() is client
 
     def test_fails_without_a_leader(self, vault: FakeVault) -> None:
         vault.on("GET", "sys/leader", {"ha_enabled": True, "is_self": False, "leader_address": ""})
         with pytest.raises(VaultUnreachableError, match="reports no leader"):
-            vault.client().at_leader()
+            vault.client().for_leader()
 
     def test_finds_a_redacted_leader_through_its_redirect(self, vault: FakeVault) -> None:
         node(vault, URL, 429, leader=OTHER)
         redact(vault, URL, OTHER)
-        assert vault.client(token=TOKEN).at_leader().connection.url == OTHER
+        assert vault.client(token=TOKEN).for_leader().connection.url == OTHER
         [probe] = vault.sent("GET", "sys/internal/ui/mounts")
         assert probe.headers["X-Vault-No-Request-Forwarding"] == "true"
         assert vault.tokens_at(OTHER) == set()
@@ -134,7 +134,7 @@ class TestTokenDestination:
         node(vault, URL, 429, leader=OTHER)
         redact(vault, URL, "http://vault-2:8200")
         with pytest.raises(VaultConfigError, match="token was not sent there"):
-            vault.client(token=TOKEN).at_leader()
+            vault.client(token=TOKEN).for_leader()
 
     @pytest.mark.parametrize("token", ["hvs.secret\n", "hvs.se cret", "hvs.secrét", "hvs.secret\x00"])
     def test_error_does_not_contain_an_invalid_token(self, vault: FakeVault, token: str) -> None:
@@ -250,13 +250,13 @@ class TestResponses:
     @pytest.mark.parametrize(("status", "message"), [(404, ""), (403, "permission denied"), (503, "Vault is sealed")])
     def test_optional_returns_none_for_a_refused_request(self, vault: FakeVault, status: int, message: str) -> None:
         vault.on("GET", "x", errors(message), status)
-        assert vault.client().optional("x") is None
+        assert vault.client().get_optional("x") is None
 
     def test_optional_raises_for_an_unreachable_server(self, vault: FakeVault) -> None:
         vault.on("GET", "x", raises=refused()).on("GET", "y", {"data": 1})
         with pytest.raises(VaultUnreachableError):
-            vault.client().optional("x")
-        assert vault.client().optional("y") == {"data": 1}
+            vault.client().get_optional("x")
+        assert vault.client().get_optional("y") == {"data": 1}
 
     def test_error_class_depends_on_the_response(self, vault: FakeVault) -> None:
         vault.on("GET", "x", errors("Vault is sealed"), 503).on("GET", "y", errors("permission denied"), 403)

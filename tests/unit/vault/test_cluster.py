@@ -11,10 +11,10 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import (
     GOALS,
-    KEYS_SETTLE,
+    KEY_RELOAD_TIMEOUT,
     ClusterState,
-    missing_for,
     read_cluster,
+    unmet_conditions,
     wait_for,
     wait_for_peers,
 )
@@ -53,16 +53,16 @@ HEALTHY_CLUSTER = ClusterState([ACTIVE, STANDBY, replace(STANDBY, url=THIRD)], [
 
 @pytest.mark.parametrize("goal", GOALS)
 def test_healthy_cluster_meets_every_goal(goal: str) -> None:
-    assert missing_for(HEALTHY_CLUSTER, goal) == []
+    assert unmet_conditions(HEALTHY_CLUSTER, goal) == []
 
 
 def test_standby_with_a_known_leader_is_serving() -> None:
-    assert missing_for(ClusterState([STANDBY]), "serving") == []
+    assert unmet_conditions(ClusterState([STANDBY]), "serving") == []
 
 
 @pytest.mark.parametrize("goal", GOALS)
-def test_unreachable_node_misses_every_goal(goal: str) -> None:
-    assert missing_for(replace(HEALTHY_CLUSTER, nodes=[ACTIVE, STANDBY, DEAD]), goal) == [DEAD.problem]
+def test_no_goal_is_met_with_an_unreachable_node(goal: str) -> None:
+    assert unmet_conditions(replace(HEALTHY_CLUSTER, nodes=[ACTIVE, STANDBY, DEAD]), goal) == [DEAD.problem]
 
 
 @pytest.mark.parametrize(
@@ -108,7 +108,7 @@ def test_unreachable_node_misses_every_goal(goal: str) -> None:
     ],
 )
 def test_reports_the_missing_condition(goal: str, change: dict[str, Any], expected: str) -> None:
-    (reason,) = missing_for(replace(HEALTHY_CLUSTER, **change), goal)
+    (reason,) = unmet_conditions(replace(HEALTHY_CLUSTER, **change), goal)
     assert expected in reason
 
 
@@ -125,7 +125,7 @@ def test_reports_the_missing_condition(goal: str, change: dict[str, Any], expect
     ],
 )
 def test_accepts_the_minimum_for_a_goal(goal: str, change: dict[str, Any]) -> None:
-    assert missing_for(replace(HEALTHY_CLUSTER, **change), goal) == []
+    assert unmet_conditions(replace(HEALTHY_CLUSTER, **change), goal) == []
 
 
 class TestRead:
@@ -205,14 +205,14 @@ class TestWait:
         node(vault, OTHER, 429, cluster_id="old")
         with pytest.raises(VaultMissedRestoreError, match=f"{OTHER} missed the restored keys"):
             self.wait(vault, clock, "serving", 60, URL, OTHER)
-        assert sum(clock.slept) == KEYS_SETTLE
+        assert sum(clock.slept) == KEY_RELOAD_TIMEOUT
 
     def test_fails_early_if_an_openbao_node_missed_a_restore(self, vault: FakeVault, clock: Clock) -> None:
         node(vault, URL, 200)
         vault.on("GET", "sys/health", errors(), 500, at=OTHER)
         with pytest.raises(VaultMissedRestoreError, match=f"sys/health at {OTHER} returned HTTP 500.*cannot decrypt"):
             self.wait(vault, clock, "serving", 60, URL, OTHER)
-        assert sum(clock.slept) == KEYS_SETTLE
+        assert sum(clock.slept) == KEY_RELOAD_TIMEOUT
 
     def test_http_500_without_an_active_node_is_not_a_missed_restore(self, vault: FakeVault, clock: Clock) -> None:
         node(vault, URL, 429, leader=OTHER)

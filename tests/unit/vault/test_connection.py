@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import UPLOAD_STALL, Connection
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import UPLOAD_STALL_TIMEOUT, Connection
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultConfigError
 from unit.vault.fake import OTHER, URL, FakeVault
 
@@ -134,7 +134,7 @@ def test_connect_and_read_have_separate_timeouts(vault: FakeVault) -> None:
 def test_connect_timeout_does_not_limit_an_upload(vault: FakeVault) -> None:
     vault.on("POST", "x", status=204)
     vault.client(connect_timeout=1.0).upload("x", io.BytesIO(b"snapshot"), 600.0)
-    assert vault.seen[0].options["timeout"] == (UPLOAD_STALL, 600.0)
+    assert vault.seen[0].options["timeout"] == (UPLOAD_STALL_TIMEOUT, 600.0)
 
 
 def test_sends_the_namespace(vault: FakeVault) -> None:

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 import requests
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault import errors as ours
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import errors as vault_errors
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.failures import (
     from_exception,
     from_response,
@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.failure
 from unit.vault.fake import Answer, chained, errors, refused, reset, response, silent
 from urllib3 import exceptions as lower
 
-CONFIG, UNREACHABLE = ours.VaultConfigError, ours.VaultUnreachableError
+CONFIG, UNREACHABLE = vault_errors.VaultConfigError, vault_errors.VaultUnreachableError
 
 
 def make_tls_error(text: str) -> BaseException:
@@ -232,23 +232,35 @@ def test_accepts_one_timeout_for_connect_and_read() -> None:
 
 
 ANSWERS = {
-    "redirect": (Answer(307, b"", {"Location": "https://v2/v1/x"}), ours.VaultApiError, "HTTP 307) to https://v2/v1/x"),
-    "redirect to nowhere": (Answer(301), ours.VaultApiError, "to nowhere"),
-    "sealed": (Answer(503, errors("Vault is sealed")), ours.VaultSealedError, "Unseal the node"),
+    "redirect": (
+        Answer(307, b"", {"Location": "https://v2/v1/x"}),
+        vault_errors.VaultApiError,
+        "HTTP 307) to https://v2/v1/x",
+    ),
+    "redirect to nowhere": (Answer(301), vault_errors.VaultApiError, "to nowhere"),
+    "sealed": (Answer(503, errors("Vault is sealed")), vault_errors.VaultSealedError, "Unseal the node"),
     "a load balancer's page": (
         Answer(503, b"<html>No server is available"),
-        ours.VaultApiError,
+        vault_errors.VaultApiError,
         "HTTP 503: no message",
     ),
-    "busy": (Answer(503, errors("overloaded")), ours.VaultApiError, "HTTP 503: overloaded"),
+    "busy": (Answer(503, errors("overloaded")), vault_errors.VaultApiError, "HTTP 503: overloaded"),
     "token": (
         Answer(403, errors("2 errors occurred:\n\t* permission denied\n\t* invalid token\n\n")),
-        ours.VaultAuthError,
+        vault_errors.VaultAuthError,
         "not valid (HTTP 403: 2 errors occurred: * permission denied * invalid token). It is mistyped",
     ),
-    "token, older Vault": (Answer(403, errors("bad token")), ours.VaultAuthError, "Log in again"),
-    "policy": (Answer(403, errors("permission denied")), ours.VaultPermissionError, "policies do not allow this"),
-    "not initialized": (Answer(400, errors("Vault is not initialized")), ours.VaultApiError, "not initialized yet"),
+    "token, older Vault": (Answer(403, errors("bad token")), vault_errors.VaultAuthError, "Log in again"),
+    "policy": (
+        Answer(403, errors("permission denied")),
+        vault_errors.VaultPermissionError,
+        "policies do not allow this",
+    ),
+    "not initialized": (
+        Answer(400, errors("Vault is not initialized")),
+        vault_errors.VaultApiError,
+        "not initialized yet",
+    ),
     "http to https": (
         Answer(400, b"Client sent an HTTP request to an HTTPS server.\n"),
         CONFIG,
@@ -259,10 +271,10 @@ ANSWERS = {
         UNREACHABLE,
         "has no leader (HTTP 500",
     ),
-    "missing": (Answer(404, errors()), ours.VaultApiError, "HTTP 404: no message"),
-    "errors is null": (Answer(500, {"errors": None}), ours.VaultApiError, "HTTP 500: no message"),
-    "a list": (Answer(500, ["errors"]), ours.VaultApiError, "HTTP 500: no message"),
-    "two": (Answer(400, errors(" one\n", "two")), ours.VaultApiError, "HTTP 400: one; two"),
+    "missing": (Answer(404, errors()), vault_errors.VaultApiError, "HTTP 404: no message"),
+    "errors is null": (Answer(500, {"errors": None}), vault_errors.VaultApiError, "HTTP 500: no message"),
+    "a list": (Answer(500, ["errors"]), vault_errors.VaultApiError, "HTTP 500: no message"),
+    "two": (Answer(400, errors(" one\n", "two")), vault_errors.VaultApiError, "HTTP 400: one; two"),
 }
 
 
@@ -272,7 +284,7 @@ def test_error_for_a_response(answer: Answer, kind: type[Exception], message: st
     assert error.__class__ is kind
     assert str(error).startswith("PUT sys/init at https://vault-1:8200: ")
     assert message in str(error)
-    if isinstance(error, ours.VaultApiError):
+    if isinstance(error, vault_errors.VaultApiError):
         assert error.status == answer.status
 
 

@@ -12,7 +12,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors 
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.generate_root import (
     generate_root,
     is_allowed,
-    problem,
+    refusal_reason,
 )
 from unit.vault.fake import URL, FakeVault, errors, refused
 from unit.vault.shares import ENCODED, ROOT, SHARES, generating, holds_no_share
@@ -114,5 +114,5 @@ VAULT_NODE, OPENBAO_NODE = make_node("Vault", "1.21.0"), make_node("OpenBao", "2
 def test_reports_servers_that_refuse(
     nodes: list[dict[str, Any]], allowed: bool | None, enabled: bool, message: str | None
 ) -> None:
-    result = problem(nodes, allowed, enabled)
+    result = refusal_reason(nodes, allowed, enabled)
     assert (result is None) if message is None else (message in str(result))

@@ -123,7 +123,7 @@ class TestUnseal:
         operator.unseal(vault.client(), SHARES, migrate=True)
         assert vault.seen[1].json == {"key": "shareOne", "migrate": True}
 
-    def test_error_has_the_number_of_the_refused_key_share(self, vault: FakeVault) -> None:
+    def test_error_identifies_the_refused_key_share_by_position(self, vault: FakeVault) -> None:
         sealed(vault, 3)
         vault.clear("PUT", "sys/unseal").on("PUT", "sys/unseal", {**SEAL, "sealed": True, "progress": 1})
         vault.on("PUT", "sys/unseal", errors("invalid key:\ncipher: message authentication failed"), 400)
@@ -147,13 +147,13 @@ def test_checks_and_revokes_a_token(vault: FakeVault, status: int, message: str,
     vault.on("GET", "auth/token/lookup-self", errors(message), status)
     vault.on("POST", "auth/token/revoke-self", errors(message), status)
     client = vault.client(token="hvs.t")
-    assert operator.is_valid(client) is valid
+    assert operator.is_token_valid(client) is valid
     assert operator.revoke(client) is valid
 
 
 def test_unreachable_server_does_not_make_a_token_invalid(vault: FakeVault) -> None:
     vault.on("GET", "auth/token/lookup-self", raises=refused()).on("POST", "auth/token/revoke-self", raises=refused())
-    for operation in (operator.is_valid, operator.revoke):
+    for operation in (operator.is_token_valid, operator.revoke):
         with pytest.raises(VaultUnreachableError):
             operation(vault.client(token="hvs.t"))
 

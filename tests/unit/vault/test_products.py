@@ -6,7 +6,10 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import numbers, refuses_generate_root
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import (
+    parse_version,
+    refuses_generate_root,
+)
 
 
 @pytest.mark.parametrize(
@@ -21,7 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.product
     ],
 )
 def test_reads_the_first_three_numbers_of_a_version(version: str | None, found: tuple[int, ...]) -> None:
-    assert numbers(version) == found
+    assert parse_version(version) == found
 
 
 @pytest.mark.parametrize(

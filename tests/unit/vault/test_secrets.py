@@ -14,7 +14,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors 
     VaultSealedError,
     VaultUnreachableError,
 )
-from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import SecretProof, prove
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import SecretCheck, check_secret
 from unit.vault.fake import FakeVault, errors, refused
 
 PREFLIGHT = errors("preflight capability check returned 403, please ensure client's policies grant access to path")
@@ -26,8 +26,8 @@ def mount(vault: FakeVault, path: str, prefix: str, version: str | None) -> None
     vault.on("GET", f"sys/internal/ui/mounts/{path}", {"data": data})
 
 
-def check(vault: FakeVault, path: str, **options: Any) -> SecretProof:
-    return prove(vault.client(token="hvs.t"), path, **options)
+def check(vault: FakeVault, path: str, **options: Any) -> SecretCheck:
+    return check_secret(vault.client(token="hvs.t"), path, **options)
 
 
 class TestKv:
@@ -36,9 +36,14 @@ class TestKv:
         mount(vault, path.strip("/"), "secret/", "2")
         data = {"data": {"user": "app", "password": VALUE}, "metadata": {"version": 7}}
         vault.on("GET", "secret/data/app/db", {"data": data})
-        proof = check(vault, path)
-        assert (proof.readable, proof.problem, proof.kind, proof.version) == (True, None, "kv2", 7)
-        assert proof.fields == ["password", "user"]
+        secret_check = check(vault, path)
+        assert (secret_check.readable, secret_check.problem, secret_check.kind, secret_check.version) == (
+            True,
+            None,
+            "kv2",
+            7,
+        )
+        assert secret_check.fields == ["password", "user"]
 
     def test_reads_version_2_from_a_nested_mount(self, vault: FakeVault) -> None:
         mount(vault, "team/kv/app", "team/kv/", "2")
@@ -49,9 +54,14 @@ class TestKv:
     def test_reads_version_1(self, vault: FakeVault, version: str | None) -> None:
         mount(vault, "kv/data/app", "kv/", version)
         vault.on("GET", "kv/data/app", {"data": {"a": VALUE}, "lease_id": "", "lease_duration": 2764800})
-        proof = check(vault, "kv/data/app")
-        assert (proof.readable, proof.kind, proof.fields) == (True, "kv1", ["a"])
-        assert (proof.version, proof.lease_id, proof.lease_duration, proof.lease_revoked) == (None, None, None, None)
+        secret_check = check(vault, "kv/data/app")
+        assert (secret_check.readable, secret_check.kind, secret_check.fields) == (True, "kv1", ["a"])
+        assert (
+            secret_check.version,
+            secret_check.lease_id,
+            secret_check.lease_duration,
+            secret_check.lease_revoked,
+        ) == (None, None, None, None)
 
     def test_reads_a_secret_without_permission_for_the_mount(self, vault: FakeVault) -> None:
         vault.on("GET", "sys/internal/ui/mounts/kv/app", PREFLIGHT, 403).on("GET", "kv/app", {"data": {"a": 1}})
@@ -80,18 +90,22 @@ class TestDynamic:
     def test_revokes_the_lease(self, vault: FakeVault) -> None:
         self.issue(vault)
         vault.on("POST", "sys/leases/revoke", status=204)
-        proof = check(vault, "database/creds/ro")
-        assert (proof.readable, proof.kind, proof.fields) == (True, "dynamic", ["password", "username"])
-        assert (proof.lease_id, proof.lease_duration) == ("database/creds/ro/abc", 3600)
-        assert proof.lease_revoked is True
+        secret_check = check(vault, "database/creds/ro")
+        assert (secret_check.readable, secret_check.kind, secret_check.fields) == (
+            True,
+            "dynamic",
+            ["password", "username"],
+        )
+        assert (secret_check.lease_id, secret_check.lease_duration) == ("database/creds/ro/abc", 3600)
+        assert secret_check.lease_revoked is True
         assert vault.seen[-1].json == {"lease_id": "database/creds/ro/abc", "sync": True}
 
     @pytest.mark.parametrize("failure", [{"body": errors("permission denied"), "status": 403}, {"raises": refused()}])
     def test_reports_a_lease_that_cannot_be_revoked(self, vault: FakeVault, failure: dict[str, Any]) -> None:
         self.issue(vault)
         vault.on("POST", "sys/leases/revoke", **failure)
-        proof = check(vault, "database/creds/ro")
-        assert (proof.readable, proof.lease_revoked) == (True, False)
+        secret_check = check(vault, "database/creds/ro")
+        assert (secret_check.readable, secret_check.lease_revoked) == (True, False)
 
     def test_keeps_the_lease_on_request(self, vault: FakeVault) -> None:
         self.issue(vault)
@@ -119,15 +133,15 @@ class TestNotReadable:
     def test_reports_the_reason(self, vault: FakeVault, status: int, body: Any, expected: str) -> None:
         mount(vault, "secret/app", "secret/", "2")
         vault.on("GET", "secret/data/app", body, status)
-        proof = check(vault, "secret/app")
-        assert (proof.readable, proof.fields, proof.values) == (False, [], None)
-        assert expected in str(proof.problem)
+        secret_check = check(vault, "secret/app")
+        assert (secret_check.readable, secret_check.fields, secret_check.values) == (False, [], None)
+        assert expected in str(secret_check.problem)
 
     def test_reports_a_missing_mount(self, vault: FakeVault) -> None:
         vault.on("GET", "sys/internal/ui/mounts/nope/x", PREFLIGHT, 403)
         vault.on("GET", "nope/x", errors('no handler for route "nope/x". route entry not found.'), 404)
-        proof = check(vault, "nope/x")
-        assert (proof.readable, proof.path) == (False, "nope/x")
+        secret_check = check(vault, "nope/x")
+        assert (secret_check.readable, secret_check.path) == (False, "nope/x")
 
 
 @pytest.mark.parametrize(

@@ -17,14 +17,14 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_
     STAGE,
     Account,
     Certificate,
+    DesiredState,
     Folder,
     Outcome,
     ServerFiles,
-    Text,
-    Wanted,
+    TextFile,
     account,
-    octal,
-    problems,
+    parse_mode,
+    parse_problems,
 )
 
 KEY = "-----BEGIN PRIVATE KEY-----\ns3cret-key\n"
@@ -71,17 +71,17 @@ class Host:
             Certificate("ca.pem", self.path("etc/ca.pem"), "authority\n", 0o644),
             Certificate("server.key", self.path("etc/tls/server.key"), overrides.get("key", KEY), 0o640),
         ]
-        wanted = Wanted(
+        desired = DesiredState(
             program=self.path("vault"),
             user=self.user,
             folders=[*folders, Folder(self.path("data"), 0o700, True)],
             certificates=certificates,
-            environment=Text(self.path("etc/vault.env"), SECRET),
-            config=Text(self.path("etc/vault.hcl"), overrides.get("config", "ui = false\n")),
-            trial=f'path = "{STAGE}/data"\n',
-            unit=Text(self.path("vault.service"), "[Unit]\n"),
+            environment=TextFile(self.path("etc/vault.env"), SECRET),
+            config=TextFile(self.path("etc/vault.hcl"), overrides.get("config", "ui = false\n")),
+            validation_config=f'path = "{STAGE}/data"\n',
+            unit=TextFile(self.path("vault.service"), "[Unit]\n"),
         )
-        return ServerFiles(wanted, self.run, (os.geteuid(), os.getegid()), check=check)
+        return ServerFiles(desired, self.run, (os.geteuid(), os.getegid()), check=check)
 
     def apply(self, *, check: bool = False, **overrides: str) -> Outcome:
         return self.files(check=check, **overrides).apply()
@@ -145,7 +145,7 @@ def test_vault_validates_all_files_as_its_user_and_leaves_no_copies(host: Host) 
     assert list((host.root.parent / "tmp").iterdir()) == []
 
 
-def test_validates_an_unchanged_configuration_as_the_program_may_be_new(host: Host) -> None:
+def test_validates_an_unchanged_config_because_the_binary_may_be_new(host: Host) -> None:
     host.apply()
     host.commands.clear()
     host.apply()
@@ -240,7 +240,7 @@ def test_detects_changes_since_the_start_of_vault(host: Host, changed: str) -> N
     assert files.newer_than(str(started_file))
 
 
-def test_ignores_a_start_time_that_the_user_of_vault_can_change(host: Host) -> None:
+def test_ignores_a_start_time_that_the_vault_user_can_change(host: Host) -> None:
     files = host.files()
     files.apply()
     started_file = host.root / "started"
@@ -272,13 +272,13 @@ def test_new_certificates_do_not_require_a_restart(host: Host) -> None:
 
 @pytest.mark.parametrize(("mode", "bits"), [("0640", 0o640), ("755", 0o755)])
 def test_reads_octal_modes(mode: str, bits: int) -> None:
-    assert octal(mode) == bits
+    assert parse_mode(mode) == bits
 
 
 @pytest.mark.parametrize("mode", ["", "u=rw", "0999", "4755", "-1", "0o640"])
 def test_refuses_invalid_modes(mode: str) -> None:
     with pytest.raises(VaultConfigError, match="Use octal digits"):
-        octal(mode)
+        parse_mode(mode)
 
 
 def test_missing_account_fails_except_in_check_mode() -> None:
@@ -288,4 +288,4 @@ def test_missing_account_fails_except_in_check_mode() -> None:
 
 
 def test_valid_configuration_has_no_problems() -> None:
-    assert problems("[ success ] Parse Configuration\n[ warning ] HCP link: failure ] HCP link: x\n") == []
+    assert parse_problems("[ success ] Parse Configuration\n[ warning ] HCP link: failure ] HCP link: x\n") == []

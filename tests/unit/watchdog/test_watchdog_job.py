@@ -15,8 +15,8 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.watchdog import Watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
-from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import Answer, HttpError
-from ansible_collections.custodes.security_dr.plugins.module_utils.watchdog import job as heartbeat
+from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import HttpError, Response
+from ansible_collections.custodes.security_dr.plugins.module_utils.watchdog import job
 from ansible_collections.custodes.security_dr.plugins.module_utils.watchdog.job import Settings
 
 START = 1_800_000_000.0
@@ -38,48 +38,48 @@ class World:
     def __init__(self, folder: Path) -> None:
         self.settings = Settings.from_config(make_config(state_directory=str(folder)))
         self.now = START - STEP
-        self.ready = 200
+        self.ready_status = 200
         self.unreachable = ""
-        self.sent: float | None = START
-        self.steady = True
+        self.heartbeat_sent_at: float | None = START
+        self.resends_heartbeat = True
         self.state = "active"
         self.labels: dict[str, str] = {}
-        self.others: list[str] = []
+        self.other_servers: list[str] = []
         self.body: bytes | None = None
-        self.hook = 200
+        self.webhook_status = 200
         self.received: list[dict[str, Any]] = []
 
-    def fetch(self, url: str, _ca: str | None, _timeout: float) -> Answer:
+    def fetch(self, url: str, _ca: str | None, _timeout: float) -> Response:
         if self.unreachable and self.unreachable in url:
             raise HttpError("refused", "Connection refused.")
         if url == "http://127.0.0.1:9090/-/ready":
-            return Answer(self.ready)
+            return Response(self.ready_status)
         assert url == "http://127.0.0.1:9093/api/v2/alerts?filter=alertname%3D%22Watchdog%22"
-        if self.steady and self.sent is not None:
-            self.sent = self.now
-        stamp = time.strftime("%Y-%m-%dT%H:%M:%S.123456789Z", time.gmtime(self.sent or 0))
+        if self.resends_heartbeat and self.heartbeat_sent_at is not None:
+            self.heartbeat_sent_at = self.now
+        stamp = time.strftime("%Y-%m-%dT%H:%M:%S.123456789Z", time.gmtime(self.heartbeat_sent_at or 0))
         alerts: list[dict[str, Any]] = []
-        if self.sent is not None:
+        if self.heartbeat_sent_at is not None:
             alerts = [{"status": {"state": self.state}, "updatedAt": stamp, "labels": self.labels}]
-        for name in self.others:
+        for name in self.other_servers:
             stamp = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(self.now))
             alerts.append({"status": {"state": "active"}, "updatedAt": stamp, "labels": {"prometheus": name}})
-        return Answer(200, json.dumps(alerts).encode() if self.body is None else self.body)
+        return Response(200, json.dumps(alerts).encode() if self.body is None else self.body)
 
-    def post(self, _url: str, body: bytes, *_rest: Any) -> Answer:
-        if self.hook < 300:
+    def post(self, _url: str, body: bytes, *_rest: Any) -> Response:
+        if self.webhook_status < 300:
             self.received += json.loads(body)["events"]
-        return Answer(self.hook)
+        return Response(self.webhook_status)
 
-    def look(self, step: float = STEP) -> dict[str, Any]:
+    def run_watchdog(self, step: float = STEP) -> dict[str, Any]:
         self.now += step
-        return heartbeat.run(self.settings, "1", lambda: self.now, self.fetch, self.post)
+        return job.run(self.settings, "1", lambda: self.now, self.fetch, self.post)
 
-    def until_notified(self, max_runs: int = 20) -> float:
+    def run_until_notified(self, max_runs: int = 20) -> float:
         """Return the seconds until the webhook gets an event."""
         started_at, initial_count = self.now, len(self.received)
         for _iteration in range(max_runs):
-            self.look()
+            self.run_watchdog()
             if len(self.received) > initial_count:
                 return self.now - started_at
         pytest.fail("no notification was sent")
@@ -88,177 +88,177 @@ class World:
 @pytest.fixture
 def world(tmp_path: Path) -> World:
     simulation = World(tmp_path)
-    assert simulation.look()["findings"] == []
+    assert simulation.run_watchdog()["findings"] == []
     return simulation
 
 
 def test_no_notification_while_everything_works(world: World) -> None:
     for _iteration in range(10):
-        world.look()
+        world.run_watchdog()
     assert world.received == []
 
 
 @pytest.mark.parametrize("gone", ["9090", "9093"])
 def test_failed_server_and_its_recovery_are_reported_within_two_minutes(world: World, gone: str) -> None:
     world.unreachable = gone
-    assert world.until_notified() <= 90
+    assert world.run_until_notified() <= 90
     assert [event["state"] for event in world.received] == ["new"]
     assert world.received[0]["rule"] == "heartbeat.missing"
     assert world.received[0]["severity"] == "critical"
     assert "cannot be reached" in world.received[0]["summary"]
     world.unreachable = ""
-    assert world.until_notified() == STEP
+    assert world.run_until_notified() == STEP
     assert world.received[1]["state"] == "resolved"
 
 
 def test_restart_causes_no_alert(world: World) -> None:
-    world.ready = 503
-    world.look()
-    world.ready = 200
-    world.look()
+    world.ready_status = 503
+    world.run_watchdog()
+    world.ready_status = 200
+    world.run_watchdog()
     # A restarted Alertmanager has no alert until Prometheus sends it again.
-    world.sent = None
-    world.look()
-    world.look()
-    world.sent = START
+    world.heartbeat_sent_at = None
+    world.run_watchdog()
+    world.run_watchdog()
+    world.heartbeat_sent_at = START
     for _iteration in range(10):
-        world.look()
+        world.run_watchdog()
     assert world.received == []
 
 
 def test_prometheus_that_is_not_ready_is_reported(world: World) -> None:
-    world.ready = 503
-    assert world.until_notified() <= 90
+    world.ready_status = 503
+    assert world.run_until_notified() <= 90
     assert "HTTP 503" in world.received[0]["summary"]
 
 
 def test_alert_that_is_never_sent_is_reported(world: World) -> None:
-    world.sent = None
-    assert world.until_notified() <= 210
+    world.heartbeat_sent_at = None
+    assert world.run_until_notified() <= 210
     assert "has no Watchdog alert" in world.received[0]["summary"]
 
 
 def test_outdated_alert_is_reported_although_it_still_fires(world: World) -> None:
-    world.steady = False
-    assert world.until_notified() == 210
+    world.resends_heartbeat = False
+    assert world.run_until_notified() == 210
     assert "210 seconds ago" in world.received[0]["summary"]
 
 
 def test_prometheus_that_sends_no_alert_is_reported_while_the_other_one_works(world: World) -> None:
-    world.sent, world.others = None, ["one", "two"]
-    assert world.look()["findings"] == []
-    world.others = ["two"]
-    assert 180 <= world.until_notified() <= 210
+    world.heartbeat_sent_at, world.other_servers = None, ["one", "two"]
+    assert world.run_watchdog()["findings"] == []
+    world.other_servers = ["two"]
+    assert 180 <= world.run_until_notified() <= 210
     (received,) = world.received
     assert "has no Watchdog alert from Prometheus one: " in received["summary"]
     assert "two" in received["summary"]
-    world.others = ["one"]
-    world.until_notified()
+    world.other_servers = ["one"]
+    world.run_until_notified()
     assert world.received[-1]["state"] == "resolved"
 
 
 def test_one_outdated_or_silenced_alert_is_reported_while_the_other_one_works(world: World) -> None:
-    world.labels, world.others = {"prometheus": "one"}, ["two"]
-    world.look()
+    world.labels, world.other_servers = {"prometheus": "one"}, ["two"]
+    world.run_watchdog()
     world.state = "suppressed"
-    assert world.until_notified() <= STEP
+    assert world.run_until_notified() <= STEP
     assert "from Prometheus one silenced" in world.received[0]["summary"]
     world.state = "active"
-    world.until_notified()
-    world.steady = False
-    assert 180 <= world.until_notified() <= 210
+    world.run_until_notified()
+    world.resends_heartbeat = False
+    assert 180 <= world.run_until_notified() <= 210
     assert "last received the Watchdog alert from Prometheus one" in world.received[-1]["summary"]
 
 
 def test_silenced_alert_is_reported_immediately(world: World) -> None:
     world.state = "suppressed"
-    assert world.until_notified() == STEP
+    assert world.run_until_notified() == STEP
     assert "silenced" in world.received[0]["summary"]
 
 
 @pytest.mark.parametrize("body", [b"no JSON", b"{}x", b'{"a": 1}', b'[{"status": {}}]', b'[{"status": 1}]', b"[null]"])
 def test_invalid_list_of_alerts_is_reported(world: World, body: bytes) -> None:
     world.body = body
-    world.until_notified()
+    world.run_until_notified()
     assert "Check its URL." in world.received[0]["summary"]
 
 
 def test_invalid_time_of_an_alert_is_reported(world: World) -> None:
     world.body = b'[{"status": {"state": "active"}, "updatedAt": "yesterday"}]'
-    world.until_notified()
+    world.run_until_notified()
 
 
 def test_first_run_reports_immediately(tmp_path: Path) -> None:
     world = World(tmp_path)
     world.unreachable = "9090"
-    world.look()
+    world.run_watchdog()
     assert [event["subject"] for event in world.received] == ["one"]
 
 
 def test_time_while_the_host_was_suspended_does_not_count(world: World) -> None:
-    world.look()
+    world.run_watchdog()
     world.unreachable = "9093"
-    world.look(step=30)
+    world.run_watchdog(step=30)
     world.unreachable = ""
-    world.look(step=36_000)
+    world.run_watchdog(step=36_000)
     assert world.received == []
 
 
 def test_outage_is_reported_once_and_again_after_the_reminder_interval(world: World) -> None:
     world.unreachable = "9093"
     for _iteration in range(30):
-        world.look()
+        world.run_watchdog()
     assert [event["state"] for event in world.received] == ["new"]
     for _iteration in range(120):
-        world.look()
+        world.run_watchdog()
     assert [event["state"] for event in world.received] == ["new", "reminded"]
 
 
 def test_failure_lasts_until_the_heartbeat_is_back(world: World) -> None:
     world.unreachable = "9093"
-    world.until_notified()
-    world.unreachable, world.sent = "", None
+    world.run_until_notified()
+    world.unreachable, world.heartbeat_sent_at = "", None
     for _iteration in range(3):
-        world.look()
+        world.run_watchdog()
     assert [event["state"] for event in world.received] == ["new"]
-    world.sent = START
-    world.look()
+    world.heartbeat_sent_at = START
+    world.run_watchdog()
     assert [event["state"] for event in world.received] == ["new", "resolved"]
 
 
 def test_undelivered_event_is_sent_later(world: World) -> None:
-    world.hook, world.unreachable = 503, "9093"
+    world.webhook_status, world.unreachable = 503, "9093"
     for _iteration in range(4):
-        report = world.look()
+        report = world.run_watchdog()
     assert report["delivery"]["destinations"]["pager"]["problem"] == "It returned HTTP 503."
     assert report["problem"] is None
-    world.hook = 200
-    world.look(step=3000)
+    world.webhook_status = 200
+    world.run_watchdog(step=3000)
     assert [event["state"] for event in world.received] == ["new"]
 
 
 def test_refused_alert_fails_the_runs_during_the_outage(world: World) -> None:
-    world.unreachable, world.hook = "9093", 401
-    reports = [world.look() for _iteration in range(6)]
+    world.unreachable, world.webhook_status = "9093", 401
+    reports = [world.run_watchdog() for _iteration in range(6)]
     refusal = "The webhook pager refused 1 alert (HTTP 401)."
     assert [report["problem"] for report in reports[-3:]] == [refusal] * 3
     # The destination does not know about the outage, so it gets no resolved event either.
     world.unreachable = ""
-    assert world.look()["problem"] is None
+    assert world.run_watchdog()["problem"] is None
     # The token is valid again: the next alert is accepted, and the refusals end.
-    world.hook, world.unreachable = 200, "9093"
-    world.until_notified()
-    assert world.look()["problem"] is None
+    world.webhook_status, world.unreachable = 200, "9093"
+    world.run_until_notified()
+    assert world.run_watchdog()["problem"] is None
 
 
 def test_unreadable_ca_file_is_reported_as_a_blind_spot(world: World, monkeypatch: Any) -> None:
-    def fetch(*_arguments: Any) -> Answer:
+    def fetch(*_arguments: Any) -> Response:
         raise HttpError("ca", "No CA.")
 
     monkeypatch.setattr(world, "fetch", fetch)
-    report = world.look()
-    assert len(report["blind"]) == 2
-    assert {event["rule"] for event in world.received} == {"scan.blind"}
+    report = world.run_watchdog()
+    assert len(report["blind_spots"]) == 2
+    assert {event["rule"] for event in world.received} == {"scan.blind_spot"}
 
 
 @pytest.mark.parametrize(

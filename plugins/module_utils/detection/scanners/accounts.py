@@ -12,7 +12,7 @@ import os
 import re
 from typing import NamedTuple
 
-from ..inventory import HASHED, Inventory, Reader, empty
+from ..inventory import MAX_FILE_BYTES, Inventory, Reader, empty_inventory
 
 PASSWD = "/etc/passwd"  # noqa: S105 - holds no password
 MAX_HOMES = 5_000
@@ -23,7 +23,7 @@ _NUMBER = re.compile(r"\s*(?P<sign>[+-]?)(?P<digits>[0-9]+)")
 
 
 class Account(NamedTuple):
-    """Attributes: name; uid, as the C library parses it; home, a path that may not exist."""
+    """A passwd entry. `uid` is parsed as in the C library. The `home` path may not exist."""
 
     name: str
     uid: int
@@ -31,32 +31,42 @@ class Account(NamedTuple):
 
 
 class Accounts(NamedTuple):
-    """Attributes: accounts, in the file's order; homes, resolved existing paths; seen, the unreadable locations."""
+    """The accounts of a host.
+
+    Attributes:
+        accounts: the accounts in the order of the passwd file.
+        homes: resolved paths of the existing home folders.
+        read_errors: an inventory that contains only the unreadable locations.
+    """
 
     accounts: list[Account]
     homes: list[str]
-    seen: Inventory
+    read_errors: Inventory
 
 
 def read(reader: Reader) -> Accounts:
-    """Return the accounts and homes of a host. Call this through `reader.once`."""
-    inventory = empty()
-    text = reader.text(inventory, PASSWD)
-    if len(os.fsencode(text)) >= HASHED:
-        inventory.add_blind(PASSWD, f"{PASSWD} is longer than {HASHED} bytes; the remaining accounts were not read.")
+    """Return the accounts and homes of a host. Call this through `reader.run_once`."""
+    inventory = empty_inventory()
+    text = reader.read_text(inventory, PASSWD)
+    if len(os.fsencode(text)) >= MAX_FILE_BYTES:
+        inventory.add_blind_spot(
+            PASSWD, f"{PASSWD} is longer than {MAX_FILE_BYTES} bytes; the remaining accounts were not read."
+        )
     accounts = parse(text)
-    if inventory.unseen:
+    if inventory.unscanned_paths:
         # Some home directories may be unknown, so missing files must not be reported as deleted.
-        inventory.unseen.add("/")
+        inventory.unscanned_paths.add("/")
     homes: dict[str, None] = {}
     for path in dict.fromkeys(["/root", *(account.home for account in accounts), *_list_homes(reader, inventory)]):
         if len(homes) >= MAX_HOMES:
-            inventory.add_blind("/home", f"There are more than {MAX_HOMES} home directories; the rest was not scanned.")
+            inventory.add_blind_spot(
+                "/home", f"There are more than {MAX_HOMES} home directories; the rest was not scanned."
+            )
             break
         try:
-            homes[reader.real(path)] = None
+            homes[reader.resolve_path(path)] = None
         except OSError as error:
-            reader.failed(inventory, path, error)
+            reader.record_error(inventory, path, error)
     return Accounts(accounts, list(homes), inventory)
 
 
@@ -80,5 +90,5 @@ def parse(text: str) -> list[Account]:
 
 
 def _list_homes(reader: Reader, inventory: Inventory) -> list[str]:
-    folder, entries = reader.entries(inventory, "/home")
+    folder, entries = reader.list_folder(inventory, "/home")
     return [f"{folder}/{entry.name}" for entry in entries if entry.is_dir(follow_symlinks=False)]

@@ -13,28 +13,28 @@ import re
 from collections.abc import Sequence
 from datetime import datetime, timedelta, timezone
 
-from ..findings import Finding, found
+from ..findings import Finding, create_finding
 
 _BEGIN = re.compile(rb"-----BEGIN (?:X509 |TRUSTED )?CERTIFICATE-----")
 _PEM = re.compile(rb"-----BEGIN ((?:X509 |TRUSTED )?CERTIFICATE)-----([A-Za-z0-9+/=\s]*)-----END \1-----")
 _INTEGER, _UTC_TIME, _GENERALIZED_TIME, _SEQUENCE, _VERSION = 0x02, 0x17, 0x18, 0x30, 0xA0
 
 
-def expiries(data: bytes) -> list[datetime]:
+def read_expiry_dates(data: bytes) -> list[datetime]:
     """Return the expiry date of each certificate in a PEM file, in the file's order, or of the one in a DER file.
 
     Raises ValueError if the data contains no certificate, or a damaged one.
     """
     header_count = len(_BEGIN.findall(data))
     if not header_count:
-        return [not_after(data)]
+        return [read_not_after(data)]
     blocks = _PEM.findall(data)
     if len(blocks) != header_count:
         raise ValueError("it contains a truncated certificate")
-    return [not_after(binascii.a2b_base64(text)) for _label, text in blocks]
+    return [read_not_after(binascii.a2b_base64(text)) for _label, text in blocks]
 
 
-def not_after(der: bytes) -> datetime:
+def read_not_after(der: bytes) -> datetime:
     """Return the expiry date of a DER certificate. Raises ValueError if the data is not a certificate."""
     start, end = _read_element(der, 0, len(der), _SEQUENCE)
     offset, end = _read_element(der, start, end, _SEQUENCE)
@@ -45,11 +45,11 @@ def not_after(der: bytes) -> datetime:
     offset, end = _read_element(der, offset, end, _SEQUENCE)
     offset = _read_element(der, offset, end, _UTC_TIME, _GENERALIZED_TIME)[1]
     start, stop = _read_element(der, offset, end, _UTC_TIME, _GENERALIZED_TIME)
-    return _time(der[offset], der[start:stop])
+    return _parse_time(der[offset], der[start:stop])
 
 
 def _read_element(der: bytes, offset: int, end: int, *tags: int) -> tuple[int, int]:
-    """Return start and end of the content of the element at `offset`: it must have one of `tags` and end by `end`."""
+    """Return the content range of the element at `offset`. The element must match `tags` and not exceed `end`."""
     if offset + 2 > end or der[offset] not in tags:
         raise ValueError("it contains no certificate")
     size, start = der[offset + 1], offset + 2
@@ -63,7 +63,7 @@ def _read_element(der: bytes, offset: int, end: int, *tags: int) -> tuple[int, i
     return start, start + size
 
 
-def _time(tag: int, value: bytes) -> datetime:
+def _parse_time(tag: int, value: bytes) -> datetime:
     digits = value[:-1].decode("ascii", "replace")
     if value[-1:] != b"Z" or not re.fullmatch("[0-9]{12}" if tag == _UTC_TIME else "[0-9]{14}", digits):
         raise ValueError("it contains a certificate with a date that RFC 5280 does not allow")
@@ -73,7 +73,7 @@ def _time(tag: int, value: bytes) -> datetime:
     return datetime(year, *rest, tzinfo=timezone.utc)  # type: ignore[misc,arg-type]  # five numbers
 
 
-def judge(name: str, times: Sequence[datetime], now: datetime, days: float) -> list[Finding]:
+def check_expiry(name: str, times: Sequence[datetime], now: datetime, days: float) -> list[Finding]:
     """Return a finding if a certificate of a file or endpoint has expired or expires soon, else an empty list.
 
     Args:
@@ -88,11 +88,11 @@ def judge(name: str, times: Sequence[datetime], now: datetime, days: float) -> l
     label = f"Certificate {times.index(earliest) + 1} of {len(times)} in {name}" if len(times) > 1 else name
     date = earliest.strftime("%Y-%m-%d %H:%M UTC")
     if earliest <= now:
-        return [problem(name, f"{label} expired on {date}.", {"not_after": date}, "critical")]
+        return [make_finding(name, f"{label} expired on {date}.", {"not_after": date}, "critical")]
     days_left = (earliest - now) / timedelta(days=1)
-    return [problem(name, f"{label} expires on {date}, in {days_left:.1f} days.", {"not_after": date})]
+    return [make_finding(name, f"{label} expires on {date}, in {days_left:.1f} days.", {"not_after": date})]
 
 
-def problem(name: str, summary: str, evidence: dict[str, str], severity: str = "high") -> Finding:
+def make_finding(name: str, summary: str, evidence: dict[str, str], severity: str = "high") -> Finding:
     """Return a finding. Its fingerprint is the same for every problem with a given file or endpoint."""
-    return found("infrastructure.certificate", name, summary, evidence, ("certificate", name), severity)
+    return create_finding("infrastructure.certificate", name, summary, evidence, ("certificate", name), severity)

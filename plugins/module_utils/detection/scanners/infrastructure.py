@@ -18,11 +18,11 @@ from ...host.files import read_regular
 from ...host.options import read
 from ...notify import transport
 from ..child import Child
-from ..findings import Finding, Scan, found
+from ..findings import Finding, Scan, create_finding
 
-PAUSE = 0.5
+RETRY_DELAY_SECONDS = 0.5
 """Seconds before a second attempt, so that one lost packet causes no alert."""
-GRACE = 2.0
+GRACE_SECONDS = 2.0
 """Seconds to wait beyond the maximum duration of all attempts."""
 
 _NAMES = {"log_store": "The log store", "vault": "Vault", "prometheus": "Prometheus", "alertmanager": "Alertmanager"}
@@ -34,8 +34,8 @@ _PATHS = {
     "alertmanager": "/-/ready",
 }
 """Path of the health check by server type. Source: the documentation of each server's HTTP API."""
-_VAULT_GOOD = (200, 429, 472, 473)
-_VAULT_BAD = {
+_VAULT_HEALTHY_STATUSES = (200, 429, 472, 473)
+_VAULT_PROBLEM_BY_STATUS = {
     474: "is a standby that has no active node",
     501: "is not initialized",
     503: "is sealed",
@@ -43,11 +43,11 @@ _VAULT_BAD = {
 }
 """Vault's documentation, /sys/health: 200 active, 429 standby, 472 DR secondary, 473 performance standby."""
 
-STATES = ("ready", "unready", "unreachable", "unconfigured", "blind")
+STATES = ("ready", "unready", "unreachable", "unconfigured", "unknown")
 
 
 class Probe(NamedTuple):
-    """A server to check. Attributes: kind, a key of _NAMES; type, a key of _PATHS; name; url; ca_cert, a file."""
+    """A server to check. `kind` is a key of _NAMES, `type` is a key of _PATHS, and `ca_cert` is a file path."""
 
     kind: str
     type: str
@@ -57,7 +57,7 @@ class Probe(NamedTuple):
 
 
 class Certificate(NamedTuple):
-    """A certificate to check, by file path or by host and port. Attributes: days, the minimum remaining days."""
+    """A certificate to check, by file path or by host and port. `days` is the minimum remaining validity."""
 
     name: str
     path: Optional[str]
@@ -72,7 +72,7 @@ Target = Union[Probe, Certificate]
 
 
 class Options(NamedTuple):
-    """Attributes: timeout, seconds per attempt; attempts; probes; certificates."""
+    """The servers and certificates to check. `timeout` is in seconds per attempt."""
 
     timeout: float
     attempts: int
@@ -80,9 +80,9 @@ class Options(NamedTuple):
     certificates: tuple[Certificate, ...]
 
     @property
-    def longest(self) -> float:
+    def max_duration(self) -> float:
         """Seconds after which the scan stops waiting."""
-        return self.attempts * self.timeout + (self.attempts - 1) * PAUSE + GRACE
+        return self.attempts * self.timeout + (self.attempts - 1) * RETRY_DELAY_SECONDS + GRACE_SECONDS
 
     @property
     def targets(self) -> tuple[Target, ...]:
@@ -100,9 +100,9 @@ class Options(NamedTuple):
             probes.append(_parse_probe("log_store", store["type"], "", store, "infrastructure.log_store"))
         for kind in ("vault", "prometheus", "alertmanager"):
             for number, entry in enumerate(options[kind]):
-                where = f"infrastructure.{kind}[{number}]"
-                server = read(entry, where, _SERVER)
-                probes.append(_parse_probe(kind, kind, server["name"], server, where))
+                option_path = f"infrastructure.{kind}[{number}]"
+                server = read(entry, option_path, _SERVER)
+                probes.append(_parse_probe(kind, kind, server["name"], server, option_path))
         certificates = [
             _parse_certificate(entry, f"infrastructure.certificates[{number}]", options["days"])
             for number, entry in enumerate(options["certificates"])
@@ -137,40 +137,40 @@ _CERTIFICATE: dict[str, tuple[type, Any]] = {
 }
 
 
-def _parse_probe(kind: str, server_type: str, name: str, options: Mapping[str, Any], where: str) -> Probe:
+def _parse_probe(kind: str, server_type: str, name: str, options: Mapping[str, Any], option_path: str) -> Probe:
     url, path = options["url"], _PATHS[server_type]
-    transport.parse_url(url, f"{where}.url")
+    transport.parse_url(url, f"{option_path}.url")
     if path and not url.endswith(path):
         url = url.rstrip("/") + path
     return Probe(kind, server_type, name, url, options["ca_cert"])
 
 
-def _parse_certificate(entry: Any, where: str, days: float) -> Certificate:
-    options = read(entry, where, _CERTIFICATE)
+def _parse_certificate(entry: Any, option_path: str, days: float) -> Certificate:
+    options = read(entry, option_path, _CERTIFICATE)
     path, endpoint, days = options["path"], options["endpoint"], options["days"] or days
     if (path is None) == (endpoint is None):
-        raise ConfigError(f"The configuration's {where} must have either path or endpoint.")
+        raise ConfigError(f"The configuration's {option_path} must have either path or endpoint.")
     if path is not None:
         return Certificate(path, path, "", 0, None, None, days)
-    url = transport.parse_url(f"https://{endpoint}", f"{where}.endpoint")
+    url = transport.parse_url(f"https://{endpoint}", f"{option_path}.endpoint")
     if url.target != "/":
-        raise ConfigError(f"The configuration's {where}.endpoint must have the form host:port.")
+        raise ConfigError(f"The configuration's {option_path}.endpoint must have the form host:port.")
     return Certificate(url.address, None, url.host, url.port, options["server_name"], options["ca_cert"], days)
 
 
 class Outcome(NamedTuple):
-    """Result for one target. Attributes: state, one of STATES; text, why this host could not check it; findings."""
+    """Result for one target. `state` is one of STATES. `blind_spot` explains why the check could not run."""
 
     state: str
-    text: str = ""
+    blind_spot: str = ""
     findings: tuple[Finding, ...] = ()
 
 
 def scan(
     options: Options,
     now: float,
-    get: Callable[..., transport.Answer] = transport.get,
-    peer: Callable[..., bytes] = transport.peer_certificate,
+    get: Callable[..., transport.Response] = transport.get,
+    get_certificate: Callable[..., bytes] = transport.peer_certificate,
     sleep: Callable[[float], None] = time.sleep,
 ) -> tuple[Scan, str]:
     """Check all targets simultaneously. Return the scan, and the state of the log store, one of STATES.
@@ -178,7 +178,7 @@ def scan(
     Args:
         options: the targets.
         now: seconds since the epoch.
-        get, peer, sleep: replacements for transport.get, transport.peer_certificate and time.sleep in tests.
+        get, get_certificate, sleep: replacements for transport.get, transport.peer_certificate and time.sleep in tests.
     """
     import threading  # noqa: PLC0415 - only needed for infrastructure checks
 
@@ -187,7 +187,7 @@ def scan(
     for number, target in enumerate(options.targets):
 
         def work(number: int = number, target: Target = target) -> None:
-            outcomes[number] = _check_target(target, options, now, get, peer, sleep)
+            outcomes[number] = _check_target(target, options, now, get, get_certificate, sleep)
 
         thread = threading.Thread(target=work, daemon=True)
         try:
@@ -197,13 +197,13 @@ def scan(
             work()
         else:
             threads.append(thread)
-    deadline = time.monotonic() + options.longest
+    deadline = time.monotonic() + options.max_duration
     for thread in threads:
         thread.join(max(0.0, deadline - time.monotonic()))
-    timeout_reason = f"no result within {options.longest:g} seconds"
+    timeout_reason = f"no result within {options.max_duration:g} seconds"
     return _combine_outcomes(
         options,
-        [outcomes.get(number) or _make_blind_outcome(t, timeout_reason) for number, t in enumerate(options.targets)],
+        [outcomes.get(number) or _make_unknown_outcome(t, timeout_reason) for number, t in enumerate(options.targets)],
     )
 
 
@@ -212,7 +212,7 @@ def _combine_outcomes(options: Options, outcomes: list[Outcome]) -> tuple[Scan, 
     if options.probes and options.probes[0].kind == "log_store":
         state = outcomes[0].state
     findings = [finding for outcome in outcomes for finding in outcome.findings]
-    return Scan(findings, [outcome.text for outcome in outcomes if outcome.text]), state
+    return Scan(findings, [outcome.blind_spot for outcome in outcomes if outcome.blind_spot]), state
 
 
 def _format_title(target: Target) -> str:
@@ -221,53 +221,53 @@ def _format_title(target: Target) -> str:
     return f"{_NAMES[target.kind]} {target.name}".strip()
 
 
-def _make_blind_outcome(target: Target, reason: str) -> Outcome:
-    return Outcome("blind", f"{_format_title(target)} could not be checked: {reason}.")
+def _make_unknown_outcome(target: Target, reason: str) -> Outcome:
+    return Outcome("unknown", f"{_format_title(target)} could not be checked: {reason}.")
 
 
 def _check_target(
     target: Target,
     options: Options,
     now: float,
-    get: Callable[..., transport.Answer],
-    peer: Callable[..., bytes],
+    get: Callable[..., transport.Response],
+    get_certificate: Callable[..., bytes],
     sleep: Callable[[float], None],
 ) -> Outcome:
-    outcome = _make_blind_outcome(target, "it was not queried")
+    outcome = _make_unknown_outcome(target, "it was not queried")
     for attempt in range(options.attempts):
         if attempt:
-            sleep(PAUSE)
+            sleep(RETRY_DELAY_SECONDS)
         try:
             if isinstance(target, Probe):
                 outcome = _evaluate_response(target, get(target.url, target.ca_cert, options.timeout))
             else:
-                outcome = _check_expiry(target, options.timeout, now, peer)
+                outcome = _check_expiry(target, options.timeout, now, get_certificate)
         except transport.HttpError as error:
             outcome = _evaluate_error(target, error)
-        if outcome.state in ("ready", "blind"):
+        if outcome.state in ("ready", "unknown"):
             break
     return outcome
 
 
-def _evaluate_response(probe: Probe, response: transport.Answer) -> Outcome:
+def _evaluate_response(probe: Probe, response: transport.Response) -> Outcome:
     status = response.status
-    accepted = {"vault": status in _VAULT_GOOD, "http": 200 <= status < 300}
+    accepted = {"vault": status in _VAULT_HEALTHY_STATUSES, "http": 200 <= status < 300}
     if accepted.get(probe.type, status == 200):
         return Outcome("ready")
-    problem = _VAULT_BAD.get(status) if probe.type == "vault" else None
+    problem = _VAULT_PROBLEM_BY_STATUS.get(status) if probe.type == "vault" else None
     summary = f"{_format_title(probe)} {problem or 'is not ready'} (HTTP {status})."
     return Outcome("unready", findings=(_make_finding("infrastructure.unhealthy", probe, summary, {"status": status}),))
 
 
 def _evaluate_error(target: Target, error: transport.HttpError) -> Outcome:
     if error.kind == "ca":
-        return _make_blind_outcome(target, str(error).rstrip("."))
+        return _make_unknown_outcome(target, str(error).rstrip("."))
     if isinstance(target, Certificate) and error.certificate:
         from . import certificates  # noqa: PLC0415 - not needed in every run
 
         severity = "critical" if error.expired else "high"
         evidence = {"endpoint": target.name}
-        return Outcome("unready", findings=(certificates.problem(target.name, str(error), evidence, severity),))
+        return Outcome("unready", findings=(certificates.make_finding(target.name, str(error), evidence, severity),))
     summary = f"{_format_title(target)} cannot be reached: {error}"
     return Outcome(
         "unreachable", findings=(_make_finding("infrastructure.unreachable", target, summary, {"problem": error.kind}),)
@@ -276,12 +276,14 @@ def _evaluate_error(target: Target, error: transport.HttpError) -> Outcome:
 
 def _make_finding(rule: str, target: Target, summary: str, evidence: dict[str, Any]) -> Finding:
     if isinstance(target, Certificate):
-        return found(rule, target.name, summary, evidence, ("certificate", target.name))
+        return create_finding(rule, target.name, summary, evidence, ("certificate", target.name))
     address = transport.parse_url(target.url, "url").address
-    return found(rule, target.name or address, summary, {"address": address, **evidence}, (target.kind, target.name))
+    return create_finding(
+        rule, target.name or address, summary, {"address": address, **evidence}, (target.kind, target.name)
+    )
 
 
-def _check_expiry(target: Certificate, timeout: float, now: float, peer: Callable[..., bytes]) -> Outcome:
+def _check_expiry(target: Certificate, timeout: float, now: float, get_certificate: Callable[..., bytes]) -> Outcome:
     """Check the expiry of a certificate file, or of the certificate of an endpoint. Raises HttpError."""
     from datetime import datetime, timezone  # noqa: PLC0415 - only for runs that check certificates
 
@@ -289,25 +291,27 @@ def _check_expiry(target: Certificate, timeout: float, now: float, peer: Callabl
 
     try:
         if target.path is not None:
-            times = certificates.expiries(read_regular(target.path, transport.MAX_PEM))
+            times = certificates.read_expiry_dates(read_regular(target.path, transport.MAX_PEM))
         else:
             times = [
-                certificates.not_after(peer(target.host, target.port, target.ca_cert, timeout, target.server_name))
+                certificates.read_not_after(
+                    get_certificate(target.host, target.port, target.ca_cert, timeout, target.server_name)
+                )
             ]
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else str(error)
-        return _make_blind_outcome(target, reason or str(error))
+        return _make_unknown_outcome(target, reason or str(error))
     today = datetime.fromtimestamp(now, timezone.utc)
-    return Outcome("ready", findings=tuple(certificates.judge(target.name, times, today, target.days)))
+    return Outcome("ready", findings=tuple(certificates.check_expiry(target.name, times, today, target.days)))
 
 
-class Running:
+class BackgroundScan:
     """A scan that runs in a child process. Use it as a context manager to stop the child process on exit."""
 
     def __init__(self, options: Options, now: float, child: Optional[Child]) -> None:
         self._options, self._now, self._child = options, now, child
 
-    def __enter__(self) -> Running:
+    def __enter__(self) -> BackgroundScan:
         return self
 
     def __exit__(self, *_exception: object) -> None:
@@ -320,7 +324,7 @@ class Running:
         result = self._child.result()
         if result is None:
             outcomes = [
-                _make_blind_outcome(target, "the scanning process died or did not finish")
+                _make_unknown_outcome(target, "the scanning process died or did not finish")
                 for target in self._options.targets
             ]
             return _combine_outcomes(self._options, outcomes)
@@ -333,14 +337,14 @@ class Running:
             self._child.stop()
 
 
-def start(options: Options, now: float) -> Running:
+def start(options: Options, now: float) -> BackgroundScan:
     """Start a scan in a child process. This process must have no other thread. Without targets, start no process.
 
     If the child process cannot be started, finish() runs the scan in this process.
     """
 
     try:
-        child = Child(lambda: scan(options, now), options.longest + GRACE) if options.targets else None
-        return Running(options, now, child)
+        child = Child(lambda: scan(options, now), options.max_duration + GRACE_SECONDS) if options.targets else None
+        return BackgroundScan(options, now, child)
     except OSError:
-        return Running(options, now, None)
+        return BackgroundScan(options, now, None)

@@ -32,7 +32,7 @@ _COMMON_WORDS = frozenset(("netns", "writeback"))
 """Kernel thread names that an ordinary program may have: they count as an imitation only in brackets."""
 
 
-def is_name(name: str) -> bool:
+def is_kernel_thread_name(name: str) -> bool:
     """Return whether a kernel thread could have this name, with or without brackets."""
     name = name.strip()
     return name.startswith(_PREFIXES) and name not in _COMMON_WORDS and bool(re.fullmatch(_NAME_PATTERN, name))

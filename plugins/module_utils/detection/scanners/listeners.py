@@ -16,9 +16,9 @@ from typing import Any, NamedTuple, Optional, Union
 from ...errors import ConfigError
 from ...host.options import Kind, read
 from .. import allowlist
-from ..findings import Finding, Scan, found
+from ..findings import Finding, Scan, create_finding
 from ..procfs import Owners, Proc
-from ..sockets import Socket, text_of, with_port
+from ..sockets import Socket, format_address, format_endpoint
 
 DEFAULTS = (
     ("tcp", 22, "SSH"),
@@ -58,7 +58,7 @@ class Entry(NamedTuple):
     user: Optional[str]
     program: Optional[str]
 
-    def fits(self, socket: Socket) -> bool:
+    def matches_socket(self, socket: Socket) -> bool:
         """Return whether port, protocol and address match."""
         if self.protocol is not None and self.protocol != socket.protocol:
             return False
@@ -71,7 +71,7 @@ class Entry(NamedTuple):
         size, network, mask = self.network
         return size == len(socket.address) and int.from_bytes(socket.address, "big") & mask == network
 
-    def fits_owner(self, users: Iterable[str], program: str) -> bool:
+    def matches_owner(self, users: Iterable[str], program: str) -> bool:
         """Return whether one of the users and the program match."""
         return (self.user is None or self.user in users) and (
             self.program is None or fnmatch.fnmatchcase(program, self.program)
@@ -151,13 +151,13 @@ def _parse_network(value: Optional[str]) -> Union[Network, str, None]:
 
 def scan(proc: Proc, options: Options) -> Scan:
     """Find listeners that are not allowed. There is one finding per protocol, address, port, program and user."""
-    open_sockets, blind = proc.listening()
+    open_sockets, blind_spots = proc.list_listeners()
     suspects = [
         sock for sock in dict.fromkeys(_select_sockets(proc, open_sockets, options)) if not _is_allowed(sock, options)
     ]
     if not suspects:
-        return Scan(list(options.expired), blind)
-    return Scan([*options.expired, *_OwnerChecker(proc, options, blind).findings(suspects)], blind)
+        return Scan(list(options.expired), blind_spots)
+    return Scan([*options.expired, *_OwnerChecker(proc, options, blind_spots).findings(suspects)], blind_spots)
 
 
 def _select_sockets(proc: Proc, sockets: Iterable[Socket], options: Options) -> Iterable[Socket]:
@@ -169,75 +169,76 @@ def _select_sockets(proc: Proc, sockets: Iterable[Socket], options: Options) -> 
 
 def _is_allowed(socket: Socket, options: Options) -> bool:
     return (socket.protocol, socket.port) in options.ports or any(
-        entry.fits(socket) for entry in options.entries if entry.user is None and entry.program is None
+        entry.matches_socket(socket) for entry in options.entries if entry.user is None and entry.program is None
     )
 
 
 class _OwnerChecker:
     """Builds findings for sockets that require a lookup of the owning process."""
 
-    def __init__(self, proc: Proc, options: Options, blind: list[str]) -> None:
+    def __init__(self, proc: Proc, options: Options, blind_spots: list[str]) -> None:
         self._proc = proc
         self._entries = [entry for entry in options.entries if entry.user is not None or entry.program is not None]
-        self._blind = blind
+        self._blind_spots = blind_spots
         self._programs: dict[str, tuple[str, set[str], dict[str, Any]]] = {}
 
     def findings(self, sockets: Sequence[Socket]) -> list[Finding]:
         try:
-            owners = self._proc.owners(sock.inode for sock in sockets)
+            owners = self._proc.find_socket_owners(sock.inode for sock in sockets)
         except OSError:
             owners = Owners({}, True, False)
-        if owners.denied and len(owners.found) < len(sockets):
-            self._blind.append(
+        if owners.permission_denied and len(owners.pid_by_inode) < len(sockets):
+            self._blind_spots.append(
                 "The processes of some listeners cannot be identified: this needs root and CAP_SYS_PTRACE."
             )
-        if owners.cut:
-            self._blind.append("Too many files are open to identify the processes of all listeners.")
+        if owners.truncated:
+            self._blind_spots.append("Too many files are open to identify the processes of all listeners.")
         findings_by_key: dict[tuple[str, ...], Finding] = {}
         for socket in sockets:
-            finding = self._finding(socket, owners.found.get(socket.inode))
+            finding = self._check_socket(socket, owners.pid_by_inode.get(socket.inode))
             if finding is not None:
                 findings_by_key.setdefault(finding.key, finding)
         return list(findings_by_key.values())
 
-    def _finding(self, socket: Socket, pid: Optional[str]) -> Optional[Finding]:
-        program, users, evidence = self._program(pid)
-        user = self._proc.user(socket.uid)
+    def _check_socket(self, socket: Socket, pid: Optional[str]) -> Optional[Finding]:
+        program, users, evidence = self._get_program(pid)
+        user = self._proc.get_user_name(socket.uid)
         if any(
-            entry.fits(socket) and entry.fits_owner({*users, user, str(socket.uid)}, program) for entry in self._entries
+            entry.matches_socket(socket) and entry.matches_owner({*users, user, str(socket.uid)}, program)
+            for entry in self._entries
         ):
             return None
-        endpoint = with_port(socket.address, socket.port)
-        return found(
+        endpoint = format_endpoint(socket.address, socket.port)
+        return create_finding(
             "listener.unexpected_loopback" if socket.loopback else "listener.unexpected",
             f"{socket.protocol} {endpoint} {program}",
             f"{program} listens on {socket.protocol} {endpoint}, which is not allowed.",
             {
                 "protocol": socket.protocol,
-                "address": text_of(socket.address),
+                "address": format_address(socket.address),
                 "port": socket.port,
                 "program": program,
                 "user": user,
                 **evidence,
             },
-            [socket.protocol, text_of(socket.address), str(socket.port), program, str(socket.uid)],
+            [socket.protocol, format_address(socket.address), str(socket.port), program, str(socket.uid)],
         )
 
-    def _program(self, pid: Optional[str]) -> tuple[str, set[str], dict[str, Any]]:
+    def _get_program(self, pid: Optional[str]) -> tuple[str, set[str], dict[str, Any]]:
         """Return the program with its container, if any; the process's user by name and number; and other evidence."""
         if pid is None:
             return "an unknown program", set(), {}
         if pid not in self._programs:
-            self._programs[pid] = self._look(pid)
+            self._programs[pid] = self._inspect_process(pid)
         return self._programs[pid]
 
-    def _look(self, pid: str) -> tuple[str, set[str], dict[str, Any]]:
+    def _inspect_process(self, pid: str) -> tuple[str, set[str], dict[str, Any]]:
         try:
-            program, uid = self._proc.link(f"{pid}/exe"), self._proc.uid(pid)
+            program, uid = self._proc.read_link(f"{pid}/exe"), self._proc.read_uid(pid)
         except (OSError, KeyError, IndexError):
             return "an unknown program", set(), {"pid": int(pid)}
-        location = self._proc.place(pid)
+        location = self._proc.get_path_scope(pid)
         # After an update the same program still runs from the deleted file.
         name = program[: -len(" (deleted)")] if program.endswith(" (deleted)") else program
-        users = {self._proc.user(uid), str(uid)}
+        users = {self._proc.get_user_name(uid), str(uid)}
         return f"{location}: {name}" if location else name, users, {"pid": int(pid), **self._proc.describe(pid)}

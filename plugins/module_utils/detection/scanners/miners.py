@@ -87,7 +87,7 @@ _ADDRESS_PREFILTER = re.compile(rb":(?://|[0-9]{2,5}(?:[\0/ ]|$))")
 _SCHEMES = (b"stratum", b"ethproxy", b"daemon+http")
 
 
-class Names:
+class NameMatcher:
     """Recognizes names of mining programs."""
 
     def __init__(self, names: Iterable[str]) -> None:
@@ -98,54 +98,54 @@ class Names:
             f"{re.escape(name[:15])}$" for name in sorted_names if len(name) > 15
         ]
         self._pattern = re.compile(rf"(?<![a-z0-9])(?:{'|'.join(parts)})(?![a-z])") if parts else None
-        self._known: dict[str, Optional[str]] = {}
+        self._cache: dict[str, Optional[str]] = {}
 
     def match(self, name: str) -> Optional[str]:
         """Return the miner's name if `name` contains one as a separate word, optionally followed by digits."""
         if self._pattern is None or not name:
             return None
-        if name in self._known:
-            return self._known[name]
+        if name in self._cache:
+            return self._cache[name]
         match = self._pattern.search(name[:4096].lower())
         result = match.group() if match else None
-        if len(self._known) < 4096 and len(name) < 128:
-            self._known[name] = result
+        if len(self._cache) < 4096 and len(name) < 128:
+            self._cache[name] = result
         return result
 
 
-class Arguments:
+class ArgumentMatcher:
     """Recognizes arguments that only miners use."""
 
     def __init__(self, pools: Iterable[str]) -> None:
         """Set the pool domains. Subdomains also match."""
         self._pools = frozenset(name.lower().strip(".") for name in pools if name.strip("."))
-        self._signs = (*_SCHEMES, *map(os.fsencode, self._pools))
+        self._indicators = (*_SCHEMES, *map(os.fsencode, self._pools))
 
     def match(self, command: bytes) -> Optional[str]:
         """Return the arguments that identify a miner, or None. Passwords in them are replaced by ``***``."""
         lowercase = command.lower()
         if b"pool" in lowercase or _OPTION_PREFILTER.search(lowercase):
-            return self._look(command)
+            return self._find_indicators(command)
         if _ADDRESS_PREFILTER.search(lowercase):
-            for indicator in self._signs:
+            for indicator in self._indicators:
                 if indicator in lowercase:
-                    return self._look(command)
+                    return self._find_indicators(command)
         return None
 
-    def _look(self, command: bytes) -> Optional[str]:
+    def _find_indicators(self, command: bytes) -> Optional[str]:
         """Match on one miner-specific indicator, or on two indicators that other programs may also use."""
         weak_indicators: dict[str, str] = {}
         for option, value, text in _parse_options(command):
-            if self._certain(option, value):
-                return commands.masked(text)
+            if self._is_strong_indicator(option, value):
+                return commands.mask_secrets(text)
             kind = _classify_indicator(option, value)
             if kind:
                 weak_indicators.setdefault(kind, text)
             if len(weak_indicators) > 1:
-                return commands.masked(" ".join(weak_indicators.values()))
+                return commands.mask_secrets(" ".join(weak_indicators.values()))
         return None
 
-    def _certain(self, option: str, value: str) -> bool:
+    def _is_strong_indicator(self, option: str, value: str) -> bool:
         if option in _FLAGS or (option in _WALLET_OPTIONS and re.fullmatch(_MONERO, value)):
             return True
         lowercase = value.lower()
@@ -153,9 +153,9 @@ class Arguments:
             return True
         if "://" in lowercase and re.match(_URL, lowercase):
             return True
-        return ("." in lowercase or ":" in lowercase) and self._pool(option, lowercase)
+        return ("." in lowercase or ":" in lowercase) and self._is_pool_address(option, lowercase)
 
-    def _pool(self, option: str, value: str) -> bool:
+    def _is_pool_address(self, option: str, value: str) -> bool:
         match = re.fullmatch(_HOST, value)
         if not match:
             return False
@@ -171,7 +171,7 @@ class Arguments:
 def _parse_options(command: bytes) -> Iterator[tuple[str, str, str]]:
     """Yield each option, its value (either may be empty), and their original text."""
     option = ""
-    for full_argument in commands.arguments(command):
+    for full_argument in commands.split_arguments(command):
         argument = full_argument[:4096]
         if not argument.startswith("-"):
             yield option, argument, f"{option} {argument}" if option else argument

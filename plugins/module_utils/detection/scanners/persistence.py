@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 
 from ...errors import ConfigError
 from ...host.options import read
-from ..inventory import Inventory, Item, Reader, empty, merge
+from ..inventory import Inventory, Item, Reader, empty_inventory, merge
 from . import accounts, units
 
 KEYS, PRELOAD, SUDOERS = "persistence.authorized_keys", "persistence.ld_preload", "persistence.sudoers"
@@ -99,7 +99,7 @@ MAX_FOLDERS = 1_000
 
 
 class Options(NamedTuple):
-    """Attributes: setuid_folders; skip_folders, which the Reader skips, for example homes on a network file system."""
+    """The folders to search for setuid files, and the folders to skip, such as homes on a network file system."""
 
     setuid_folders: tuple[str, ...] = SETUID_FOLDERS
     skip_folders: tuple[str, ...] = ()
@@ -120,12 +120,12 @@ def _validate_paths(name: str, value: list[Any]) -> tuple[str, ...]:
 
 def scan(reader: Reader, options: Options) -> Inventory:
     """Return everything on this host that these rules cover."""
-    inventory = empty()
-    host_accounts = reader.once(accounts.read)
+    inventory = empty_inventory()
+    host_accounts = reader.run_once(accounts.read)
     for path, rule in FILES.items():
-        reader.file(inventory, path, rule)
+        reader.add_file(inventory, path, rule)
     for path, rule in FOLDERS.items():
-        reader.folder(inventory, path, rule)
+        reader.add_folder(inventory, path, rule)
     for home in host_accounts.homes:
         _scan_home(reader, inventory, home.rstrip("/"))
     _scan_custom_key_files(reader, inventory, host_accounts.accounts)
@@ -136,36 +136,40 @@ def scan(reader: Reader, options: Options) -> Inventory:
     ):
         _scan_setuid(reader, inventory, path, visited)
     _add_uid0_accounts(inventory, host_accounts.accounts)
-    all_units = reader.once(units.scan)
+    all_units = reader.run_once(units.scan)
     non_timer_units = {path: item for path, item in all_units.items.items() if item.rule == units.UNIT}
-    return merge(inventory, Inventory(non_timer_units, all_units.blind, all_units.unseen), host_accounts.seen)
+    return merge(
+        inventory,
+        Inventory(non_timer_units, all_units.blind_spots, all_units.unscanned_paths),
+        host_accounts.read_errors,
+    )
 
 
 def _scan_home(reader: Reader, inventory: Inventory, home: str) -> None:
-    folder, entries = reader.entries(inventory, f"{home}/.ssh")
+    folder, entries = reader.list_folder(inventory, f"{home}/.ssh")
     for entry in entries:
         if entry.name in ("authorized_keys", "authorized_keys2"):
-            reader.entry(inventory, f"{folder}/{entry.name}", entry, KEYS)
+            reader.add_entry(inventory, f"{folder}/{entry.name}", entry, KEYS)
         elif entry.name == "rc":
-            reader.entry(inventory, f"{folder}/{entry.name}", entry, PROFILE)
+            reader.add_entry(inventory, f"{folder}/{entry.name}", entry, PROFILE)
     for name in HOME_STARTUP_FILES:
-        reader.file(inventory, f"{home}/{name}", PROFILE)
+        reader.add_file(inventory, f"{home}/{name}", PROFILE)
 
 
 def _scan_custom_key_files(reader: Reader, inventory: Inventory, host_accounts: list[accounts.Account]) -> None:
     """Read the key files that sshd_config specifies. Source: sshd_config(5), AuthorizedKeysFile and TOKENS."""
     files = [SSHD_CONFIG, *(path for path in inventory.items if path.startswith(f"{SSHD_FOLDER}/"))]
-    patterns = [pattern for path in files for pattern in key_patterns(reader.text(inventory, path))]
+    patterns = [pattern for path in files for pattern in parse_key_file_patterns(reader.read_text(inventory, path))]
     for pattern in dict.fromkeys(patterns):
         folder, _slash, name = pattern.rpartition("/")
         if pattern.startswith("/") and "%" not in folder and "%" in name:
-            reader.folder(inventory, folder, KEYS)
+            reader.add_folder(inventory, folder, KEYS)
             continue
-        for path in {_expanded(pattern, account) for account in host_accounts}:
-            reader.file(inventory, path, KEYS)
+        for path in {_expand_tokens(pattern, account) for account in host_accounts}:
+            reader.add_file(inventory, path, KEYS)
 
 
-def key_patterns(text: str) -> list[str]:
+def parse_key_file_patterns(text: str) -> list[str]:
     """Return the patterns of AuthorizedKeysFile in an sshd_config, except the default ones."""
     lines = re.findall(r"^[ \t]*AuthorizedKeysFile(?:[ \t]*=[ \t]*|[ \t]+)(.+)$", text, re.MULTILINE | re.IGNORECASE)
     names = [name.strip('"') for line in lines for name in line.split()]
@@ -173,7 +177,7 @@ def key_patterns(text: str) -> list[str]:
     return [name for name in names if name and not default_pattern.match(name) and "\0" not in name]
 
 
-def _expanded(pattern: str, account: accounts.Account) -> str:
+def _expand_tokens(pattern: str, account: accounts.Account) -> str:
     tokens = {"%%": "%", "%h": account.home, "%u": account.name, "%U": str(account.uid)}
     path = re.sub("%[%huU]", lambda token: tokens[token.group()], pattern)
     return path if path.startswith("/") else f"{account.home.rstrip('/')}/{path}"
@@ -183,23 +187,25 @@ def _contains_other_folder(folder: str, folders: Sequence[str]) -> bool:
     return any(path.startswith(f"{folder.rstrip('/')}/") and path.rstrip("/") != folder.rstrip("/") for path in folders)
 
 
-def _scan_setuid(reader: Reader, inventory: Inventory, path: str, visited: set[str], *, below: bool = True) -> None:
+def _scan_setuid(reader: Reader, inventory: Inventory, path: str, visited: set[str], *, recurse: bool = True) -> None:
     """Add the setuid and setgid files of a folder and of its direct subfolders."""
-    folder, entries = reader.entries(inventory, path, visited)
+    folder, entries = reader.list_folder(inventory, path, visited)
     subfolder_count = 0
     for entry in entries:
         try:
             if entry.is_file(follow_symlinks=False):
                 if entry.stat(follow_symlinks=False).st_mode & (stat.S_ISUID | stat.S_ISGID):
-                    reader.entry(inventory, f"{folder}/{entry.name}", entry, SETUID)
-            elif below and entry.is_dir(follow_symlinks=False):
+                    reader.add_entry(inventory, f"{folder}/{entry.name}", entry, SETUID)
+            elif recurse and entry.is_dir(follow_symlinks=False):
                 subfolder_count += 1
                 if subfolder_count <= MAX_FOLDERS:
-                    _scan_setuid(reader, inventory, f"{folder}/{entry.name}", visited, below=False)
+                    _scan_setuid(reader, inventory, f"{folder}/{entry.name}", visited, recurse=False)
         except OSError as error:
-            reader.failed(inventory, f"{folder}/{entry.name}", error)
+            reader.record_error(inventory, f"{folder}/{entry.name}", error)
     if subfolder_count > MAX_FOLDERS:
-        inventory.add_blind(folder, f"{folder} contains more than {MAX_FOLDERS} folders; the rest was not scanned.")
+        inventory.add_blind_spot(
+            folder, f"{folder} contains more than {MAX_FOLDERS} folders; the rest was not scanned."
+        )
 
 
 def _add_uid0_accounts(inventory: Inventory, host_accounts: list[accounts.Account]) -> None:

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Find suspicious processes: miners, programs without a file, and imitations of kernel threads.
 
-Each process costs a few system calls; only a suspicious one costs more. The scan cannot see processes that a kernel
+A process takes only a few system calls to scan unless it is suspicious. The scan cannot see processes that a kernel
 module hides, scripts that a harmless interpreter runs, and renamed miners that read their pool from a file and connect
 to a port such as 443. It does not recognize pools by name in connections, because it never queries DNS.
 """
@@ -17,12 +17,12 @@ from typing import Any, NamedTuple, Optional
 from ...errors import ConfigError
 from ...host.options import Kind, read
 from .. import commands
-from ..findings import Finding, Scan, found
+from ..findings import Finding, Scan, create_finding
 from ..procfs import Owners, Proc
-from ..sockets import Socket, is_loopback, is_private, with_port
+from ..sockets import Socket, format_endpoint, is_loopback, is_private
 from . import kernel_threads, miners
 
-TEMPORARY = ("/tmp", "/var/tmp", "/dev/shm", "/run/shm", "/run/user", "/run/lock")  # noqa: S108 - scanned for, not used
+TEMPORARY_FOLDERS = ("/tmp", "/var/tmp", "/dev/shm", "/run/shm", "/run/user", "/run/lock")  # noqa: S108 - only scanned
 """Temporary folders in which no program is installed."""
 MAX_NAMESPACES = 128
 """Maximum number of other network namespaces, such as those of containers, to scan; each takes up to 10 ms of CPU."""
@@ -30,7 +30,7 @@ MAX_NAMESPACES = 128
 _DELETED = " (deleted)"
 _MEMFD = "/memfd:"
 # Until its exec, the container runtime's first process runs from a copy of itself in memory (CVE-2019-5736).
-_RUNTIME_COPY = ("/memfd:runc_cloned:/proc/self/exe (deleted)", "runc:[")
+_RUNC_EXE, _RUNC_NAME_PREFIX = "/memfd:runc_cloned:/proc/self/exe (deleted)", "runc:["
 # fmt: off
 _TEXT_TOOLS = frozenset(f"/usr/bin/{name}" for name in (
     "grep", "egrep", "rg", "ag", "less", "more", "vi", "vim", "vim.basic", "vim.tiny", "nvim", "nano", "sed", "mawk",
@@ -41,20 +41,20 @@ _TEXT_TOOLS = frozenset(f"/usr/bin/{name}" for name in (
 
 
 class Options(NamedTuple):
-    """What to scan for.
+    """Options of the process scanner.
 
     Attributes:
         names, arguments: matchers that recognize miners.
         ports: mining pool ports.
-        temporary: temporary folder paths, each with a trailing slash.
-        namespaces: maximum number of other network namespaces to scan.
+        temporary_folders: temporary folder paths, each with a trailing slash.
+        max_namespaces: maximum number of other network namespaces to scan.
     """
 
-    names: miners.Names
-    arguments: miners.Arguments
+    names: miners.NameMatcher
+    arguments: miners.ArgumentMatcher
     ports: frozenset[int]
-    temporary: tuple[str, ...]
-    namespaces: int
+    temporary_folders: tuple[str, ...]
+    max_namespaces: int
 
     @classmethod
     def from_config(cls, config: Any) -> Options:
@@ -76,12 +76,12 @@ class Options(NamedTuple):
                 raise ConfigError(f"The configuration's processes.{name} must be a list of non-empty strings.")
         if not all(isinstance(item, int) and item is not True and 0 < item < 65536 for item in values["pool_ports"]):
             raise ConfigError("The configuration's processes.pool_ports must be a list of numbers from 1 to 65535.")
-        folders = [*values["temporary_folders"], *(TEMPORARY if values["defaults"] else ())]
+        folders = [*values["temporary_folders"], *(TEMPORARY_FOLDERS if values["defaults"] else ())]
         if not all(item.startswith("/") for item in folders):
             raise ConfigError("The configuration's processes.temporary_folders must be a list of absolute paths.")
         return cls(
-            miners.Names([*values["miner_names"], *(miners.NAMES if values["defaults"] else ())]),
-            miners.Arguments([*values["pool_names"], *(miners.POOLS if values["defaults"] else ())]),
+            miners.NameMatcher([*values["miner_names"], *(miners.NAMES if values["defaults"] else ())]),
+            miners.ArgumentMatcher([*values["pool_names"], *(miners.POOLS if values["defaults"] else ())]),
             frozenset(values["pool_ports"]) | (miners.PORTS if values["defaults"] else frozenset()),
             tuple(f"{item.rstrip('/')}/" for item in folders),
             values["network_namespaces"],
@@ -96,12 +96,12 @@ def scan(proc: Proc, options: Options) -> Scan:
     except OSError as error:
         return Scan([], [f"{proc.root} cannot be listed: {error.strerror}."])
     if "1" not in pids:
-        scanner.blind_at("Process 1 is hidden. Run the scan as root, and mount /proc without hidepid.")
+        scanner.add_blind_spot("Process 1 is hidden. Run the scan as root, and mount /proc without hidepid.")
     for pid in pids:
-        scanner.look(pid)
-    scanner.look_at_mounts()
-    scanner.look_at_connections()
-    return Scan(scanner.findings(), scanner.blind)
+        scanner.scan_process(pid)
+    scanner.scan_mounts()
+    scanner.scan_connections()
+    return Scan(scanner.findings(), scanner.blind_spots)
 
 
 class _Group:
@@ -119,104 +119,105 @@ class _Group:
 
 class _ProcessScanner:
     def __init__(self, proc: Proc, options: Options) -> None:
-        self.blind: list[str] = []
+        self.blind_spots: list[str] = []
         self._proc = proc
         self._options = options
         self._ancestry = proc.ancestry()
         self._groups: dict[tuple[str, ...], _Group] = {}
-        self._others: list[Finding] = []
+        self._mount_findings: list[Finding] = []
         self._programs: dict[str, list[tuple[str, str]]] = {}
         self._harmless: set[tuple[str, bytes, bytes]] = set()
         self._networks: dict[str, str] = {}
 
-    def blind_at(self, message: str) -> None:
-        if message not in self.blind:
-            self.blind.append(message)
+    def add_blind_spot(self, message: str) -> None:
+        if message not in self.blind_spots:
+            self.blind_spots.append(message)
 
     def findings(self) -> list[Finding]:
-        return [*(_make_finding(key, group) for key, group in self._groups.items()), *self._others]
+        return [*(_make_finding(key, group) for key, group in self._groups.items()), *self._mount_findings]
 
-    def look(self, pid: str) -> None:
+    def scan_process(self, pid: str) -> None:
         """Scan one process. Skip it if it has exited or belongs to the kernel."""
         proc = self._proc
         try:
-            exe = self._program_of(pid)
+            exe = self._read_executable_path(pid)
             name = proc.read(f"{pid}/comm", 64)
-            command = proc.command(pid)
+            command = proc.read_command(pid)
         except FileNotFoundError:
-            self._look_at_threads(pid)
+            self._scan_live_thread(pid)
             return
         except ProcessLookupError:
             return
         except OSError as error:
-            self.blind_at(f"Processes cannot be read: {error.strerror}.")
+            self.add_blind_spot(f"Processes cannot be read: {error.strerror}.")
             return
-        if self._suspicious(exe, name, command):
-            self._judge(pid, exe, os.fsdecode(name).rstrip("\n"), command)
-        self._note_network(pid)
+        if self._is_suspicious(exe, name, command):
+            self._apply_rules(pid, exe, os.fsdecode(name).rstrip("\n"), command)
+        self._record_network_namespace(pid)
 
-    def _program_of(self, pid: str) -> str:
+    def _read_executable_path(self, pid: str) -> str:
         """Return the path of the program, or "" if it cannot be read; the other checks continue."""
         try:
-            return self._proc.link(f"{pid}/exe")
+            return self._proc.read_link(f"{pid}/exe")
         except PermissionError:
-            self.blind_at("The programs of some processes cannot be identified: this needs root and CAP_SYS_PTRACE.")
+            message = "The programs of some processes cannot be identified: this needs root and CAP_SYS_PTRACE."
+            self.add_blind_spot(message)
         except OSError as error:
             # The kernel returns no path longer than a page, and any user can create such a path with nested folders.
             if error.errno != errno.ENAMETOOLONG:
                 raise
             name = os.fsdecode(self._proc.read(f"{pid}/comm", 64)).rstrip("\n")
-            self.blind_at(f"The path of a program is too long to be read: process named {name}")
+            self.add_blind_spot(f"The path of a program is too long to be read: process named {name}")
         return ""
 
-    def _look_at_threads(self, pid: str) -> None:
+    def _scan_live_thread(self, pid: str) -> None:
         if "/" in pid:
             return
         try:
-            thread = self._proc.live_thread(pid)
+            thread = self._proc.find_live_thread(pid)
         except OSError:
             return
         if thread:
-            self.look(thread)
+            self.scan_process(thread)
 
-    def _suspicious(self, exe: str, name: bytes, command: bytes) -> bool:
-        """Return whether any rule needs a closer look. Cached, because hosts run the same programs many times."""
+    def _is_suspicious(self, exe: str, name: bytes, command: bytes) -> bool:
+        """Return whether any rule may match. Cached, because hosts run the same programs many times."""
         cache_key = (exe, name, command)
         if cache_key in self._harmless:
             return False
         names, process_name = self._options.names, os.fsdecode(name).rstrip("\n")
         program, title = exe.rpartition("/")[2], _get_title(command)
         if (
-            self._by_program(exe)
+            self._match_path_rules(exe)
             or _is_loader(program)
             or any(names.match(text) for text in (process_name, program, _get_invoked_name(title)))
-            or kernel_threads.is_name(process_name)
-            or kernel_threads.is_name(title)
+            or kernel_threads.is_kernel_thread_name(process_name)
+            or kernel_threads.is_kernel_thread_name(title)
             or self._options.arguments.match(command)
-            or commands.too_long(command)
+            or commands.is_too_long(command)
         ):
             return True
         if len(command) < 4096 and len(self._harmless) < 4096:
             self._harmless.add(cache_key)
         return False
 
-    def _judge(self, pid: str, exe: str, name: str, command: bytes) -> None:
-        for rule, summary in self._by_program(exe):
+    def _apply_rules(self, pid: str, exe: str, name: str, command: bytes) -> None:
+        for rule, summary in self._match_path_rules(exe):
             if rule == "process.deleted_executable" and self._proc.has_file_named(pid, exe):
                 continue
-            low = rule == "process.memfd_executable" and exe == _RUNTIME_COPY[0] and name.startswith(_RUNTIME_COPY[1])
-            self._add(rule, pid, exe, name, summary, severity="low" if low else None)
+            is_runc = rule == "process.memfd_executable" and exe == _RUNC_EXE and name.startswith(_RUNC_NAME_PREFIX)
+            self._flag(rule, pid, exe, name, summary, severity="low" if is_runc else None)
         if _is_loader(exe.rpartition("/")[2]):
-            self._look_at_loaded(pid, exe, name, command)
-        self._look_at_names(pid, exe, name, _get_title(command))
+            self._check_loader_arguments(pid, exe, name, command)
+        self._check_names(pid, exe, name, _get_title(command))
         if pid not in self._ancestry:
             match = self._options.arguments.match(command)
-            if match and not (exe in _TEXT_TOOLS and not self._proc.place(pid)):
-                self._add("process.miner_arguments", pid, exe, name, "It has mining arguments.", {"matched": match})
-        if commands.too_long(command):
-            self.blind_at(f"A command line is too long to be scanned completely: {exe or name}")
+            if match and not (exe in _TEXT_TOOLS and not self._proc.get_path_scope(pid)):
+                self._flag("process.miner_arguments", pid, exe, name, "It has mining arguments.", {"matched": match})
+        if commands.is_too_long(command):
+            self.add_blind_spot(f"A command line is too long to be scanned completely: {exe or name}")
 
-    def _by_program(self, exe: str) -> list[tuple[str, str]]:
+    def _match_path_rules(self, exe: str) -> list[tuple[str, str]]:
         """Return the rules that match the program's path. Cached, because hosts run the same programs many times."""
         if exe in self._programs:
             return self._programs[exe]
@@ -225,42 +226,43 @@ class _ProcessScanner:
             matches.append(("process.memfd_executable", "It runs a program that exists only in memory."))
         elif exe.endswith(_DELETED):
             matches.append(("process.deleted_executable", "Its executable was deleted."))
-        if exe.startswith(self._options.temporary):
+        if exe.startswith(self._options.temporary_folders):
             matches.append(("process.temporary_executable", "It runs a program from a temporary folder."))
         if len(exe) < 256 and len(self._programs) < 4096:
             self._programs[exe] = matches
         return matches
 
-    def _look_at_loaded(self, pid: str, exe: str, name: str, command: bytes) -> None:
+    def _check_loader_arguments(self, pid: str, exe: str, name: str, command: bytes) -> None:
         """Check a program that was started through the dynamic loader like one that was started directly."""
         for argument in command[:65536].split(b"\0", 9)[1:9]:
             path = os.fsdecode(argument)
-            if path.startswith(self._options.temporary):
+            if path.startswith(self._options.temporary_folders):
                 summary = "The dynamic loader runs a program from a temporary folder."
-                self._add("process.temporary_executable", pid, exe, name, summary, {"matched": path})
+                self._flag("process.temporary_executable", pid, exe, name, summary, {"matched": path})
             elif self._options.names.match(path.rpartition("/")[2]):
-                self._add("process.miner_name", pid, exe, name, "It has the name of a miner.", {"matched": path})
+                self._flag("process.miner_name", pid, exe, name, "It has the name of a miner.", {"matched": path})
 
-    def _look_at_names(self, pid: str, exe: str, name: str, title: str) -> None:
+    def _check_names(self, pid: str, exe: str, name: str, title: str) -> None:
         names = self._options.names
-        match = names.match(name) or names.match(exe.rpartition("/")[2]) or names.match(_get_invoked_name(title))
-        if match:
-            self._add("process.miner_name", pid, exe, name, f"It has the name of a miner: {match}.", {"matched": match})
-        claimed = next((text for text in (name, title) if kernel_threads.is_name(text)), None)
-        if claimed is not None and self._imitates(pid, exe, name):
+        hit = names.match(name) or names.match(exe.rpartition("/")[2]) or names.match(_get_invoked_name(title))
+        if hit:
+            self._flag("process.miner_name", pid, exe, name, f"It has the name of a miner: {hit}.", {"matched": hit})
+        claimed = next((text for text in (name, title) if kernel_threads.is_kernel_thread_name(text)), None)
+        if claimed is not None and self._imitates_kernel_thread(pid, exe, name):
             summary = f"It is a program with the name of a kernel thread: {claimed}."
-            self._add("process.kernel_thread_imitation", pid, exe, name, summary, {"matched": claimed})
+            self._flag("process.kernel_thread_imitation", pid, exe, name, summary, {"matched": claimed})
 
-    def _imitates(self, pid: str, exe: str, name: str) -> bool:
-        """Check again: a program that the kernel starts has the name of a kernel thread until its exec."""
+    def _imitates_kernel_thread(self, pid: str, exe: str, name: str) -> bool:
+        """Confirm the imitation. A program that the kernel starts keeps a kernel thread's name until it calls exec."""
+        proc = self._proc
         try:
-            if self._proc.kernel_thread(pid) or self._proc.read(f"{pid}/comm", 64).rstrip(b"\n") != os.fsencode(name):
+            if proc.is_kernel_thread(pid) or proc.read(f"{pid}/comm", 64).rstrip(b"\n") != os.fsencode(name):
                 return False
-            return not exe or self._proc.link(f"{pid}/exe") == exe
+            return not exe or proc.read_link(f"{pid}/exe") == exe
         except (OSError, IndexError, ValueError):
             return False
 
-    def _add(
+    def _flag(
         self,
         rule: str,
         pid: str,
@@ -272,10 +274,10 @@ class _ProcessScanner:
     ) -> _Group:
         proc = self._proc
         try:
-            uid = str(proc.uid(pid))
+            uid = str(proc.read_uid(pid))
         except (OSError, KeyError, IndexError, ValueError):
             uid = "unknown"
-        location, program = proc.place(pid), exe or f"process named {name}"
+        location, program = proc.get_path_scope(pid), exe or f"process named {name}"
         key = (rule, location, program, uid)
         group = self._groups.get(key)
         if group is None:
@@ -285,68 +287,68 @@ class _ProcessScanner:
         number = int(pid.partition("/")[0])
         if number not in group.pids:
             group.pids.append(number)
-        container = proc.container(pid) if location == "container" else ""
+        container = proc.find_container(pid) if location == "container" else ""
         if container and container not in group.containers:
             group.containers.append(container)
         return group
 
-    def _note_network(self, pid: str) -> None:
+    def _record_network_namespace(self, pid: str) -> None:
         if "self" not in self._networks:
             try:
-                self._networks["self"] = self._proc.link("self/ns/net")
+                self._networks["self"] = self._proc.read_link("self/ns/net")
             except OSError:
                 self._networks["self"] = ""
         if self._networks["self"]:
             try:
-                self._networks.setdefault(self._proc.link(f"{pid}/ns/net"), pid)
+                self._networks.setdefault(self._proc.read_link(f"{pid}/ns/net"), pid)
             except OSError:
                 return
 
-    def look_at_mounts(self) -> None:
+    def scan_mounts(self) -> None:
         """Find mounts that cover a process's folder in /proc and thereby hide the process."""
         try:
-            mounts = self._proc.hidden()
+            mounts = self._proc.list_pid_mounts()
         except OSError as error:
-            self.blind_at(f"{self._proc.root}/self/mountinfo cannot be read: {error.strerror}.")
+            self.add_blind_spot(f"{self._proc.root}/self/mountinfo cannot be read: {error.strerror}.")
             return
         points: dict[str, list[str]] = {}
         for point, source in mounts:
             points.setdefault(source, []).append(point)
         summary = "A mount over the process's folder in /proc hides the process."
-        self._others += [
-            found(
+        self._mount_findings += [
+            create_finding(
                 "process.hidden", f"{source} on {dirs[0]}", summary, {"mounted": source, "mount_points": dirs}, [source]
             )
             for source, dirs in points.items()
         ]
 
-    def look_at_connections(self) -> None:
+    def scan_connections(self) -> None:
         """Find connections to mining pool ports, from the host and from containers."""
         own_namespace = self._networks.pop("self", "")
         self._networks.pop(own_namespace, None)
-        other_pids = [pid for pid in self._networks.values() if self._proc.established(f"{pid}/net")]
-        sockets, problems = self._proc.connections(self._options.ports)
+        other_pids = [pid for pid in self._networks.values() if self._proc.may_have_connections(f"{pid}/net")]
+        sockets, problems = self._proc.list_connections(self._options.ports)
         for problem in problems:
-            self.blind_at(problem)
-        for pid in other_pids[: self._options.namespaces]:
+            self.add_blind_spot(problem)
+        for pid in other_pids[: self._options.max_namespaces]:
             # If this cannot be read, the process and its network namespace no longer exist.
-            sockets += self._proc.connections(self._options.ports, f"{pid}/net")[0]
-        if len(other_pids) > self._options.namespaces:
-            self.blind_at("More containers have connections than processes.network_namespaces allows. Raise it.")
+            sockets += self._proc.list_connections(self._options.ports, f"{pid}/net")[0]
+        if len(other_pids) > self._options.max_namespaces:
+            self.add_blind_spot("More containers have connections than processes.network_namespaces allows. Raise it.")
         sockets = [sock for sock in dict.fromkeys(sockets) if not is_loopback(sock.peer)]
         if not sockets:
             return
         try:
-            owners = self._proc.owners(sock.inode for sock in sockets)
+            owners = self._proc.find_socket_owners(sock.inode for sock in sockets)
         except OSError:
             owners = Owners({}, True, False)
-        if (owners.denied or owners.cut) and len(owners.found) < len(sockets):
-            self.blind_at("The processes behind some connections to mining pool ports could not be identified.")
+        if (owners.permission_denied or owners.truncated) and len(owners.pid_by_inode) < len(sockets):
+            self.add_blind_spot("The processes behind some connections to mining pool ports could not be identified.")
         for socket in sockets:
-            self._add_connection(socket, owners.found.get(socket.inode))
+            self._add_connection(socket, owners.pid_by_inode.get(socket.inode))
 
     def _add_connection(self, socket: Socket, pid: Optional[str]) -> None:
-        peer = with_port(socket.peer, socket.peer_port)
+        peer = format_endpoint(socket.peer, socket.peer_port)
         private = is_private(socket.peer)
         severity = "medium" if private else None
         summary = f"It is connected to a port that mining pools use: {socket.peer_port}."
@@ -354,15 +356,15 @@ class _ProcessScanner:
         if pid is not None:
             try:
                 name = os.fsdecode(self._proc.read(f"{pid}/comm", 64)).rstrip("\n")
-                exe = self._proc.link(f"{pid}/exe")
+                exe = self._proc.read_link(f"{pid}/exe")
             except OSError:
                 pid = pid if name != "unknown" else None
         if pid is None:
-            user = self._proc.user(socket.uid)
+            user = self._proc.get_user_name(socket.uid)
             key = ("process.pool_connection", "", peer, str(socket.uid))
             self._groups.setdefault(key, _Group(severity, summary, peer, {"peers": [peer], "user": user}))
             return
-        group = self._add("process.pool_connection", pid, exe, name, summary, severity=severity)
+        group = self._flag("process.pool_connection", pid, exe, name, summary, severity=severity)
         if not private:
             group.severity = None
         if peer not in group.peers:
@@ -375,11 +377,11 @@ def _make_finding(key: tuple[str, ...], group: _Group) -> Finding:
         evidence["peers"] = group.peers
     if len(group.containers) > 1:
         evidence["containers"] = group.containers
-    return found(key[0], group.subject, group.summary, evidence, key[1:], group.severity)
+    return create_finding(key[0], group.subject, group.summary, evidence, key[1:], group.severity)
 
 
 def _adjust_severity(rule: str, location: str) -> Optional[str]:
-    """In containers, replaced images and programs in /tmp are more common than intruders."""
+    """Return a lower severity in containers, where replaced images and programs in /tmp are usually harmless."""
     if location != "container":
         return None
     return {"process.deleted_executable": "low", "process.temporary_executable": "medium"}.get(rule)

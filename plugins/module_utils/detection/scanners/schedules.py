@@ -9,7 +9,7 @@ Not scanned: /var/spool/anacron, which contains only the times of the last runs.
 
 from __future__ import annotations
 
-from ..inventory import Inventory, Reader, empty, merge
+from ..inventory import Inventory, Reader, empty_inventory, merge
 from . import accounts, units
 
 CRON_FILES = ("/etc/crontab", "/etc/anacrontab", "/etc/cron.allow", "/etc/cron.deny")
@@ -30,18 +30,22 @@ AT_FOLDERS = ("/var/spool/cron/atjobs", "/var/spool/atjobs", "/var/spool/at")
 
 def scan(reader: Reader) -> Inventory:
     """Return every scheduled job on this host, keyed by file path."""
-    inventory = empty()
+    inventory = empty_inventory()
     for path in CRON_FILES:
-        reader.file(inventory, path, "schedule.cron")
+        reader.add_file(inventory, path, "schedule.cron")
     for path in CRON_FOLDERS:
-        reader.folder(inventory, path, "schedule.cron")
+        reader.add_folder(inventory, path, "schedule.cron")
     for path in AT_FILES:
-        reader.file(inventory, path, "schedule.at")
+        reader.add_file(inventory, path, "schedule.at")
     for path in AT_FOLDERS:
-        reader.folder(inventory, path, "schedule.at", _is_at_job)
-    all_units = reader.once(units.scan)
+        reader.add_folder(inventory, path, "schedule.at", _is_at_job)
+    all_units = reader.run_once(units.scan)
     timer_units = {path: item for path, item in all_units.items.items() if item.rule == units.TIMER}
-    return merge(inventory, Inventory(timer_units, all_units.blind, all_units.unseen), reader.once(accounts.read).seen)
+    return merge(
+        inventory,
+        Inventory(timer_units, all_units.blind_spots, all_units.unscanned_paths),
+        reader.run_once(accounts.read).read_errors,
+    )
 
 
 def _is_at_job(name: str) -> bool:

@@ -13,7 +13,7 @@ import os
 import re
 from typing import NamedTuple
 
-from ..inventory import Inventory, Reader, empty
+from ..inventory import Inventory, Reader, empty_inventory
 from . import accounts
 
 TIMER, UNIT = "schedule.timer", "persistence.unit"
@@ -53,23 +53,23 @@ _UNIT = re.compile(r"^[ \t]*Unit[ \t]*=[ \t]*(\S+)", re.MULTILINE)
 
 
 class _UnitFile(NamedTuple):
-    """Attributes: entry, in the folder `place`; unit, to which it belongs; follow, whether to read a link's target."""
+    """A folder entry that belongs to `unit`. If `follow` is true, the scan also reads the target of a link."""
 
     entry: os.DirEntry[str]
-    place: str
+    folder: str
     unit: str
     follow: bool
 
 
 def scan(reader: Reader) -> Inventory:
-    """Return every unit, under TIMER if it is or belongs to a timer, else under UNIT. Call it through `reader.once`."""
-    inventory = empty()
+    """Return all units. Timers and their units get the rule TIMER, all others UNIT. Use `reader.run_once`."""
+    inventory = empty_inventory()
     unit_files: list[_UnitFile] = []
     visited: set[str] = set()
     for path in _list_unit_folders(reader):
-        folder, entries = reader.entries(inventory, path, visited)
+        folder, entries = reader.list_folder(inventory, path, visited)
         if folder:
-            reader.file(inventory, folder, UNIT)
+            reader.add_file(inventory, folder, UNIT)
         for entry in entries:
             name = entry.name
             if _SUFFIX.search(name):
@@ -78,28 +78,28 @@ def scan(reader: Reader) -> Inventory:
                 unit_files.extend(_scan_subfolder(reader, inventory, f"{folder}/{name}", match["unit"], match["kind"]))
     timer_targets = _find_timer_targets(reader, inventory, unit_files)
     for file in unit_files:
-        is_timed = (
+        belongs_to_timer = (
             file.unit.endswith("timer") or file.unit in timer_targets or _get_template_name(file.unit) in timer_targets
         )
-        if is_timed or not _TRANSIENT.match(file.place):
-            _add(reader, inventory, file, TIMER if is_timed else UNIT, visited)
+        if belongs_to_timer or not _TRANSIENT.match(file.folder):
+            _add(reader, inventory, file, TIMER if belongs_to_timer else UNIT, visited)
     return inventory
 
 
 def _list_unit_folders(reader: Reader) -> list[str]:
-    homes = reader.once(accounts.read).homes
+    homes = reader.run_once(accounts.read).homes
     sessions = [f"{path}/{name}" for path in _list_sessions(reader) for name in SESSION_FOLDERS]
     return [*SYSTEM, *USER, *(f"{home.rstrip('/')}/{name}" for home in homes for name in HOME_FOLDERS), *sessions]
 
 
 def _list_sessions(reader: Reader) -> list[str]:
     """Return the runtime folders of logged-in users. Read errors are reported when the units in them are read."""
-    folder, entries = reader.entries(empty(), "/run/user")
+    folder, entries = reader.list_folder(empty_inventory(), "/run/user")
     return [f"{folder}/{entry.name}" for entry in entries]
 
 
 def _scan_subfolder(reader: Reader, inventory: Inventory, path: str, unit: str, kind: str) -> list[_UnitFile]:
-    folder, entries = reader.entries(inventory, path)
+    folder, entries = reader.list_folder(inventory, path)
     if kind == "d":
         return [_UnitFile(entry, folder, unit, follow=True) for entry in entries if entry.name.endswith(".conf")]
     # systemd uses only the name of such a link, and loads the unit with that name.
@@ -115,7 +115,7 @@ def _find_timer_targets(reader: Reader, inventory: Inventory, unit_files: list[_
         timer_targets.add(f"{file.unit[: -len('.timer')]}.service")
         if file.follow:
             timer_targets.update(
-                _UNIT.findall(reader.text(inventory, f"{file.place}/{file.entry.name}", _MAX_TIMER_BYTES))
+                _UNIT.findall(reader.read_text(inventory, f"{file.folder}/{file.entry.name}", _MAX_TIMER_BYTES))
             )
     return timer_targets | {_get_template_name(name) for name in timer_targets}
 
@@ -128,11 +128,11 @@ def _get_template_name(name: str) -> str:
 
 def _add(reader: Reader, inventory: Inventory, file: _UnitFile, rule: str, unit_folders: set[str]) -> None:
     """Add the item. A link to another scanned unit is recorded without content, because that unit is its own item."""
-    path, follow = f"{file.place}/{file.entry.name}", file.follow
+    path, follow = f"{file.folder}/{file.entry.name}", file.follow
     if follow and file.entry.is_symlink():
         try:
-            folder = reader.real(path).rpartition("/")[0]
+            folder = reader.resolve_path(path).rpartition("/")[0]
         except OSError:
             folder = ""
         follow = folder not in unit_folders
-    reader.entry(inventory, path, file.entry, rule, follow=follow)
+    reader.add_entry(inventory, path, file.entry, rule, follow=follow)

@@ -14,10 +14,10 @@ from .base import Store
 from .filesystem import FilesystemStore
 from .options import BACKUP_OPTIONS, OPTIONS, REQUIRED
 from .s3 import S3Store
-from .s3_client import label_of
+from .s3_client import format_label
 
 _PYTHON_TYPES = {"str": str, "path": str, "int": int, "dict": dict}
-"""Python types of the types in Ansible's argument specs."""
+"""Python type for each type name in an Ansible argument spec."""
 _REQUIRED_TOGETHER = (("access_key", "secret_key"), ("object_lock_mode", "object_lock_days"))
 
 
@@ -66,7 +66,7 @@ def _check_names(kind: str, options: Mapping[str, Any]) -> None:
 
 
 def _check_s3(options: Mapping[str, Any]) -> None:
-    subject = f"The destination {label_of(options)}"
+    subject = f"The destination {format_label(options)}"
     for name, value in options.items():
         choices = OPTIONS["s3"][name].get("choices")
         if choices and value not in choices:

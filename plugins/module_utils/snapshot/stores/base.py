@@ -16,7 +16,7 @@ from ..names import SUFFIX
 
 MANIFEST_SUFFIX = ".json"
 LOCK = "recovery-lock-{}" + SUFFIX
-"""Name of the lock of the recovery with this ID. It is a manifest without a snapshot, so no listing contains it."""
+"""Lock name template, filled with the recovery ID. A lock is a manifest without a snapshot, so listings omit it."""
 
 MAX_NAME_BYTES = 200
 """Maximum length of a snapshot name in bytes.
@@ -26,7 +26,7 @@ A file system allows 255, but manifests and partial files have longer names.
 
 
 @dataclass(frozen=True)
-class Stored:
+class StoredSnapshot:
     """A snapshot in a listing.
 
     Attributes:
@@ -65,14 +65,14 @@ class Store(Protocol):
         It fails at the start of the block if the name exists, because no snapshot is ever overwritten.
         """
 
-    def listing(self) -> list[Stored]:
+    def list_snapshots(self) -> list[StoredSnapshot]:
         """Return all complete snapshots, newest first."""
 
     def reader(self, name: str) -> AbstractContextManager[Iterator[bytes]]:
         """Return a context manager that streams the bytes of a snapshot."""
 
     def checksum_matches(self, name: str, sha256: str) -> bool | None:
-        """Return whether the store reports the checksum of the written data, or None if it reports no checksum."""
+        """Return whether the store's checksum matches the written data, or None if the store reports no checksum."""
 
     def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
         """Write ``<name>.json``."""
@@ -80,7 +80,7 @@ class Store(Protocol):
     def read_manifest(self, name: str) -> dict[str, Any] | None:
         """Return the content of ``<name>.json``, or None if the file does not exist."""
 
-    def locks(self) -> list[str]:
+    def list_locks(self) -> list[str]:
         """Return the names of the manifests that are recovery locks."""
 
     def delete(self, name: str) -> None:
@@ -90,17 +90,17 @@ class Store(Protocol):
         """Remove the incomplete data left by killed runs, and return a description of each removed item."""
 
     def warnings(self) -> list[str]:
-        """Return a sentence for each recommended setting that this store does not have."""
+        """Return a warning for each recommended setting that this store does not have."""
 
 
-def is_name(name: str) -> bool:
+def is_valid_name(name: str) -> bool:
     """Return True if this is a valid name for a snapshot."""
     return name.endswith(SUFFIX) and not name.startswith(".") and "/" not in name and name.isprintable()
 
 
 def check_name(name: str) -> None:
     """Raise StoreError if the name of a snapshot is invalid, points outside the store, or is hidden."""
-    if not is_name(name):
+    if not is_valid_name(name):
         raise StoreError(
             f"{name!r} is not a valid snapshot name. It must end in {SUFFIX}, and must not contain a slash or start "
             "with a dot."
@@ -112,6 +112,6 @@ def check_name(name: str) -> None:
         )
 
 
-def newest_first(entries: Iterable[Stored]) -> list[Stored]:
+def sort_newest_first(entries: Iterable[StoredSnapshot]) -> list[StoredSnapshot]:
     """Return the snapshots, newest first. Snapshots taken in the same second are ordered by name."""
     return sorted(entries, key=lambda stored: (stored.taken_at, stored.name), reverse=True)

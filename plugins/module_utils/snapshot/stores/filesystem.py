@@ -18,7 +18,7 @@ from ...host.files import explain, new_file, remove_unless_in_use, sync_folder, 
 from ..errors import StoreError
 from ..manifest import read_manifest
 from ..names import SUFFIX, taken_at
-from .base import LOCK, MANIFEST_SUFFIX, Stored, check_name, is_name, newest_first
+from .base import LOCK, MANIFEST_SUFFIX, StoredSnapshot, check_name, is_valid_name, sort_newest_first
 
 _CHUNK = 1024 * 1024
 
@@ -58,24 +58,26 @@ class FilesystemStore:
         with new_file(path) as file:
             yield _FileWriter(file, path)
 
-    def listing(self) -> list[Stored]:
+    def list_snapshots(self) -> list[StoredSnapshot]:
         try:
             with os.scandir(self._folder) as entries:
                 files = {entry.name: entry for entry in entries if entry.is_file(follow_symlinks=False)}
             snapshots = []
             for name, entry in files.items():
-                if is_name(name):
+                if is_valid_name(name):
                     # Retention may delete a snapshot after the scan.
                     with suppress(FileNotFoundError):
                         status = entry.stat(follow_symlinks=False)
                         timestamp = taken_at(name, status.st_mtime)
-                        snapshots.append(Stored(name, timestamp, status.st_size, name + MANIFEST_SUFFIX in files))
+                        snapshots.append(
+                            StoredSnapshot(name, timestamp, status.st_size, name + MANIFEST_SUFFIX in files)
+                        )
         except FileNotFoundError:
             self._check_parent()
             return []
         except OSError as error:
             raise self._unreadable(error) from error
-        return newest_first(snapshots)
+        return sort_newest_first(snapshots)
 
     @contextmanager
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:
@@ -100,7 +102,7 @@ class FilesystemStore:
     def read_manifest(self, name: str) -> dict[str, Any] | None:
         return read_manifest(self._path(name))
 
-    def locks(self) -> list[str]:
+    def list_locks(self) -> list[str]:
         paths = self._folder.glob(LOCK.format("*") + MANIFEST_SUFFIX)
         return [path.name[: -len(MANIFEST_SUFFIX)] for path in paths]
 
@@ -131,7 +133,7 @@ class FilesystemStore:
         messages = []
         if mode & 0o077:
             messages.append(f"{self._folder} has mode {mode:04o}, so other users have access: set its mode to 0700.")
-        largest = max((stored.size for stored in self.listing()), default=0)
+        largest = max((stored.size for stored in self.list_snapshots()), default=0)
         if free < 2 * largest:
             messages.append(
                 f"{self._folder} has {free} bytes free, but two more snapshots may need {2 * largest} bytes. Free "

@@ -17,10 +17,10 @@ from urllib.parse import quote, urlencode
 from ..errors import StoreError
 from ..manifest import MAX_LENGTH, parse_manifest
 from ..names import taken_at
-from .base import LOCK, MANIFEST_SUFFIX, Stored, check_name, is_name, newest_first
+from .base import LOCK, MANIFEST_SUFFIX, StoredSnapshot, check_name, is_valid_name, sort_newest_first
 from .s3_client import Bucket, S3Error
 from .s3_preflight import check_bucket
-from .s3_upload import Upload, Written, is_stored, put
+from .s3_upload import Upload, UploadedObject, is_stored, put_object
 
 _CHUNK = 1024 * 1024
 
@@ -46,13 +46,13 @@ class S3Store:
         self._options = options
         self._bucket = Bucket(options, client)
         self._now = now
-        self._written: dict[str, Written] = {}
+        self._written: dict[str, UploadedObject] = {}
         self.label = self._bucket.label
 
     @contextmanager
     def writer(self, name: str) -> Iterator[Upload]:
         key = self._key(name)
-        # The key itself is the first one with this prefix.
+        # If the key exists, it sorts first among the keys with this prefix.
         response = self._bucket.send("list_objects_v2", f"upload {name}", Prefix=key, MaxKeys=1)
         if any(entry["Key"] == key for entry in response.get("Contents", ())):
             raise StoreError(
@@ -71,22 +71,22 @@ class S3Store:
             raise
         upload.close()
 
-    def listing(self) -> list[Stored]:
+    def list_snapshots(self) -> list[StoredSnapshot]:
         objects: dict[str, Any] = {}
         for page in self._bucket.pages(
             "list_objects_v2", "list the snapshots", Prefix=self._bucket.prefix, Delimiter="/"
         ):
             for entry in page.get("Contents", ()):
                 objects[entry["Key"][len(self._bucket.prefix) :]] = entry
-        return newest_first(
-            Stored(
+        return sort_newest_first(
+            StoredSnapshot(
                 name,
                 taken_at(name, entry["LastModified"].timestamp()),
                 entry["Size"],
                 name + MANIFEST_SUFFIX in objects,
             )
             for name, entry in objects.items()
-            if is_name(name)
+            if is_valid_name(name)
         )
 
     @contextmanager
@@ -103,7 +103,7 @@ class S3Store:
         written = self._written.get(name)
         if written is None:
             return None
-        if written.at_once and written.checksum != base64.b64encode(bytes.fromhex(sha256)).decode():
+        if written.single_part and written.checksum != base64.b64encode(bytes.fromhex(sha256)).decode():
             return False
         return is_stored(self._bucket, self._key(name), f"read the checksum of {name}", written)
 
@@ -111,7 +111,7 @@ class S3Store:
         data = (json.dumps(manifest, indent=2, sort_keys=True) + "\n").encode()
         # The manifest is small and often read, so it has the standard storage class. It has the same object lock as the
         # snapshot, which counts as not verified without it.
-        put(
+        put_object(
             self._bucket,
             self._key(name) + MANIFEST_SUFFIX,
             f"write {name}{MANIFEST_SUFFIX}",
@@ -137,7 +137,7 @@ class S3Store:
             body.close()
         return parse_manifest(bytes(data), f"{self.label}/{name}{MANIFEST_SUFFIX}")
 
-    def locks(self) -> list[str]:
+    def list_locks(self) -> list[str]:
         prefix = self._bucket.prefix + LOCK.partition("{")[0]
         pages = self._bucket.pages("list_objects_v2", "list the recovery locks", Prefix=prefix)
         keys = [entry["Key"] for page in pages for entry in page.get("Contents", ())]
@@ -155,7 +155,7 @@ class S3Store:
         for page in self._bucket.pages("list_multipart_uploads", action, Prefix=self._bucket.prefix):
             for upload in page.get("Uploads", ()):
                 name = upload["Key"][len(self._bucket.prefix) :]
-                if is_name(name) and upload["Initiated"] <= limit:
+                if is_valid_name(name) and upload["Initiated"] <= limit:
                     self._abort(name, upload["UploadId"])
                     cleaned.append(
                         f"unfinished upload of {self.label}/{name}, started {upload['Initiated']:%Y-%m-%d %H:%M}Z"

@@ -58,7 +58,7 @@ class S3Error(StoreError):
         self.status = status
 
 
-def label_of(options: Mapping[str, Any]) -> str:
+def format_label(options: Mapping[str, Any]) -> str:
     """Return ``s3://bucket/prefix``."""
     return f"s3://{options['bucket']}/{str(options.get('prefix') or '').strip('/')}".rstrip("/")
 
@@ -80,7 +80,7 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
     Raises:
         StoreError: botocore is not installed, or an option is invalid.
     """
-    label = label_of(options)
+    label = format_label(options)
     try:
         from botocore.config import Config  # noqa: PLC0415 - not needed for folders
         from botocore.exceptions import BotoCoreError  # noqa: PLC0415
@@ -104,7 +104,7 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
         response_checksum_validation="when_required",
         s3={
             "addressing_style": options.get("addressing_style") or "auto",
-            # The signature covers the checksum, and the checksum covers the body. TLS needs no second SHA-256 of it.
+            # The signature covers the checksum, and the checksum covers the body. With TLS, one hash is enough.
             "payload_signing_enabled": str(options.get("endpoint_url") or "").startswith("http://"),
         },
         user_agent_extra="custodes.security_dr",
@@ -127,7 +127,7 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
 
 
 def timestamp(value: Any) -> datetime:
-    """Return the UTC time of a response. Raise ValueError if it is invalid.
+    """Parse a response timestamp as UTC. Raise ValueError if it is invalid.
 
     Listing timestamps are parsed without dateutil, which would double the time that a long listing takes.
     """
@@ -152,7 +152,7 @@ class Bucket:
 
     def __init__(self, options: Mapping[str, Any], client: Any = None) -> None:
         self.options = options
-        self.label = label_of(options)
+        self.label = format_label(options)
         self.name: str = options["bucket"]
         prefix = str(options.get("prefix") or "").strip("/")
         self.prefix = f"{prefix}/" if prefix else ""
@@ -170,7 +170,7 @@ class Bucket:
 
         Args:
             operation: Name of the botocore method, such as ``upload_part``.
-            action: Purpose for the error message, after "Cannot": ``upload vault-20261124T053000Z.snap``.
+            action: Text that follows "Cannot" in an error message: ``upload vault-20261124T053000Z.snap``.
             arguments: Arguments of the botocore method.
 
         Returns:

@@ -66,7 +66,7 @@ _CHECKS: dict[str, tuple[str, str, Callable[[Response, Mapping[str, Any]], Itera
 
 
 def check_bucket(bucket: Bucket) -> list[str]:
-    """Return a sentence for each missing setting, and for each setting that the credentials may not read.
+    """Return a warning for each missing setting, and for each setting that the credentials cannot read.
 
     Raise StoreError if the bucket does not exist or is unreachable.
     """
@@ -82,5 +82,5 @@ def check_bucket(bucket: Bucket) -> list[str]:
                 warnings.append(f"{bucket.label}: cannot check {setting}: {error.status} {error.code}.")
                 continue
             response = {}
-        warnings += [f"{bucket.label}: {sentence}" for sentence in check(response, bucket.options)]
+        warnings += [f"{bucket.label}: {warning}" for warning in check(response, bucket.options)]
     return warnings

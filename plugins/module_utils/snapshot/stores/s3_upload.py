@@ -27,19 +27,19 @@ _PARALLEL_UPLOADS = 2
 
 
 @dataclass(frozen=True)
-class Written:
+class UploadedObject:
     """The expected size and checksum of an uploaded object.
 
     Attributes:
         size: Size in bytes.
         checksum: SHA-256 in base64, as S3 reports it: the checksum of the object, or for a multipart upload the
             checksum of the parts' checksums.
-        at_once: True if the object was sent in a single request.
+        single_part: True if the object was sent in a single request.
     """
 
     size: int
     checksum: str
-    at_once: bool
+    single_part: bool
 
 
 @dataclass(frozen=True)
@@ -49,7 +49,7 @@ class _Part:
     digest: bytes
 
     @property
-    def named(self) -> dict[str, Any]:
+    def api_fields(self) -> dict[str, Any]:
         return {"PartNumber": self.number, "ETag": self.tag, "ChecksumSHA256": _encode_base64(self.digest)}
 
 
@@ -72,7 +72,7 @@ class Upload:
         """
         self._bucket = bucket
         self._key = key
-        self._doing = f"upload {name}"
+        self._action = f"upload {name}"
         self._attributes = attributes
         self._part = BytesIO()
         self._number = 1
@@ -94,26 +94,26 @@ class Upload:
             self._size += len(rest[:free_bytes])
             rest = rest[free_bytes:]
 
-    def finish(self) -> Written:
+    def finish(self) -> UploadedObject:
         """Complete the upload. Raise StoreError if that fails."""
         if self._id is None:
-            checksum = put(self._bucket, self._key, self._doing, self._part, self._attributes)
-            return Written(self._size, checksum, at_once=True)
+            checksum = put_object(self._bucket, self._key, self._action, self._part, self._attributes)
+            return UploadedObject(self._size, checksum, single_part=True)
         self._send_part()
         self._wait_for_parts(0)
         digests = b"".join(part.digest for part in self._sent)
-        written = Written(self._size, _encode_base64(hashlib.sha256(digests).digest()), at_once=False)
+        written = UploadedObject(self._size, _encode_base64(hashlib.sha256(digests).digest()), single_part=False)
         try:
             self._bucket.send(
                 "complete_multipart_upload",
-                self._doing,
+                self._action,
                 Key=self._key,
                 UploadId=self._id,
-                MultipartUpload={"Parts": [part.named for part in self._sent]},
+                MultipartUpload={"Parts": [part.api_fields for part in self._sent]},
             )
         except S3Error as error:
             # If the response to the first try was lost, the retry finds no upload, but the object exists.
-            if error.code != "NoSuchUpload" or not is_stored(self._bucket, self._key, self._doing, written):
+            if error.code != "NoSuchUpload" or not is_stored(self._bucket, self._key, self._action, written):
                 raise
         return written
 
@@ -123,7 +123,7 @@ class Upload:
         if self._id is not None:
             with contextlib.suppress(StoreError):
                 self._bucket.without_retries().send(
-                    "abort_multipart_upload", self._doing, Key=self._key, UploadId=self._id
+                    "abort_multipart_upload", self._action, Key=self._key, UploadId=self._id
                 )
 
     def close(self) -> None:
@@ -134,7 +134,7 @@ class Upload:
         if self._id is None:
             response = self._bucket.send(
                 "create_multipart_upload",
-                self._doing,
+                self._action,
                 Key=self._key,
                 ChecksumAlgorithm="SHA256",
                 **self._attributes,
@@ -154,7 +154,7 @@ class Upload:
         digest = _compute_digest(body)
         response = self._bucket.send(
             "upload_part",
-            f"{self._doing} (part {number})",
+            f"{self._action} (part {number})",
             Key=self._key,
             UploadId=upload,
             PartNumber=number,
@@ -164,7 +164,7 @@ class Upload:
         return _Part(number, str(response["ETag"]), digest)
 
 
-def put(bucket: Bucket, key: str, action: str, body: BytesIO, attributes: Mapping[str, Any]) -> str:
+def put_object(bucket: Bucket, key: str, action: str, body: BytesIO, attributes: Mapping[str, Any]) -> str:
     """Send an object in a single request and return its SHA-256 in base64. Raise StoreError if that fails."""
     checksum = _encode_base64(_compute_digest(body))
     bucket.send(
@@ -173,7 +173,7 @@ def put(bucket: Bucket, key: str, action: str, body: BytesIO, attributes: Mappin
     return checksum
 
 
-def is_stored(bucket: Bucket, key: str, action: str, written: Written) -> bool | None:
+def is_stored(bucket: Bucket, key: str, action: str, written: UploadedObject) -> bool | None:
     """Return whether the service reports the expected size and checksum, or None if it reports no checksum."""
     try:
         head = bucket.send("head_object", action, Key=key, ChecksumMode="ENABLED")

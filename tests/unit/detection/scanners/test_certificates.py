@@ -64,8 +64,8 @@ VALID_DER = to_der(make_certificate(NOW))
 def test_expiry_date_matches_the_certificate(seconds: int, name: str, serial: int, extensions: int) -> None:
     end = EARLIEST_EXPIRY + dt.timedelta(seconds=seconds)
     cert = make_certificate(end, name, serial, extensions)
-    assert certificates.expiries(to_der(cert)) == [end]
-    assert certificates.expiries(b"leaf:\n" + to_pem(cert) + b"more text\n" + to_pem(cert)) == [end, end]
+    assert certificates.read_expiry_dates(to_der(cert)) == [end]
+    assert certificates.read_expiry_dates(b"leaf:\n" + to_pem(cert) + b"more text\n" + to_pem(cert)) == [end, end]
 
 
 @settings(deadline=None)
@@ -76,42 +76,42 @@ def test_damaged_data_only_raises_value_error(data: st.DataObject) -> None:
         content[data.draw(st.integers(0, len(content) - 1))] = data.draw(st.integers(0, 255))
     length = data.draw(st.integers(0, len(content)))
     with suppress(ValueError):
-        certificates.not_after(bytes(content[:length]))
+        certificates.read_not_after(bytes(content[:length]))
 
 
 @given(st.binary(max_size=60))
 def test_random_data_only_raises_value_error(noise: bytes) -> None:
     for content in (noise, b"\x30\x20\x30\x1e" + noise, b"-----BEGIN CERTIFICATE-----" + noise):
         with pytest.raises(ValueError, match="certificate"):
-            certificates.expiries(content)
+            certificates.read_expiry_dates(content)
 
 
 def test_truncated_certificate_in_a_chain_is_an_error() -> None:
     chain = to_pem(make_certificate(NOW), make_certificate(NOW))
     with pytest.raises(ValueError, match="truncated certificate"):
-        certificates.expiries(chain[:-40])
+        certificates.read_expiry_dates(chain[:-40])
 
 
 def test_private_key_in_the_same_file_is_ignored() -> None:
     key = KEY.private_bytes(serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption())
-    assert certificates.expiries(key + to_pem(make_certificate(NOW))) == [NOW]
+    assert certificates.read_expiry_dates(key + to_pem(make_certificate(NOW))) == [NOW]
     with pytest.raises(ValueError, match="contains no certificate"):
-        certificates.expiries(key)
+        certificates.read_expiry_dates(key)
 
 
 def test_certificate_with_enough_days_left_is_not_reported() -> None:
-    assert certificates.judge("/x.pem", [NOW + dt.timedelta(days=14)], NOW, 14) == []
+    assert certificates.check_expiry("/x.pem", [NOW + dt.timedelta(days=14)], NOW, 14) == []
 
 
 def test_certificate_that_expires_soon_is_reported_with_its_date() -> None:
-    (finding,) = certificates.judge("/x.pem", [NOW + dt.timedelta(days=2, hours=12)], NOW, 14)
+    (finding,) = certificates.check_expiry("/x.pem", [NOW + dt.timedelta(days=2, hours=12)], NOW, 14)
     assert finding.severity == "high"
     assert finding.summary == "/x.pem expires on 2026-06-03 12:00 UTC, in 2.5 days."
 
 
 def test_expired_certificate_is_critical_with_the_same_fingerprint() -> None:
-    early_warning = certificates.judge("/x.pem", [NOW + dt.timedelta(days=1)], NOW, 14)[0]
-    (finding,) = certificates.judge("/x.pem", [NOW + dt.timedelta(days=99), NOW], NOW, 14)
+    early_warning = certificates.check_expiry("/x.pem", [NOW + dt.timedelta(days=1)], NOW, 14)[0]
+    (finding,) = certificates.check_expiry("/x.pem", [NOW + dt.timedelta(days=99), NOW], NOW, 14)
     assert finding.severity == "critical"
     assert finding.summary == "Certificate 2 of 2 in /x.pem expired on 2026-06-01 00:00 UTC."
     assert finding.fingerprint == early_warning.fingerprint

@@ -20,7 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.infrastructure import Options
 from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
 from ansible_collections.custodes.security_dr.plugins.module_utils.notify import transport
-from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import Answer, HttpError
+from ansible_collections.custodes.security_dr.plugins.module_utils.notify.transport import HttpError, Response
 from lab.pki import Authority
 from unit.notify.webserver import serving
 
@@ -34,22 +34,22 @@ def make_options(**config: Any) -> Options:
 
 
 def scan(
-    config: dict[str, Any], *answers: Answer | HttpError | int, peer: Callable[..., bytes] | None = None
+    config: dict[str, Any], *answers: Response | HttpError | int, get_certificate: Callable[..., bytes] | None = None
 ) -> tuple[Scan, str, list[str], list[float]]:
     """Scan one target that sends these responses in order. Return the result, the requested URLs and the delays."""
     urls: list[str] = []
     delays: list[float] = []
     remaining_answers = list(answers)
 
-    def get(url: str, _ca_cert: str | None, _timeout: float) -> Answer:
+    def get(url: str, _ca_cert: str | None, _timeout: float) -> Response:
         urls.append(url)
         answer = remaining_answers.pop(0)
         if isinstance(answer, HttpError):
             raise answer
-        return Answer(answer) if isinstance(answer, int) else answer
+        return Response(answer) if isinstance(answer, int) else answer
 
     result, state = infrastructure.scan(
-        make_options(**config), time.time(), get, peer or (lambda *_: b""), delays.append
+        make_options(**config), time.time(), get, get_certificate or (lambda *_: b""), delays.append
     )
     return result, state, urls, delays
 
@@ -84,7 +84,7 @@ def test_other_vault_status_codes_are_unhealthy_and_explained(status: int, words
     assert finding.summary == f"Vault main {words} (HTTP {status})."
     assert finding.evidence == {"address": "vault:8200", "status": status}
     assert finding.key == ("vault", "main")
-    assert not result.blind
+    assert not result.blind_spots
 
 
 @pytest.mark.parametrize(
@@ -113,17 +113,17 @@ def test_unreachable_server_has_the_same_fingerprint_for_every_error() -> None:
 
 def test_one_lost_packet_causes_no_alert() -> None:
     result, _state, urls, delays = scan({"vault": [VAULT]}, REFUSED, 200)
-    assert (result, len(urls), delays) == (Scan([], []), 2, [infrastructure.PAUSE])
+    assert (result, len(urls), delays) == (Scan([], []), 2, [infrastructure.RETRY_DELAY_SECONDS])
 
 
 def test_unusable_ca_file_is_a_blind_spot_and_tried_once() -> None:
     ca_error = HttpError("ca", "Cannot use the CA certificates in /x: No such file or directory.")
     result, state, urls, _delays = scan({"log_store": STORE}, ca_error)
     assert result.findings == []
-    assert result.blind == [
+    assert result.blind_spots == [
         "The log store could not be checked: Cannot use the CA certificates in /x: No such file or directory."
     ]
-    assert (state, len(urls)) == ("blind", 1)
+    assert (state, len(urls)) == ("unknown", 1)
 
 
 @pytest.mark.parametrize(
@@ -155,23 +155,25 @@ def test_targets_are_checked_simultaneously() -> None:
     servers = [{"name": str(number), "url": "http://m"} for number in range(20)]
     barrier = threading.Barrier(20)
 
-    def get(*_arguments: object) -> Answer:
+    def get(*_arguments: object) -> Response:
         barrier.wait(30)
-        return Answer(200)
+        return Response(200)
 
     result, _state = infrastructure.scan(make_options(prometheus=servers, timeout=30), time.time(), get)
-    assert result.blind == []
+    assert result.blind_spots == []
     assert not barrier.broken
 
 
 def test_target_without_a_result_by_the_deadline_is_a_blind_spot(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(infrastructure, "GRACE", 0.05)
+    monkeypatch.setattr(infrastructure, "GRACE_SECONDS", 0.05)
     scan_options = make_options(timeout=0.05, attempts=1, log_store=STORE)
     release = threading.Event()
-    result, state = infrastructure.scan(scan_options, time.time(), lambda *_: Answer(200 if release.wait(30) else 500))
+    result, state = infrastructure.scan(
+        scan_options, time.time(), lambda *_: Response(200 if release.wait(30) else 500)
+    )
     release.set()
-    assert state == "blind"
-    assert result.blind == ["The log store could not be checked: no result within 0.1 seconds."]
+    assert state == "unknown"
+    assert result.blind_spots == ["The log store could not be checked: no result within 0.1 seconds."]
 
 
 def test_checks_run_sequentially_if_no_thread_can_start(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -202,7 +204,7 @@ def test_unreadable_certificate_file_is_a_blind_spot(tmp_path: Path) -> None:
     names = [str(tmp_path / name) for name in ("none.pem", "empty.pem", "")]
     result, *_rest = scan({"certificates": [{"path": name} for name in names]})
     assert result.findings == []
-    assert [text.split(": ", 1)[1] for text in result.blind] == [
+    assert [text.split(": ", 1)[1] for text in result.blind_spots] == [
         "No such file or directory.",
         "it contains no certificate.",
         "it is not a regular file.",
@@ -236,10 +238,10 @@ def test_hostname_mismatch_is_reported_unless_the_name_is_configured(authority: 
 
 
 def test_endpoint_that_refuses_connections_is_unreachable() -> None:
-    def peer(*_arguments: object) -> bytes:
+    def get_certificate(*_arguments: object) -> bytes:
         raise HttpError("refused", "Cannot connect.")
 
-    result, *_rest = scan({"certificates": [{"endpoint": "h:443"}], "attempts": 1}, peer=peer)
+    result, *_rest = scan({"certificates": [{"endpoint": "h:443"}], "attempts": 1}, get_certificate=get_certificate)
     assert [(finding.rule, finding.key) for finding in result.findings] == [
         ("infrastructure.unreachable", ("certificate", "h:443"))
     ]
@@ -279,7 +281,7 @@ def test_scan_in_a_child_process_has_the_same_result(authority: Authority) -> No
         assert result == infrastructure.scan(scan_options, now)
     assert result[1] == "unready"
     assert len(result[0].findings) == 3
-    assert len(result[0].blind) == 1
+    assert len(result[0].blind_spots) == 1
 
 
 def test_scan_runs_in_this_process_if_no_child_can_be_started(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -288,7 +290,7 @@ def test_scan_runs_in_this_process_if_no_child_can_be_started(monkeypatch: pytes
 
     monkeypatch.setattr("os.fork", fork)
     with infrastructure.start(make_options(certificates=[{"path": "/none.pem"}]), time.time()) as running:
-        assert len(running.finish()[0].blind) == 1
+        assert len(running.finish()[0].blind_spots) == 1
 
 
 def test_failed_child_process_makes_every_check_a_blind_spot(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -298,7 +300,7 @@ def test_failed_child_process_makes_every_check_a_blind_spot(monkeypatch: pytest
     scan_options = make_options(vault=[VAULT], log_store=STORE)
     with infrastructure.start(scan_options, time.time()) as running:
         result, state = running.finish()
-    assert (len(result.blind), result.findings, state) == (2, [], "blind")
+    assert (len(result.blind_spots), result.findings, state) == (2, [], "unknown")
 
 
 def test_findings_contain_no_url_path() -> None:
@@ -307,5 +309,5 @@ def test_findings_contain_no_url_path() -> None:
     assert "secret" not in str(result)
 
 
-def test_default_functions_are_the_real_ones() -> None:
+def test_scan_uses_the_real_transport_by_default() -> None:
     assert infrastructure.scan.__defaults__ == (transport.get, transport.peer_certificate, time.sleep)

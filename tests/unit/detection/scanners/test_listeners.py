@@ -40,7 +40,7 @@ def scan(tree: Tree, *allowed: dict[str, Any], **kwargs: Any) -> Scan:
 
 def scan_single_finding(tree: Tree, *allowed: dict[str, Any], **kwargs: Any) -> Finding:
     result = scan(tree, *allowed, **kwargs)
-    assert result.blind == []
+    assert result.blind_spots == []
     assert len(result.findings) == 1, result.findings
     return result.findings[0]
 
@@ -49,7 +49,7 @@ def test_built_in_entries_need_no_process_lookup(tree: Tree, monkeypatch: pytest
     for inode, (protocol, port, _reason) in enumerate(DEFAULTS, start=1):
         tree.socket(protocol, ("0.0.0.0", port), inode)
         tree.socket(f"{protocol}6", ("::", port), inode + 100)
-    monkeypatch.setattr(Proc, "owners", None)
+    monkeypatch.setattr(Proc, "find_socket_owners", None)
     assert scan(tree) == Scan([], [])
 
 
@@ -183,10 +183,10 @@ def test_expired_entry_allows_nothing(tree: Tree) -> None:
 def test_blind_spots_are_reported(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     (tree.root / "net" / "udp").unlink()
     tree.socket("tcp", ("0.0.0.0", 4444), 500)
-    monkeypatch.setattr(Proc, "owners", lambda *_arguments: Owners({}, True, True))
+    monkeypatch.setattr(Proc, "find_socket_owners", lambda *_arguments: Owners({}, True, True))
     result = scan(tree)
     assert result.findings[0].subject == "tcp 0.0.0.0:4444 an unknown program"
-    assert [text.partition(" ")[0].rpartition("/")[2] for text in result.blind] == ["udp", "The", "Too"]
+    assert [text.partition(" ")[0].rpartition("/")[2] for text in result.blind_spots] == ["udp", "The", "Too"]
 
 
 @pytest.mark.parametrize(

@@ -9,16 +9,16 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.miners import (
     NAMES,
     POOLS,
-    Arguments,
-    Names,
+    ArgumentMatcher,
+    NameMatcher,
 )
 from hypothesis import given
 from hypothesis import strategies as st
 
 XMR = "4" + "A" * 94
 ETH = "0x" + "ab" * 20
-names = Names(NAMES)
-arguments = Arguments(POOLS)
+names = NameMatcher(NAMES)
+arguments = ArgumentMatcher(POOLS)
 
 
 @pytest.mark.parametrize(
@@ -54,11 +54,11 @@ def test_names(name: str, miner: str | None) -> None:
 
 
 def test_name_that_the_kernel_truncated() -> None:
-    matcher = Names(["Our-Very-Secret-Miner"])
+    matcher = NameMatcher(["Our-Very-Secret-Miner"])
     assert matcher.match("our-very-secret-miner") == "our-very-secret-miner"
     assert matcher.match("our-very-secret") == "our-very-secret"
     assert matcher.match("our-very-secrets") is None
-    assert Names([]).match("xmrig") is None
+    assert NameMatcher([]).match("xmrig") is None
 
 
 @pytest.mark.parametrize(
@@ -134,7 +134,7 @@ def test_arguments_of_harmless_programs(command: list[str | bytes]) -> None:
 
 
 def test_additional_pools() -> None:
-    matcher = Arguments(["Hidden.Example.", "xmrproxy"])
+    matcher = ArgumentMatcher(["Hidden.Example.", "xmrproxy"])
     assert matcher.match(_make_command_line(["x", "a.hidden.example:443"]))
     assert matcher.match(_make_command_line(["x", "-o", "hidden.example"]))
     assert matcher.match(_make_command_line(["x", "-o", "xmrproxy:443"]))

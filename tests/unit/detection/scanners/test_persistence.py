@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import HASHED
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import MAX_FILE_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.rules import RULES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import accounts, persistence
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.accounts import Account, parse
@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.detection.sca
     SUDOERS,
     UID0,
     Options,
-    key_patterns,
+    parse_key_file_patterns,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners.units import UNIT
 from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
@@ -71,7 +71,7 @@ def test_each_location_has_a_rule(tree: Tree, path: str, rule: str) -> None:
 
 def test_private_keys_are_not_read(tree: Tree) -> None:
     tree.file("/root/.ssh/id_ed25519", "secret")
-    assert not any("id_ed25519" in path for path in tree.everything().items)
+    assert not any("id_ed25519" in path for path in tree.scan_all().items)
 
 
 @pytest.mark.parametrize(
@@ -94,9 +94,9 @@ def test_keys_are_found_where_sshd_reads_them(tree: Tree, setting: str, path: st
 
 @given(st.text())
 def test_any_text_can_be_searched_for_keys(text: str) -> None:
-    for pattern in key_patterns(f"AuthorizedKeysFile {text}"):
+    for pattern in parse_key_file_patterns(f"AuthorizedKeysFile {text}"):
         assert "\0" not in pattern
-        assert persistence._expanded(pattern, Account("a%u", 1, "/h"))[0] == "/"
+        assert persistence._expand_tokens(pattern, Account("a%u", 1, "/h"))[0] == "/"
 
 
 def test_setuid_and_setgid_files_are_found_in_the_folders_and_one_level_below(tree: Tree) -> None:
@@ -129,8 +129,8 @@ def test_too_many_subfolders_are_a_blind_spot(tree: Tree, monkeypatch: pytest.Mo
     monkeypatch.setattr(persistence, "MAX_FOLDERS", 2)
     for number in range(3):
         tree.file(f"/tmp/{number}/x", "s", 0o4755)
-    inventory = tree.everything()
-    assert inventory.blind == ["/tmp contains more than 2 folders; the rest was not scanned."]
+    inventory = tree.scan_all()
+    assert inventory.blind_spots == ["/tmp contains more than 2 folders; the rest was not scanned."]
     assert sum(item.rule == SETUID for item in inventory.items.values()) == 2
 
 
@@ -140,10 +140,10 @@ def test_accounts_with_uid_0_are_recorded(tree: Tree) -> None:
 
 
 def test_accounts_beyond_the_size_limit_are_reported(tree: Tree) -> None:
-    tree.file("/etc/passwd", f"{PASSWD}#{'x' * HASHED}\ntoor:x:0:0::/:/bin/sh\n")
-    inventory = tree.everything()
-    assert inventory.blind == ["/etc/passwd is longer than 4194304 bytes; the remaining accounts were not read."]
-    assert inventory.is_unseen("/etc/passwd:toor")
+    tree.file("/etc/passwd", f"{PASSWD}#{'x' * MAX_FILE_BYTES}\ntoor:x:0:0::/:/bin/sh\n")
+    inventory = tree.scan_all()
+    assert inventory.blind_spots == ["/etc/passwd is longer than 4194304 bytes; the remaining accounts were not read."]
+    assert inventory.is_unscanned("/etc/passwd:toor")
 
 
 @pytest.mark.parametrize("line", ["a::0:0", "a::0:0:", "a:x:0:0:Ada", "a:x:0:0:Ada:/x"])
@@ -186,21 +186,21 @@ def test_homes_are_scanned_once_and_limited(tree: Tree, monkeypatch: pytest.Monk
     result = accounts.read(tree.reader())
     assert result.homes == ["/root", "/home/ada", "/"]
     monkeypatch.setattr(accounts, "MAX_HOMES", 1)
-    assert accounts.read(tree.reader()).seen.blind == [
+    assert accounts.read(tree.reader()).read_errors.blind_spots == [
         "There are more than 1 home directories; the rest was not scanned."
     ]
 
 
 def test_home_of_a_user_may_be_any_path(tree: Tree) -> None:
-    home = tree.at("/home/ada")
+    home = tree.real_path("/home/ada")
     tree.link("/home/ada/.ssh", "/etc")
     tree.link("/home/ada/.bashrc", "/dev/zero")
     os.mkfifo(home / ".profile")
     tree.link("/home/ada/.config", "loop")
     tree.link("/home/ada/loop", ".config")
     tree.folder("/home/ada/.zshrc")
-    inventory = tree.everything()
-    assert inventory.blind == []
+    inventory = tree.scan_all()
+    assert inventory.blind_spots == []
     assert {path: item.kind for path, item in inventory.items.items() if path.startswith("/home/ada/")} == {
         "/home/ada/.bashrc": "link",
         "/home/ada/.profile": "fifo",

@@ -39,7 +39,7 @@ def scan(tree: Tree, **config: Any) -> Scan:
 
 def scan_single_finding(tree: Tree, **config: Any) -> Finding:
     result = scan(tree, **config)
-    assert result.blind == []
+    assert result.blind_spots == []
     assert len(result.findings) == 1, result.findings
     return result.findings[0]
 
@@ -286,8 +286,8 @@ def test_connection_from_a_container(tree: Tree) -> None:
 def test_limit_of_network_namespaces_is_reported(tree: Tree) -> None:
     for number in (2, 3):
         tree.process(60 + number, "a", "/a", ["a"], net=number)
-    assert "network_namespaces" in scan(tree, network_namespaces=1).blind[0]
-    assert scan(tree, network_namespaces=2).blind == []
+    assert "network_namespaces" in scan(tree, network_namespaces=1).blind_spots[0]
+    assert scan(tree, network_namespaces=2).blind_spots == []
 
 
 def test_hostile_names_stay_on_one_line_and_hide_nothing(tree: Tree) -> None:
@@ -314,35 +314,39 @@ def test_oversized_command_line_is_reported(tree: Tree, command: list[str | byte
 
 
 def test_blind_spots_are_reported(tree: Tree, tmp_path: Path) -> None:
-    assert "cannot be listed" in processes.scan(Proc(str(tmp_path / "none")), Options.from_config({})).blind[0]
+    assert "cannot be listed" in processes.scan(Proc(str(tmp_path / "none")), Options.from_config({})).blind_spots[0]
     shutil.rmtree(tree.root / "1")
     (tree.root / "net" / "tcp").unlink()
     (tree.root / "50" / "mountinfo").unlink()
-    blind = scan(tree).blind
-    assert ["Process 1 is hidden" in blind[0], "mountinfo" in blind[1], "net/tcp" in blind[2]] == [True, True, True]
+    blind_spots = scan(tree).blind_spots
+    assert ["Process 1 is hidden" in blind_spots[0], "mountinfo" in blind_spots[1], "net/tcp" in blind_spots[2]] == [
+        True,
+        True,
+        True,
+    ]
 
 
 def test_other_checks_run_if_the_program_path_is_too_long_to_read(tree: Tree) -> None:
     class LongPathProc(Proc):
-        def link(self, name: str) -> str:
+        def read_link(self, name: str) -> str:
             if name == "60/exe":
                 raise OSError(errno.ENAMETOOLONG, "File name too long")
-            return super().link(name)
+            return super().read_link(name)
 
     tree.process(60, "app", "/opt/x", ["app", "--donate-level", "1"])
     result = processes.scan(LongPathProc(str(tree.root)), Options.from_config({}))
     assert [(finding.rule, finding.subject) for finding in result.findings] == [
         ("process.miner_arguments", "process named app"),
     ]
-    assert result.blind == ["The path of a program is too long to be read: process named app"]
+    assert result.blind_spots == ["The path of a program is too long to be read: process named app"]
 
 
 def test_missing_permission_is_reported_once(tree: Tree) -> None:
     class DeniedProc(Proc):
-        def link(self, name: str) -> str:
+        def read_link(self, name: str) -> str:
             if name.endswith("/exe"):
                 raise PermissionError(13, "Permission denied")
-            return super().link(name)
+            return super().read_link(name)
 
     tree.process(60, "xmrig", "/opt/x", ["x"])
     tree.process(61, "kworker/0:1", None, flags=KERNEL_THREAD)
@@ -352,7 +356,9 @@ def test_missing_permission_is_reported_once(tree: Tree) -> None:
         ("process.miner_name", "process named xmrig", [60]),
         ("process.kernel_thread_imitation", "process named kworker/0:1", [62]),
     ]
-    assert result.blind == ["The programs of some processes cannot be identified: this needs root and CAP_SYS_PTRACE."]
+    assert result.blind_spots == [
+        "The programs of some processes cannot be identified: this needs root and CAP_SYS_PTRACE."
+    ]
 
 
 @pytest.mark.parametrize(

@@ -182,18 +182,18 @@ def test_hostile_files_in_place_of_units_cause_no_error(tree: Tree) -> None:
     tree.link("/home/ada/.config/systemd/user/root.wants", "/")
     tree.link("/home/ada/.local/share/systemd/user", "user")
     assert {path.rpartition("/")[2] for path in tree.paths(TIMER)} == {"fifo.timer", "zero.timer"}
-    assert tree.everything().blind == []
+    assert tree.scan_all().blind_spots == []
 
 
 def test_unreadable_location_is_reported_by_the_scanner(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
     refuse(monkeypatch, "scandir", tree.folder("/var/spool/cron/crontabs"), errno.EACCES)
-    inventory = tree.scheduled()
-    assert inventory.blind == ["/var/spool/cron/crontabs cannot be read: Permission denied."]
-    assert inventory.is_unseen("/var/spool/cron/crontabs/ada")
+    inventory = tree.scan_schedules()
+    assert inventory.blind_spots == ["/var/spool/cron/crontabs cannot be read: Permission denied."]
+    assert inventory.is_unscanned("/var/spool/cron/crontabs/ada")
 
 
 def test_no_file_counts_as_deleted_if_accounts_are_unavailable(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
-    refuse(monkeypatch, "open", tree.at("/etc/passwd"), errno.EACCES)
-    inventory = tree.scheduled()
-    assert inventory.blind == ["/etc/passwd cannot be read: Permission denied."]
-    assert inventory.is_unseen("/home/ada/.config/systemd/user/x.timer")
+    refuse(monkeypatch, "open", tree.real_path("/etc/passwd"), errno.EACCES)
+    inventory = tree.scan_schedules()
+    assert inventory.blind_spots == ["/etc/passwd cannot be read: Permission denied."]
+    assert inventory.is_unscanned("/home/ada/.config/systemd/user/x.timer")

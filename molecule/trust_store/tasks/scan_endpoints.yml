@@ -1,0 +1,23 @@
+---
+- name: Create a bundle with both roots
+  ansible.builtin.copy:
+    content: "{{ root_old.content }}\n{{ root_new.content }}\n"
+    dest: "{{ lab_folder }}/both.pem"
+    mode: "0644"
+  delegate_to: localhost
+  become: false
+  run_once: true
+
+- name: Find the root of every endpoint
+  custodes.security_dr.tls_endpoint_info:
+    endpoints:
+      - {host: "{{ hostvars['app-1'].ansible_host }}", port: 8443}
+      - {host: "{{ hostvars['app-1'].ansible_host }}", port: 8444}
+      - {host: "{{ hostvars['app-2'].ansible_host }}", port: 8443}
+      - {host: "{{ hostvars['app-2'].ansible_host }}", port: 8444}
+    ca_cert: "{{ lab_folder }}/both.pem"
+    required: true
+  delegate_to: localhost
+  become: false
+  run_once: true
+  register: endpoint_scan

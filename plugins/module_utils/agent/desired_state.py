@@ -1,0 +1,241 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Compare the expected and existing files for an agent command, and build diffs that hide secrets."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, NamedTuple, Optional
+
+from ..host.files import FileError, explain, new_file, read_json
+from . import zipapp
+from .config import CREDENTIAL_SUFFIX, SECRET_OPTIONS
+from .errors import ServiceError
+
+CONFIG_FOLDER, UNITS_FOLDER = "/etc/custodes", "/etc/systemd/system"
+MASK = "(hidden)"
+PYTHON = "/usr/bin/python3"
+"""Interpreter to use if none is configured and no agent is installed."""
+
+_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9_.-]*\Z")
+
+
+class DesiredState(NamedTuple):
+    """The expected state.
+
+    Attributes:
+        command: the agent command, such as "detect".
+        path: path to the agent executable.
+        interpreter: the Python interpreter for the agent. None keeps the installed agent's interpreter.
+        config: content of the command's configuration file.
+        credentials: secrets by name.
+        units: content of the systemd units by name: exactly one service and one timer.
+    """
+
+    command: str
+    path: str
+    interpreter: Optional[str]
+    config: Mapping[str, Any]
+    credentials: Mapping[str, str]
+    units: Mapping[str, str]
+
+    @property
+    def service(self) -> str:
+        return self._find_unit(".service")
+
+    @property
+    def timer(self) -> str:
+        return self._find_unit(".timer")
+
+    @property
+    def config_file(self) -> str:
+        return f"{CONFIG_FOLDER}/{self.command}.json"
+
+    def validate(self) -> None:
+        """Raise ServiceError if a name is invalid or the units are not exactly one service and one timer."""
+        for name in (self.command, *self.credentials, *self.units):
+            if not _NAME.match(name):
+                raise ServiceError(f"{name!r:.100} is not a valid name. Use letters, digits, '_', '.' and '-'.")
+        kinds = sorted(name.rpartition(".")[2] for name in self.units)
+        if kinds != ["service", "timer"]:
+            raise ServiceError("units must contain exactly one service and one timer.")
+        empty = sorted(name for name, value in self.credentials.items() if not str(value).strip())
+        if empty:
+            raise ServiceError(f"The credential {empty[0]} is empty. Set its secret.")
+
+    def _find_unit(self, kind: str) -> str:
+        return next(name for name in self.units if name.endswith(kind))
+
+
+class File(NamedTuple):
+    """An expected file, owned by root.
+
+    Attributes:
+        description: the label in the list of changes.
+        before, after: the old and new text for the diff.
+    """
+
+    path: str
+    content: bytes
+    mode: int
+    description: str
+    before: str
+    after: str
+
+
+class Host:
+    """Access to a host's files. `root` is the folder to use as "/"."""
+
+    def __init__(self, root: str = "/") -> None:
+        self.root = root
+
+    def path(self, path: str) -> Path:
+        """Return the real location of a host path."""
+        return Path(self.root, path.lstrip("/"))
+
+    def read(self, path: str) -> bytes:
+        """Return the content of a file, empty if it does not exist. Raises ServiceError."""
+        try:
+            return self.path(path).read_bytes()
+        except FileNotFoundError:
+            return b""
+        except OSError as error:
+            raise ServiceError(f"Cannot read {path}: {explain(error)}. This task needs root (become).") from error
+
+    def read_config(self, path: str) -> dict[str, Any]:
+        """Return a parsed configuration. A missing or invalid file is treated as empty because it will be replaced."""
+        with suppress(FileNotFoundError, FileError):
+            return read_json(self.path(path))
+        return {}
+
+    def is_up_to_date(self, file: File) -> bool:
+        """Return whether a file has the expected content, owner and mode."""
+        if self.read(file.path) != file.content:
+            return False
+        with suppress(FileNotFoundError):
+            status = self.path(file.path).lstat()
+            return status.st_mode == 0o100000 | file.mode and status.st_uid == os.geteuid()
+        return False
+
+    def write(self, file: File) -> None:
+        """Write the file atomically. Raises FileError."""
+        if file.mode == zipapp.MODE:
+            zipapp.write(self.path(file.path), file.content)
+            return
+        with new_file(self.path(file.path)) as stream:
+            stream.write(file.content)
+            os.fchmod(stream.fileno(), file.mode)
+
+    def list_other_configs(self, command: str) -> list[str]:
+        """Return the configurations of the agent's other commands."""
+        return sorted(
+            f"{CONFIG_FOLDER}/{path.name}"
+            for path in self.path(CONFIG_FOLDER).glob("*.json")
+            if path.name != f"{command}.json"
+        )
+
+
+def parse_interpreter(agent: bytes) -> Optional[str]:
+    """Return the interpreter from an installed agent's shebang line, or None if the content is not an agent."""
+    first_line = agent[:300].split(b"\n", 1)[0]
+    match = re.match(rb"#!(/\S+) -IS?\Z", first_line)
+    return os.fsdecode(match.group(1)) if match else None
+
+
+def build_desired_files(host: Host, desired: DesiredState, agent: bytes, interpreter: str) -> list[File]:
+    """Return all expected files in write order. The units come last, because they use the other files.
+
+    Unchanged credentials are included. The diffs do not contain the credentials.
+    """
+    new_agent = zipapp.build(interpreter)
+    expected_files = [
+        File(desired.path, new_agent, zipapp.MODE, "agent", zipapp.describe(agent), zipapp.describe(new_agent))
+    ]
+    for name, value in sorted(desired.credentials.items()):
+        path = credential_path(name)
+        existing = MASK if host.path(path).exists() else ""
+        expected_files.append(File(path, str(value).encode(), 0o600, f"credential {name}", existing, f"{MASK}, new"))
+    config = (json.dumps(desired.config, indent=2, sort_keys=True, ensure_ascii=False) + "\n").encode()
+    before = format_for_diff(host.read_config(desired.config_file))
+    expected_files.append(
+        File(desired.config_file, config, 0o600, "configuration", before, format_for_diff(desired.config))
+    )
+    for name, content in sorted(desired.units.items()):
+        path = f"{UNITS_FOLDER}/{name}"
+        text = content if content.endswith("\n") else f"{content}\n"
+        before = host.read(path).decode(errors="replace")
+        expected_files.append(File(path, text.encode(), 0o644, f"unit {name}", before, text))
+    return expected_files
+
+
+def credential_path(name: str) -> str:
+    """Return the path of a credential."""
+    return f"{CONFIG_FOLDER}/credentials/{name}"
+
+
+def credential_names(config: Any) -> set[str]:
+    """Return the valid credential names in a configuration (``X_credential: NAME``)."""
+    if isinstance(config, list):
+        return set().union(*map(credential_names, config))
+    if not isinstance(config, Mapping):
+        return set()
+    names = {
+        value
+        for name, value in config.items()
+        if name.endswith(CREDENTIAL_SUFFIX) and isinstance(value, str) and _NAME.match(value)
+    }
+    return names.union(*map(credential_names, config.values()))
+
+
+def find_unused_credentials(host: Host, desired: DesiredState, needed_names: set[str]) -> list[str]:
+    """Return the existing credentials of this command that no command needs any more."""
+    command_credentials = credential_names(host.read_config(desired.config_file)) | set(desired.credentials)
+    other_credentials = set().union(
+        *(credential_names(host.read_config(path)) for path in host.list_other_configs(desired.command))
+    )
+    return sorted(
+        name
+        for name in command_credentials - needed_names - other_credentials
+        if host.path(credential_path(name)).is_file()
+    )
+
+
+def inline_secrets(config: Any, *, webhook: bool = False) -> Iterator[str]:
+    """Yield the secrets stored inline in the configuration, including webhook URLs."""
+    if isinstance(config, list):
+        for item in config:
+            yield from inline_secrets(item, webhook=webhook)
+    elif isinstance(config, Mapping):
+        for name, value in config.items():
+            if isinstance(value, str) and value and _is_secret(name, webhook=webhook):
+                yield value
+            else:
+                yield from inline_secrets(value, webhook=webhook or name == "destinations")
+
+
+def format_for_diff(config: Mapping[str, Any]) -> str:
+    """Format a configuration for a diff as JSON with secrets masked. Return "" if it is empty."""
+    return json.dumps(_mask_secrets(config), indent=2, sort_keys=True, ensure_ascii=False) + "\n" if config else ""
+
+
+def _is_secret(name: str, *, webhook: bool) -> bool:
+    return name in SECRET_OPTIONS or (webhook and name in ("url", "proxy"))
+
+
+def _mask_secrets(value: Any, *, webhook: bool = False) -> Any:
+    if isinstance(value, list):
+        return [_mask_secrets(item, webhook=webhook) for item in value]
+    if not isinstance(value, Mapping):
+        return value
+    return {
+        name: MASK
+        if item and isinstance(item, str) and _is_secret(name, webhook=webhook)
+        else _mask_secrets(item, webhook=webhook or name == "destinations")
+        for name, item in value.items()
+    }

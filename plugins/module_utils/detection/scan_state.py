@@ -1,0 +1,369 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Record findings from one scan to the next, and create the events about them.
+
+An episode of a finding starts when a scan first finds it. It ends when its scanner has read everything and does not
+find it again. There is one event for the start, one for the end, and reminders in between. Two kinds of findings have
+only a start event: those of severity info, and those whose rule reports a past event (Rule.is_past_event). They are
+removed without an event if they were not found for the reminder interval.
+
+The following sequence logs every event exactly once, no matter when a run is killed::
+
+    scan_state.update(…)                                                     # adds to scan_state.pending
+    scan_state.save(path)
+    scan_state.log_checkpoint = alert_log.append(log, scan_state.pending, …) # skips events that are already in the log
+    scan_state.pending = []
+    scan_state.save(path)
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import time
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple, Optional
+
+from ..host.files import FileError, Name, explain, new_file
+from .errors import DetectionError
+from .findings import Finding, Scan, create_finding
+from .rules import RULES, SEVERITIES
+
+FORMAT_VERSION = 1
+MAX_EPISODES = 500
+"""Maximum recorded findings per severity, so that many minor findings cannot displace a critical one."""
+MAX_PENDING = 10_000
+"""Maximum number of events queued while the log is unwritable. At this limit, new findings are deferred."""
+MAX_DAMAGED_COPIES = 5
+"""Maximum number of damaged files to keep."""
+
+_HEAD = b'{"scan_state":'
+_TAIL = b',"sha256":"%s"}\n'
+
+Event = dict[str, Any]
+
+
+class Episode(NamedTuple):
+    """An episode of a finding. Times are whole seconds since the epoch by the host's clock.
+
+    Attributes:
+        scanner: the last scanner that found it.
+        episode_id: start time and number of the scan. The number keeps it unique if the clock was set back.
+        reminder_count: number of reminders so far.
+        is_one_shot: whether the episode has only a start event.
+        state: the state after the last scan (new, ongoing or reminded).
+    """
+
+    scanner: str
+    episode_id: str
+    first_seen: int
+    last_seen: int
+    last_reported: int
+    reminder_count: int
+    is_one_shot: bool
+    state: str
+    finding: Finding
+
+
+class ScanState:
+    """The state that a host keeps between runs.
+
+    Attributes:
+        episodes: current episodes, by fingerprint.
+        pending: events that may not be in the log yet.
+        delivery: webhook delivery state.
+        last_run: report of the last run.
+        log_checkpoint: result of alert_log.append, for alert_log.detect_tampering.
+        scan_count: number of scans so far.
+        load_error: why the file was invalid, or "". The next update reports it; the next save keeps a copy of the file.
+    """
+
+    def __init__(self, load_error: str = "") -> None:
+        self.episodes: dict[str, Episode] = {}
+        self.pending: list[Event] = []
+        self.delivery: dict[str, Any] = {}
+        self.last_run: dict[str, Any] = {}
+        self.log_checkpoint: dict[str, Any] = {}
+        self.scan_count = 0
+        self.load_error = load_error
+
+    @classmethod
+    def load(cls, path: Name) -> ScanState:
+        """Load a file without changing it. Return an empty state if the file is missing or damaged.
+
+        Raises DetectionError if this user lacks permission to read the file.
+        """
+        try:
+            with open(path, "rb") as file:
+                data = file.read()
+        except FileNotFoundError:
+            return cls()
+        except PermissionError as error:
+            raise DetectionError(f"Cannot read {path}: {explain(error)}. Run this as root.") from error
+        except OSError as error:
+            return cls(load_error=explain(error))
+        end = len(data) - len(_TAIL % bytes(64))
+        digest = hashlib.sha256(memoryview(data)[len(_HEAD) : max(end, 0)])
+        if not data.startswith(_HEAD) or data[end:] != _TAIL % digest.hexdigest().encode():
+            return cls(load_error="its checksum does not match")
+        try:
+            return cls._from_json(json.loads(data)["scan_state"])
+        except (ValueError, KeyError, TypeError, AttributeError) as error:
+            # Another version has written the file, or someone has forged the checksum.
+            return cls(load_error=f"its content is invalid, {type(error).__name__}: {error}")
+
+    @classmethod
+    def _from_json(cls, content: Mapping[str, Any]) -> ScanState:
+        if content["format"] != FORMAT_VERSION:
+            raise ValueError(f"format {content['format']}, this version needs {FORMAT_VERSION}")
+        scan_state = cls()
+        scan_state.episodes = {name: _parse_episode(row) for name, row in content["episodes"].items()}
+        scan_state.scan_count = content["scans"]
+        scan_state.pending, scan_state.log_checkpoint = content["pending"], content["log"]
+        scan_state.delivery, scan_state.last_run = content["delivery"], content["last_run"]
+        return scan_state
+
+    def save(self, path: Name, *, sync: bool = True) -> None:
+        """Replace the file, mode 0600. Keep a copy of a damaged one. Raises FileError.
+
+        Without `sync` it does not wait for the disk. This is sufficient if there is nothing new to store.
+        """
+        if self.load_error:
+            _back_up_damaged_file(os.fspath(path))
+        digest = hashlib.sha256()
+        with new_file(path, sync=sync) as file:
+            file.write(_HEAD)
+            for chunk in self._encode_chunks():
+                digest.update(chunk)
+                file.write(chunk)
+            file.write(_TAIL % digest.hexdigest().encode())
+        self.load_error = ""
+
+    def update(self, scans: Mapping[str, Scan], now: float, host: str, reminder_seconds: float) -> list[Event]:
+        """Record the results of the scanners. Return the resulting events and add them to `pending`.
+
+        Args:
+            scans: results by scanner name. Findings from a missing scanner stay open. "scan_state" is reserved.
+            now: seconds since the epoch. May be earlier than in the last scan.
+            host: this host's name, for the receivers of the events.
+            reminder_seconds: interval between reports of an open finding. A higher severity is reported immediately.
+
+        While MAX_PENDING events are queued for the log, nothing is recorded or returned. A later run catches up.
+        """
+        if len(self.pending) >= MAX_PENDING:
+            return []
+        timestamp = int(now)
+        self.scan_count += 1
+        findings, scan_complete = self._collect_findings(scans)
+        ended_fingerprints = self._find_ended_episodes(findings, scan_complete, timestamp - reminder_seconds)
+        _enforce_limits(findings, self.episodes, ended_fingerprints)
+        events: list[Event] = []
+        for name in ended_fingerprints - findings.keys():
+            episode = self.episodes.pop(name)
+            if not episode.is_one_shot:
+                events.append(_make_event("resolved", episode, timestamp, host))
+        events.sort(key=lambda event: str(event["fingerprint"]))
+        for name, (scanner, finding) in findings.items():
+            episode = self._update_episode(self.episodes.get(name), scanner, finding, timestamp, reminder_seconds)
+            self.episodes[name] = episode
+            if episode.state != "ongoing":
+                events.append(_make_event(episode.state, episode, timestamp, host))
+        self._normalize_episodes(findings, timestamp)
+        self.pending += events
+        return events
+
+    def list_open_findings(self) -> list[dict[str, Any]]:
+        """Return the open findings for the report: most severe first, then newest.
+
+        They have the fields of an event except id, host and time. Their state is new, ongoing or reminded.
+        """
+        ordered = sorted(
+            self.episodes.values(),
+            key=lambda episode: (-SEVERITIES.index(episode.finding.severity), -episode.first_seen),
+        )
+        return [{"state": episode.state, **_build_event_fields(episode)} for episode in ordered]
+
+    def _encode_chunks(self) -> Iterator[bytes]:
+        """Yield the content as JSON chunks. Encoding thousands of findings together takes several times the memory."""
+        header = {
+            "format": FORMAT_VERSION,
+            "scans": self.scan_count,
+            "delivery": self.delivery,
+            "last_run": self.last_run,
+            "log": self.log_checkpoint,
+        }
+        yield _encode_json(header)[:-1] + b',"pending":['
+        for number, event in enumerate(self.pending):
+            yield (b"," if number else b"") + _encode_json(event)
+        yield b'],"episodes":{'
+        for number, (name, episode) in enumerate(self.episodes.items()):
+            row = {**episode._asdict(), "finding": episode.finding._asdict()}
+            yield (b'%s"%s":' % (b"," if number else b"", name.encode())) + _encode_json(row)
+        yield b"}}"
+
+    def _collect_findings(self, scans: Mapping[str, Scan]) -> tuple[dict[str, tuple[str, Finding]], dict[str, bool]]:
+        """Return the findings with their scanner, most severe first; and whether each scanner could read everything.
+
+        Blind spots are reported as findings from separate pseudo-scanners, which have no blind spots of their own.
+        """
+        all_scans = {"scan_state": Scan(self._make_damage_findings(), [])}
+        for name, scan in scans.items():
+            all_scans[name] = scan
+            all_scans[f"blind_spots:{name}"] = Scan(
+                [_make_blind_spot_finding(name, message) for message in scan.blind_spots], []
+            )
+        findings: dict[str, tuple[str, Finding]] = {}
+        for name, scan in all_scans.items():
+            for finding in scan.findings:
+                other = findings.get(finding.fingerprint)
+                if other is None or _rank(finding) > _rank(other[1]):
+                    findings[finding.fingerprint] = name, finding
+        ordered = sorted(findings.items(), key=lambda item: -_rank(item[1][1]))
+        return dict(ordered), {name: not scan.blind_spots for name, scan in all_scans.items()}
+
+    def _make_damage_findings(self) -> list[Finding]:
+        if not self.load_error:
+            return []
+        summary = f"The record of earlier scans was damaged: {self.load_error}. A copy is in the same folder."
+        return [create_finding("state.damaged", "state.json", summary, {}, [self.load_error])]
+
+    def _find_ended_episodes(
+        self, findings: Mapping[str, object], scan_complete: Mapping[str, bool], cutoff: float
+    ) -> set[str]:
+        """Return the fingerprints of the episodes that end now; one-shot ones end if last seen before `cutoff`."""
+        ended_fingerprints = set()
+        for name, episode in self.episodes.items():
+            fully_scanned = scan_complete.get(episode.scanner, False)
+            if name not in findings and fully_scanned and (not episode.is_one_shot or episode.last_seen <= cutoff):
+                ended_fingerprints.add(name)
+        return ended_fingerprints
+
+    def _update_episode(
+        self, episode: Optional[Episode], scanner: str, finding: Finding, timestamp: int, reminder_seconds: float
+    ) -> Episode:
+        """Return the updated episode for a finding, or start a new episode."""
+        if episode is None:
+            episode_id = f"{timestamp}.{self.scan_count}"
+            return Episode(
+                scanner, episode_id, timestamp, timestamp, timestamp, 0, _is_one_shot(finding), "new", finding
+            )
+        is_one_shot = episode.is_one_shot and _is_one_shot(finding)
+        due = timestamp - episode.last_reported >= reminder_seconds or _rank(finding) > _rank(episode.finding)
+        episode = episode._replace(
+            scanner=scanner, last_seen=timestamp, is_one_shot=is_one_shot, state="ongoing", finding=finding
+        )
+        if _is_one_shot(finding) or not due:
+            return episode
+        return episode._replace(state="reminded", last_reported=timestamp, reminder_count=episode.reminder_count + 1)
+
+    def _normalize_episodes(self, findings: Mapping[str, object], timestamp: int) -> None:
+        """Mark the episodes that this scan did not find as ongoing, and reset future timestamps to now.
+
+        After the clock is set back, a future timestamp would delay the next reminder.
+        """
+        for name, episode in self.episodes.items():
+            if name not in findings or episode.last_reported > timestamp:
+                reported, last = min(episode.last_reported, timestamp), min(episode.last_seen, timestamp)
+                state = episode.state if name in findings else "ongoing"
+                self.episodes[name] = episode._replace(last_reported=reported, last_seen=last, state=state)
+
+
+def format_utc(seconds: float) -> str:
+    """Format a time as ISO 8601 in UTC with whole seconds."""
+    return time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(seconds))
+
+
+def _enforce_limits(
+    findings: dict[str, tuple[str, Finding]], episodes: Mapping[str, Episode], ended_fingerprints: set[str]
+) -> None:
+    """Remove new findings above the limits from `findings`, and add one finding that counts them."""
+    capacity = dict.fromkeys(SEVERITIES, MAX_EPISODES)
+    for name, episode in episodes.items():
+        capacity[episode.finding.severity] -= 0 if name in ended_fingerprints else 1
+    overflow: dict[str, int] = {}
+    for name, (_scanner, finding) in list(findings.items()):
+        if name in episodes:
+            continue
+        capacity[finding.severity] -= 1
+        if capacity[finding.severity] < 0:
+            del findings[name]
+            overflow[finding.severity] = overflow.get(finding.severity, 0) + 1
+    if overflow:
+        counts = ", ".join(f"{count} {severity}" for severity, count in overflow.items())
+        summary = (
+            f"There are more findings than the limit of {MAX_EPISODES} per severity. Not listed individually: {counts}."
+        )
+        worst = max(overflow, key=SEVERITIES.index)
+        overflow_finding = create_finding("state.full", "findings", summary, overflow, [], severity=worst)
+        findings[overflow_finding.fingerprint] = "scan_state", overflow_finding
+
+
+def _make_blind_spot_finding(scanner: str, message: str) -> Finding:
+    return create_finding("scan.blind_spot", scanner, message, {}, [scanner, message])
+
+
+def _is_one_shot(finding: Finding) -> bool:
+    return finding.severity == "info" or (finding.rule in RULES and RULES[finding.rule].is_past_event)
+
+
+def _rank(finding: Finding) -> int:
+    return SEVERITIES.index(finding.severity)
+
+
+def _build_event_fields(episode: Episode) -> dict[str, Any]:
+    finding = episode.finding
+    # Another version may have had a rule that does not exist in this version.
+    rule = RULES.get(finding.rule)
+    return {
+        "fingerprint": finding.fingerprint,
+        "rule": finding.rule,
+        "severity": finding.severity,
+        "technique": rule.technique if rule else "",
+        "subject": finding.subject,
+        "summary": finding.summary,
+        "evidence": finding.evidence,
+        "advice": rule.advice if rule else "",
+        "first_seen": format_utc(episode.first_seen),
+        "last_seen": format_utc(episode.last_seen),
+    }
+
+
+def _make_event(state: str, episode: Episode, timestamp: int, host: str) -> Event:
+    identity = [
+        host,
+        episode.finding.fingerprint,
+        episode.episode_id,
+        state,
+        episode.reminder_count if state == "reminded" else 0,
+    ]
+    event_id = hashlib.sha256(json.dumps(identity).encode()).hexdigest()[:32]
+    return {"id": event_id, "time": format_utc(timestamp), "state": state, "host": host, **_build_event_fields(episode)}
+
+
+def _encode_json(value: Any) -> bytes:
+    return json.dumps(value, separators=(",", ":")).encode()
+
+
+def _parse_episode(row: Mapping[str, Any]) -> Episode:
+    finding = row["finding"]
+    return Episode(**{**row, "finding": Finding(**{**finding, "key": tuple(finding["key"])})})
+
+
+def _back_up_damaged_file(path: str) -> None:
+    """Keep a damaged file under a second name. If there are too many, replace the last one."""
+    names = [f"{path}.damaged.{number}" for number in range(1, MAX_DAMAGED_COPIES + 1)]
+    try:
+        for name in names:
+            if not os.path.exists(name):
+                os.link(path, name)
+                return
+            if os.path.samefile(name, path):
+                return
+        os.unlink(names[-1])
+        os.link(path, names[-1])
+    except FileNotFoundError:
+        return
+    except OSError as error:
+        raise FileError(f"Cannot keep a copy of the damaged {path}: {explain(error)}. Move the file away.") from error

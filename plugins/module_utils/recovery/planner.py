@@ -1,0 +1,176 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Collect the input of the recovery plan: the state of the nodes, the snapshot and the journal of a previous run."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from datetime import datetime, timezone
+from pathlib import Path
+from typing import Any
+
+from ..host.files import FileError, explain, read_json
+from ..snapshot.threshold import key_threshold
+from ..vault.client import VaultClient
+from ..vault.cluster import read_cluster
+from ..vault.generate_root import is_allowed
+from ..vault.health import NodeHealth
+from ..vault.operator import is_token_valid
+from .errors import RecoveryError
+from .journal import ABANDONED_AFTER, INIT_FILE, Journal
+from .plan_summary import describe_plan, describe_recovered
+from .preflight import INITIALIZE, NOTHING, PlanInputs, plan
+from .report import RECOVERED
+
+
+def plan_recovery(
+    clients: Sequence[VaultClient],
+    directory: Path,
+    snapshot: Mapping[str, Any],
+    confirm: str,
+    free_bytes: Mapping[str, int],
+    settle_timeout: float,
+    writes: bool = True,
+    sleep: Callable[[float], None] = time.sleep,
+    monotonic: Callable[[], float] = time.monotonic,
+    now: Callable[[], datetime] = lambda: datetime.now(timezone.utc),
+    **options: Any,
+) -> dict[str, Any]:
+    """Return the plan of the recovery, as `Plan.to_dict`, its summary, and the path of the temporary keys.
+
+    Args:
+        clients: a client for each node, without a login.
+        free_bytes: free bytes for Vault's data by host, if known.
+        settle_timeout: seconds to wait for a leader, if nodes are initialized and unsealed.
+        options: other fields of `PlanInputs`.
+        writes: False for check mode, which renames no file.
+
+    Raises:
+        RecoveryError: the recovery is refused. The message includes all reasons.
+        VaultConfigError: an address or the CA file is invalid.
+        FileError: a file of a previous run is damaged.
+    """
+    journal = Journal.load(directory)
+    # Outside check mode, an abandoned journal has already been renamed.
+    if journal and not writes and journal.is_abandoned(now()):
+        journal = None
+    restore = journal.restore if journal else None
+    init_file = directory / INIT_FILE
+    # Keys that this recovery did not create belong to another cluster, which may be running.
+    owns_keys = bool(journal and (journal.data.get("initializing") or journal.data.get("temporary_cluster_id")))
+    root_token = _read_root_token(init_file) if owns_keys else None
+    nodes = _wait_for_leader(clients, settle_timeout if root_token or restore else 0.0, sleep, monotonic)
+    temporary_token_valid = None
+    leader = next((client for client, node in zip(clients, nodes) if node.http_status == 200), None)
+    if root_token and leader is not None:
+        temporary_token_valid = is_token_valid(VaultClient(leader.connection, root_token))
+    needs_root_token = options.get("verify_with_key_shares") or options.get("replace_with_key_shares")
+    last_record = (
+        {} if journal and journal.may_have_changed_nodes() else _find_recent_record(directory, snapshot, now())
+    )
+    inputs = PlanInputs(
+        nodes=[node.to_dict() for node in nodes],
+        snapshot=snapshot,
+        temporary_token_valid=temporary_token_valid,
+        has_init_file=root_token is not None,
+        init_file_empty=owns_keys and root_token is None and init_file.exists(),
+        restore=restore,
+        temporary_cluster_id=journal.data.get("temporary_cluster_id") if journal else None,
+        restored_cluster_id=journal.data.get("restored_cluster_id") if journal else None,
+        restored_sha256=(journal.data.get("snapshot") or {}).get("sha256") if journal and restore else None,
+        recovered_cluster_id=last_record["cluster_id"]
+        if {n.url for n in nodes} == {*last_record.get("nodes", ())}
+        else None,
+        confirm=confirm,
+        free_bytes=free_bytes,
+        generate_root=is_allowed(leader) if leader and needs_root_token else None,
+        **options,
+    )
+    decision = plan(inputs)
+    if decision.problems:
+        raise RecoveryError("Cannot recover this cluster:\n- " + "\n- ".join(decision.problems))
+    if decision.action == INITIALIZE and writes:
+        if root_token or (not owns_keys and init_file.exists()):
+            _archive_keys(init_file)
+        if journal and journal.restore:
+            # These facts are about nodes that no longer exist. A later run must not assume that the new nodes are
+            # restored.
+            journal.record_facts(
+                restore=None,
+                snapshot=None,
+                readable_at=None,
+                secrets=[],
+                redundant=None,
+                temporary_cluster_id=None,
+                restored_cluster_id=None,
+                initializing=None,
+            )
+    is_rerun = decision.action == NOTHING
+    summary = describe_recovered(last_record, now()) if is_rerun else describe_plan(inputs, decision, now())
+    needs_shares = not is_rerun and (decision.seal_type == "shamir" or inputs.verify_with_key_shares)
+    shares = (key_threshold(snapshot["path"]) or 1) if needs_shares else 0
+    if shares:
+        summary.append(f"Key shares: the playbook needs at least {shares}.")
+    return {
+        "changed": False,
+        **decision.to_dict(),
+        "key_threshold": shares,
+        "summary": summary,
+        "init_file": str(init_file),
+    }
+
+
+def _find_recent_record(directory: Path, snapshot: Mapping[str, Any], now: datetime) -> dict[str, Any]:
+    """Return the record of the last restore if it succeeded with this snapshot in this incident, else an empty dict."""
+    sha256 = snapshot.get("sha256") or (snapshot.get("manifest") or {}).get("sha256")
+    # A damaged record must not prevent a recovery.
+    with suppress(FileError, OSError, LookupError, TypeError, ValueError):
+        for file in sorted(directory.glob("recovery-*.json"), reverse=True):
+            record = read_json(file)
+            if record["restore"]:
+                recent = now - datetime.fromisoformat(record["finished_at"]) < ABANDONED_AFTER
+                same_snapshot = record["snapshot"]["sha256"] == sha256 and record["cluster_id"]
+                return record if record["status"] == RECOVERED and recent and same_snapshot else {}
+    return {}
+
+
+def _read_root_token(init_file: Path) -> str | None:
+    """Return the temporary cluster's root token, or None if the file does not exist or a killed run left it empty."""
+    try:
+        if not init_file.read_text(encoding="utf-8").strip():
+            return None
+    except FileNotFoundError:
+        return None
+    except OSError as error:
+        raise FileError(f"Cannot read {init_file}: {explain(error)}.") from error
+    return str(read_json(init_file).get("root_token") or "") or None
+
+
+def _wait_for_leader(
+    clients: Sequence[VaultClient],
+    timeout: float,
+    sleep: Callable[[float], None],
+    monotonic: Callable[[], float],
+) -> list[NodeHealth]:
+    """Return the health of the nodes, after the unsealed nodes have a leader or the timeout has expired."""
+    deadline = monotonic() + timeout
+    while True:
+        nodes = read_cluster(clients).nodes
+        unsealed = [node for node in nodes if node.initialized and not node.sealed]
+        if not unsealed or any(node.http_status == 200 for node in unsealed) or monotonic() >= deadline:
+            return nodes
+        sleep(0.5)
+
+
+def _archive_keys(init_file: Path) -> None:
+    """Rename the keys of a previous temporary cluster.
+
+    The keys should no longer be needed, but they are kept because deletion is irreversible.
+    """
+    number = 1
+    while (backup_path := init_file.with_suffix(f".{number}.json")).exists():
+        number += 1
+    init_file.rename(backup_path)

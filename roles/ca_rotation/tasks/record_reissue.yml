@@ -1,0 +1,11 @@
+---
+# This task applies to a host or a Certificate resource. This must be the last step, because __ca_rotation_needs_reissue reads the file.
+- name: Write the fingerprint of the new root to the state file
+  ansible.builtin.copy:
+    content: "{{ hostvars['localhost'].__ca_rotation_fingerprints.new }}\n"
+    dest: "{{ __ca_rotation_state_file }}"
+    mode: "0600"
+  delegate_to: localhost
+  become: false
+  vars:
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"

@@ -1,0 +1,30 @@
+---
+- name: Fail if the trust store of a host was not read
+  ansible.builtin.assert:
+    that: __ca_rotation_unverified_hosts | length == 0 and __ca_rotation_bundles | length > 0
+    fail_msg: "The trust stores of these hosts were not verified: {{ __ca_rotation_unverified_hosts | join(', ') }}. Run the playbook again without --limit."
+    quiet: true
+
+- name: Wait until every server certificate chains to the new root
+  custodes.security_dr.tls_endpoint_info:
+    endpoints: "{{ ca_rotation_endpoints }}"
+    ca_cert: "{{ __ca_rotation_folder }}/new.pem"
+    required: true
+  register: __ca_rotation_new_root_scan
+  until: __ca_rotation_new_root_scan is succeeded
+  retries: "{{ [(ca_rotation_wait | int / 2) | int, 1] | max }}"
+  delay: 2
+
+- name: Verify every server with the trust store of every host
+  custodes.security_dr.tls_endpoint_info:
+    endpoints: "{{ ca_rotation_endpoints }}"
+    ca_cert: "{{ item }}"
+    required: true
+  loop: "{{ __ca_rotation_bundles }}"
+  register: __ca_rotation_endpoint_scan
+
+- name: Show the result of the verification
+  ansible.builtin.debug:
+    msg: >-
+      All {{ ca_rotation_endpoints | length }} servers chain to the new root, and clients on all
+      {{ groups['ca_rotation_clients'] | length }} hosts accept their certificates.

@@ -1,0 +1,115 @@
+---
+# The restored data contains production secrets and must be deleted. A killed drill may have run long ago, and another cluster may
+# have been initialized on these hosts since. Therefore only the data of clusters that a drill has created is deleted.
+- name: Start Vault on the DR cluster in case a killed drill has stopped it
+  ansible.builtin.raw: "{{ hostvars[item].vault_recovery_start_command | default('systemctl start vault') }}"
+  delegate_to: "{{ item }}"
+  become: true
+  loop: "{{ dr_drill_vault_hosts }}"
+  changed_when: true
+  failed_when: false
+  ignore_unreachable: true
+
+- name: Read the cluster ID of each DR node
+  custodes.security_dr.vault_health_info:
+    url: "{{ item }}"
+  loop: "{{ __dr_drill_vault_nodes }}"
+  register: __dr_drill_node_health
+  # With auto-unseal, Vault reports the ID only after it has unsealed.
+  until: __dr_drill_node_health.initialized | default(none) is false or __dr_drill_node_health.cluster_id | default('', true) | length > 0
+  retries: 10
+  delay: 1
+  failed_when: false
+
+- name: Check whether the DR cluster accepts the root token of the drill's temporary cluster
+  custodes.security_dr.vault_cluster_info:
+    nodes: "{{ __dr_drill_vault_nodes[:1] }}"
+    token: "{{ (__dr_drill_init | default('{}', true) | from_json).root_token | default('none') }}"
+  vars:
+    __dr_drill_init: "{{ lookup('ansible.builtin.file', __dr_drill_folder ~ '/' ~ __dr_drill_saved_state.recovery ~ '/init.json', errors='ignore') }}"
+  register: __dr_drill_temporary_cluster
+  no_log: true
+  failed_when: false
+
+- name: Delete the data of the drill's cluster
+  when: __dr_drill_owns_data
+  vars:
+    __dr_drill_open_db_hosts: "{{ __dr_drill_raft_info.results | selectattr('in_use', 'defined') | selectattr('in_use') | map(attribute='item') | list }}"
+  block:
+    # With a wrong path, the data of another Vault could be deleted.
+    - name: Check that Vault has its database open in dr_drill_vault_data_path
+      custodes.security_dr.vault_raft_peers_info:
+        path: "{{ hostvars[item].dr_drill_vault_data_path | default(dr_drill_vault_data_path) }}"
+      delegate_to: "{{ item }}"
+      become: true
+      loop: "{{ dr_drill_vault_hosts }}"
+      register: __dr_drill_raft_info
+      failed_when: false
+      ignore_unreachable: true
+
+    - name: Stop Vault on the DR cluster
+      ansible.builtin.raw: "{{ hostvars[item].vault_recovery_stop_command | default('systemctl stop vault') }}"
+      delegate_to: "{{ item }}"
+      become: true
+      loop: "{{ __dr_drill_open_db_hosts }}"
+      changed_when: true
+      failed_when: false
+      ignore_unreachable: true
+
+    - name: Delete the restored data after Vault has closed it
+      custodes.security_dr.vault_raft_data_absent:
+        path: "{{ hostvars[item].dr_drill_vault_data_path | default(dr_drill_vault_data_path) }}"
+      delegate_to: "{{ item }}"
+      become: true
+      loop: "{{ __dr_drill_open_db_hosts }}"
+      register: __dr_drill_deleted
+      failed_when: false
+      ignore_unreachable: true
+
+    - name: Start the empty DR cluster for the next drill
+      ansible.builtin.raw: "{{ hostvars[item].vault_recovery_start_command | default('systemctl start vault') }}"
+      delegate_to: "{{ item }}"
+      become: true
+      loop: "{{ __dr_drill_open_db_hosts }}"
+      changed_when: true
+      failed_when: false
+      ignore_unreachable: true
+
+    - name: Check that the DR cluster is empty
+      custodes.security_dr.vault_health_info:
+        url: "{{ item }}"
+      loop: "{{ __dr_drill_vault_nodes }}"
+      register: __dr_drill_final_health
+      until: __dr_drill_final_health.initialized | default(none) is false
+      retries: 20
+      delay: 1
+      failed_when: false
+
+- name: Report the data that was not deleted
+  custodes.security_dr.drill_part:
+    result:
+      failure_reason: "{{ __dr_drill_cleanup_message }}"
+  register: __dr_drill_cleanup_failure
+  vars:
+    __dr_drill_cleanup_message: >-
+      Not emptied: {{ __dr_drill_uncleaned_nodes | map(attribute='item') | zip(__dr_drill_uncleaned_ids) | map('join', ' in cluster ') | join(', ') }}.
+      Clusters that a drill has created here: {{ __dr_drill_drill_cluster_ids | join(', ') or 'not known' }}.
+      {{ __dr_drill_reasons if __dr_drill_owns_data else 'Nothing was stopped or deleted.' }}
+      Unseal sealed nodes, and compare the cluster IDs with 'vault status'. A node that reports a drill cluster's ID has a copy of the production
+      data: delete it. Other data does not belong to a drill. When no node has a copy, remove the file {{ __dr_drill_state_file }}.
+    __dr_drill_uncleaned_ids: "{{ __dr_drill_uncleaned_nodes | map(attribute='cluster_id', default='') | map('default', 'not reported', true) | list }}"
+    __dr_drill_closed_db_hosts: >-
+      {{ __dr_drill_raft_info.results | default([]) | selectattr('in_use', 'defined') | rejectattr('in_use') | map(attribute='item') | list }}
+    __dr_drill_reasons: >-
+      {{ (__dr_drill_raft_info.results | default([]) + __dr_drill_deleted.results | default([]))
+      | map(attribute='msg', default='') | select | unique | join(' ') }}
+      {{ 'Vault has no database open in dr_drill_vault_data_path on ' ~ (__dr_drill_closed_db_hosts | join(', '))
+      ~ '. Check that path, and that Vault is running.'
+      if __dr_drill_closed_db_hosts | length > 0 else '' }}
+  when: __dr_drill_uncleaned_nodes | length > 0
+
+- name: Remove the DR cluster's state file
+  ansible.builtin.file:
+    path: "{{ __dr_drill_state_file }}"
+    state: absent
+  when: __dr_drill_uncleaned_nodes | length == 0

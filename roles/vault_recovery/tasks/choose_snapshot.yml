@@ -1,0 +1,32 @@
+---
+- name: Fetch and verify the snapshot from its store
+  custodes.security_dr.vault_snapshot_fetch:
+    stores: "{{ [vault_recovery_store] }}"
+    name: "{{ vault_recovery_snapshot }}"
+    dest: "{{ __vault_recovery_directory }}"
+    candidates: "{{ vault_recovery_snapshot_candidates }}"
+    seal_type: "{{ vault_recovery_seal | default(omit, true) }}"
+  register: __vault_recovery_fetched
+  changed_when: __vault_recovery_fetched is changed and not ansible_check_mode
+  when: __vault_recovery_from_store
+
+- name: Find the newest valid snapshot in the folder
+  custodes.security_dr.vault_raft_snapshot_find:
+    path: "{{ __vault_recovery_snapshot }}"
+    candidates: "{{ vault_recovery_snapshot_candidates }}"
+    seal_type: "{{ vault_recovery_seal | default(omit, true) }}"
+  register: __vault_recovery_found
+  when: not __vault_recovery_from_store
+
+- name: Record the chosen snapshot
+  custodes.security_dr.vault_recovery_record:
+    state: step
+    step: Choose the snapshot
+    directory: "{{ __vault_recovery_directory }}"
+    facts:
+      dynamic_canaries: "{{ vault_recovery_dynamic_canaries }}"
+      chosen: "{{ __vault_recovery_chosen_snapshot }}"
+    detail:
+      snapshot: "{{ __vault_recovery_chosen_snapshot.path }}"
+      raft_index: "{{ __vault_recovery_chosen_snapshot.index | default((__vault_recovery_chosen_snapshot.manifest or {}).index | default('unknown')) }}"
+      skipped_snapshots: "{{ __vault_recovery_chosen_snapshot.rejected | map(attribute='name') | list }}"

@@ -1,0 +1,14 @@
+---
+# The prompt for key shares can take minutes. Meanwhile, the network of the origin cluster may be repaired.
+- name: Query the origin cluster again
+  ansible.builtin.import_tasks: origin.yml
+
+- name: Fail if the origin cluster has returned
+  ansible.builtin.fail:
+    msg: >-
+      Cannot restore: the origin cluster, which the snapshot was taken from, answers again at
+      {{ __vault_recovery_live_origins | map(attribute='url') | list | unique | join(', ') }}. Nothing was restored. If that cluster works, it needs no
+      recovery. To restore a copy, isolate the new nodes from it and set vault_recovery_origin_isolated to true.
+  vars:
+    __vault_recovery_live_origins: "{{ __vault_recovery_origin_responses | selectattr('cluster_id', 'eq', __vault_recovery_origin_id) }}"
+  when: __vault_recovery_live_origins | length > 0

@@ -1,0 +1,57 @@
+---
+- name: Generate a root token for the cluster to replace
+  custodes.security_dr.vault_generate_root:
+    url: "{{ __vault_recovery_leader }}"
+    key_shares: "{{ vault_recovery_target_key_shares | default(__vault_recovery_key_shares, true) }}"
+    cancel_existing: true
+  no_log: true
+  register: __vault_recovery_target_root
+  failed_when: false
+  when: vault_recovery_target_token | length == 0
+
+# no_log also hides the reason for the failure.
+- name: Fail if Vault generated no root token for the cluster to replace
+  ansible.builtin.fail:
+    msg: "{{ __vault_recovery_target_root.msg }}"
+  when:
+    - vault_recovery_target_token | length == 0
+    - __vault_recovery_target_root.token is not defined
+
+- name: Take a safety snapshot of the cluster to replace
+  custodes.security_dr.vault_raft_snapshot:
+    url: "{{ __vault_recovery_leader }}"
+    token: "{{ __vault_recovery_replace_token }}"
+    dest: "{{ __vault_recovery_directory }}"
+  register: __vault_recovery_safety_snapshot
+  # Until a restore starts, the cluster may accept writes, so each run takes a new safety snapshot.
+  when: not __vault_recovery_run.journal.restore | default(false) or __vault_recovery_run.journal.safety_snapshot is not defined
+
+- name: Record the path of the safety snapshot
+  custodes.security_dr.vault_recovery_record:
+    state: step
+    step: Safety snapshot
+    directory: "{{ __vault_recovery_directory }}"
+    facts:
+      safety_snapshot: "{{ __vault_recovery_safety_snapshot.path }}"
+    detail:
+      safety_snapshot: "{{ __vault_recovery_safety_snapshot.path }}"
+  # Until a restore starts, the cluster may accept writes, so each run takes a new safety snapshot.
+  when: not __vault_recovery_run.journal.restore | default(false) or __vault_recovery_run.journal.safety_snapshot is not defined
+
+# A restore replaces all tokens. If the cluster rejects a token that was valid before, the restore has happened.
+- name: Check whether the token is still valid if a previous run started the restore
+  custodes.security_dr.vault_cluster_info:
+    nodes: "{{ __vault_recovery_nodes }}"
+    token: "{{ __vault_recovery_replace_token }}"
+  register: __vault_recovery_target_state
+  when: __vault_recovery_run.journal.restore | default('') == 'begun'
+
+- name: Fail if the token is no longer valid
+  ansible.builtin.fail:
+    msg: >-
+      Cannot restore: a previous run started a restore, and the cluster no longer accepts its token. A restore replaces
+      all tokens, so the snapshot is probably already restored. This run has changed nothing. Read a secret that exists
+      only in the snapshot. If it is there, the recovery is done: move journal.json in {{ __vault_recovery_directory }}
+      to another folder. Otherwise set a valid vault_recovery_target_token and run the playbook again. The safety
+      snapshot of the cluster is {{ __vault_recovery_run.journal.safety_snapshot | default('not taken yet') }}.
+  when: __vault_recovery_target_state is not skipped and __vault_recovery_target_state.peers is none
