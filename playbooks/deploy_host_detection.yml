@@ -6,7 +6,7 @@
 # The first batch is a single host. If too many hosts fail, the rollout stops after it prints the batch summary. To continue
 # with the remaining hosts, add: --limit @host-detection-rollout/unfinished
 #
-# Set these variables with -e or -e @FILE. In the inventory they have no effect.
+# Set these variables with -e or -e @FILE. They have no effect in the inventory.
 #
 # host_detection_hosts  Host pattern. Default: all.
 # host_detection_batches  Sizes of the batches. The last size is repeated. Default: [1, "10%", "25%"].
@@ -24,15 +24,15 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the hosts of this run
+    - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        whole: false
-        needed: ["{{ host_detection_hosts | default('all') }}"]
+        __check_limit_allow_tags: true
+        __check_limit_any_host_in: ["{{ host_detection_hosts | default('all') }}"]
 
 - name: Deploy host detection
-  # Ansible evaluates this line without inventory variables. localhost has those of the group `all`.
+  # Inventory variables are not available in `hosts`, so read the `all` group's variables through localhost.
   hosts: "{{ host_detection_hosts | default(hostvars['localhost'].host_detection_hosts) | default('all') }}"
   strategy: ansible.builtin.linear
   serial: "{{ host_detection_batches | default([1, '10%', '25%']) }}"

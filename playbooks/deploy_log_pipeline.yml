@@ -1,5 +1,5 @@
 ---
-# Ship every log line of every host to two backends, and verify the delivery.
+# Ship all logs from every host to two backends, and verify delivery.
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_log_pipeline -e @log-backends.yml
 #
@@ -15,30 +15,30 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the hosts of this run
+    - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        whole: false
-        needed: ["{{ log_pipeline_hosts | default('all') }}"]
+        __check_limit_allow_tags: true
+        __check_limit_any_host_in: ["{{ log_pipeline_hosts | default('all') }}"]
 
 - name: Deploy the log pipeline
-  # Ansible evaluates this line without inventory variables. localhost has those of the group `all`.
+  # Inventory variables are not available in `hosts`, so read the `all` group's variables through localhost.
   hosts: "{{ log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all') }}"
   strategy: ansible.builtin.linear
   become: true
   pre_tasks:
-    - name: Check that the log delivery can be verified
+    - name: Check that log delivery can be verified
       ansible.builtin.assert:
         that: log_pipeline_backends | default([]) | length >= 2
         fail_msg: >-
-          Set log_pipeline_backends to a list of at least two backends, with the options of the module log_marker_info.
-          They are needed to verify the log delivery. Nothing was changed.
+          Set log_pipeline_backends to a list of at least two backends, in the format of the log_marker_info module.
+          The playbook searches them to verify log delivery. Nothing was changed.
         quiet: true
       when: fluent_bit_state | default('present') != 'absent'
   roles:
     - role: custodes.security_dr.fluent_bit
 
-- name: Verify the log delivery
+- name: Verify log delivery
   ansible.builtin.import_playbook: prove_log_pipeline.yml
   when: fluent_bit_state | default('present') != 'absent'

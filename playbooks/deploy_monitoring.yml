@@ -12,19 +12,19 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the hosts of this run
+    - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        whole: false
-        needed: ["{{ __monitoring_hosts | join(',') }}"]
+        __check_limit_allow_tags: true
+        __check_limit_any_host_in: ["{{ __monitoring_hosts | join(',') }}"]
         __monitoring_hosts:
           - "{{ monitoring_alertmanager_hosts | default('alertmanager') }}"
           - "{{ monitoring_hosts | default('prometheus') }}"
           - "{{ monitoring_watchdog_hosts | default('watchdog') }}"
 
 - name: Configure the receivers and routes of each Alertmanager
-  # Ansible evaluates this line without inventory variables. localhost has those of the group `all`.
+  # Inventory variables are not available in `hosts`, so read the `all` group's variables through localhost.
   hosts: "{{ monitoring_alertmanager_hosts | default(hostvars['localhost'].monitoring_alertmanager_hosts) | default('alertmanager') }}"
   strategy: ansible.builtin.linear
   become: true

@@ -1,5 +1,5 @@
 ---
-# Installs, configures or upgrades Vault on the hosts of the inventory group `vault`.
+# Installs, configures or upgrades Vault on the hosts in the inventory group `vault`.
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_vault
 #
@@ -15,12 +15,12 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the hosts of this run
+    - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        whole: false
-        needed: [vault]
+        __check_limit_allow_tags: true
+        __check_limit_any_host_in: [vault]
 
 - name: Deploy Vault
   hosts: vault

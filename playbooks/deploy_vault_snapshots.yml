@@ -14,15 +14,16 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the hosts of this run
+    - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        whole: false
-        needed: ["{{ 'localhost' if vault_snapshot_kubernetes_manifest | default('') else vault_snapshot_hosts | default('vault') }}"]
+        __check_limit_allow_tags: true
+        __check_limit_any_host_in:
+          - "{{ 'localhost' if vault_snapshot_kubernetes_manifest | default('') else vault_snapshot_hosts | default('vault') }}"
 
 - name: Deploy Vault snapshots to hosts
-  # Ansible evaluates this line without inventory variables. localhost has those of the group `all`.
+  # Inventory variables are not available in `hosts`, so read the `all` group's variables through localhost.
   hosts: "{{ vault_snapshot_hosts | default(hostvars['localhost'].vault_snapshot_hosts) | default('vault') }}"
   strategy: ansible.builtin.linear
   become: true

@@ -17,12 +17,12 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the hosts of this run
+    - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        whole: false
-        needed: [localhost]
+        __check_limit_allow_tags: true
+        __check_limit_any_host_in: [localhost]
 
 - name: Run the disaster recovery drill
   hosts: localhost
@@ -30,7 +30,7 @@
   gather_facts: false
   # The tags select the parts through __dr_drill_scope. All other tasks must always run.
   tags: always
-  # An unreachable host fails its part, but not the drill. The rollback and the record must still follow.
+  # An unreachable host fails its part, but not the drill. The drill must still roll back and write its record.
   ignore_unreachable: true
   module_defaults:
     group/custodes.security_dr.vault:
@@ -64,7 +64,7 @@
       when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
       tags: certificates
 
-    - name: Part 4 - Alerting - send DR_DRILL_TEST, and wait until it is at the receiver
+    - name: Part 4 - Alerting - send DR_DRILL_TEST, and wait until it reaches the receiver
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: alerting}
       when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
@@ -76,7 +76,7 @@
       when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason
       tags: host_detection
 
-    - name: Part 6 - Monitoring - stop the primary Prometheus server, and wait for the alert of the secondary server
+    - name: Part 6 - Monitoring - stop the primary Prometheus server, and wait for the alert from the secondary server
       ansible.builtin.include_role: *part
       vars: {dr_drill_part: monitoring}
       when: dr_drill_part in __dr_drill_scope and not __dr_drill_abort_reason

@@ -10,9 +10,9 @@
 #   other snapshots. List of store options, such as {type: s3, bucket: ..., prefix: escrow/prod} or {type: filesystem, path: ...}.
 # vault_escrow_host  Isolated inventory host with Vault installed. It may reach the KMS and the stores, but no system that Vault
 #   manages, because a restored copy of Vault revokes expired leases. Defaults to the controller.
-# vault_escrow_must_not_reach  List of host:port, such as Vault's databases. The playbook fails if the host reaches one of them.
-# vault_escrow_seal  Parameters of the origin's seal stanza: region, kms_key_id, endpoint, ...
-# vault_escrow_seal_type  Seal type of the origin. Defaults to awskms.
+# vault_escrow_must_not_reach  List of host:port, such as Vault's databases. The playbook fails if the host can reach any of them.
+# vault_escrow_seal  Parameters of the origin cluster's seal stanza: region, kms_key_id, endpoint, ...
+# vault_escrow_seal_type  Seal type of the origin cluster. Defaults to awskms.
 # vault_escrow_seal_credentials  Secret parameters of the seal stanza, if neither the environment nor the host has credentials.
 # vault_escrow_key_shares  Enough recovery key shares to meet the threshold. The playbook asks for them if they are not set.
 # vault_escrow_canaries  KV paths that must be readable in the escrow snapshot without the KMS.
@@ -24,11 +24,11 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the hosts of this run
+    - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        needed: [localhost, "{{ vault_escrow_host | default('localhost') }}"]
+        __check_limit_any_host_in: [localhost, "{{ vault_escrow_host | default('localhost') }}"]
 
 - name: Choose the snapshot
   hosts: localhost
@@ -41,7 +41,7 @@
     - name: Find the newest intact snapshot
       custodes.security_dr.vault_raft_snapshot_find:
         path: "{{ vault_escrow_snapshot | custodes.security_dr.controller_path }}"
-      register: __vault_escrow_chosen
+      register: __vault_escrow_snapshot
 
     - name: Ask for the recovery key shares
       ansible.builtin.pause:
@@ -54,20 +54,20 @@
         - not ansible_check_mode
 
 - name: Create the escrow snapshot
-  # Ansible evaluates this line without inventory variables. localhost has those of the group `all`.
+  # Inventory variables are not available in `hosts`, so read the `all` group's variables through localhost.
   hosts: "{{ vault_escrow_host | default(hostvars['localhost'].vault_escrow_host) | default('localhost') }}"
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
-    __vault_escrow_chosen: "{{ hostvars['localhost'].__vault_escrow_chosen }}"
-    __vault_escrow_typed: "{{ hostvars['localhost'].__vault_escrow_prompt.user_input | default('') | split }}"
+    __vault_escrow_snapshot: "{{ hostvars['localhost'].__vault_escrow_snapshot }}"
+    __vault_escrow_entered_shares: "{{ hostvars['localhost'].__vault_escrow_prompt.user_input | default('') | split }}"
     __vault_escrow_remote: "{{ inventory_hostname != 'localhost' }}"
-    __vault_escrow_files: "{{ [__vault_escrow_chosen.path, __vault_escrow_chosen.path ~ '.json'] }}"
+    __vault_escrow_files: "{{ [__vault_escrow_snapshot.path, __vault_escrow_snapshot.path ~ '.json'] }}"
     __vault_escrow_source: >-
-      {{ [__vault_escrow_folder.path, __vault_escrow_chosen.path | basename] | path_join if __vault_escrow_remote
-      else __vault_escrow_chosen.path }}
-    __vault_escrow_proof: "{{ 'not verified in check mode' if ansible_check_mode else 'unsealed in this run with the recovery key shares, without the KMS' }}"
-    __vault_escrow_read: "{{ __vault_escrow_made.canaries | default([]) | map(attribute='path') | join(', ') }}"
+      {{ [__vault_escrow_folder.path, __vault_escrow_snapshot.path | basename] | path_join if __vault_escrow_remote
+      else __vault_escrow_snapshot.path }}
+    __vault_escrow_status: "{{ 'not verified in check mode' if ansible_check_mode else 'unsealed in this run with the recovery key shares, without the KMS' }}"
+    __vault_escrow_canary_paths: "{{ __vault_escrow_result.canaries | default([]) | map(attribute='path') | join(', ') }}"
   tasks:
     - name: Create the escrow snapshot and clean up the host
       when: not (__vault_escrow_remote and ansible_check_mode)
@@ -84,13 +84,13 @@
             src: "{{ item }}"
             dest: "{{ __vault_escrow_folder.path }}/"
             mode: "0600"
-          loop: "{{ __vault_escrow_files if __vault_escrow_chosen.manifest else __vault_escrow_files[:1] }}"
+          loop: "{{ __vault_escrow_files if __vault_escrow_snapshot.manifest else __vault_escrow_files[:1] }}"
           when: __vault_escrow_remote
 
         - name: Create, verify and store the escrow snapshot
           custodes.security_dr.vault_escrow_snapshot:
             snapshot: "{{ __vault_escrow_source }}"
-            key_shares: "{{ vault_escrow_key_shares | default(__vault_escrow_typed, true) }}"
+            key_shares: "{{ vault_escrow_key_shares | default(__vault_escrow_entered_shares, true) }}"
             seal_type: "{{ vault_escrow_seal_type | default('awskms') }}"
             seal_options: "{{ vault_escrow_seal | default({}) }}"
             seal_credentials: "{{ vault_escrow_seal_credentials | default({}) }}"
@@ -99,17 +99,17 @@
             must_not_reach: "{{ vault_escrow_must_not_reach | default([]) }}"
             vault_binary: "{{ vault_escrow_binary | default(omit) }}"
             work_directory: "{{ vault_escrow_work_directory | default(omit) }}"
-          register: __vault_escrow_made
+          register: __vault_escrow_result
 
         - name: Show the escrow snapshot
           ansible.builtin.debug:
             msg:
-              - "{{ __vault_escrow_made.name | default('would be created') }} in {{ __vault_escrow_made.stores | join(', ') }}"
-              - "{{ 'new' if __vault_escrow_made is changed else 'already in every store' }}, {{ __vault_escrow_proof }}"
-              - "readable canaries: {{ __vault_escrow_read or 'none' }}"
-              - "{{ __vault_escrow_made.isolation_warning }}"
+              - "{{ __vault_escrow_result.name | default('would be created') }} in {{ __vault_escrow_result.stores | join(', ') }}"
+              - "{{ 'new' if __vault_escrow_result is changed else 'already in every store' }}, {{ __vault_escrow_status }}"
+              - "readable canaries: {{ __vault_escrow_canary_paths or 'none' }}"
+              - "{{ __vault_escrow_result.isolation_warning }}"
       always:
-        - name: Remove the temporary folder with the snapshot
+        - name: Remove the temporary snapshot folder
           ansible.builtin.file:
             path: "{{ __vault_escrow_folder.path }}"
             state: absent

@@ -13,11 +13,11 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the hosts of this run
+    - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        needed: [localhost]
+        __check_limit_any_host_in: [localhost]
 
 - name: List the Vault snapshots
   hosts: localhost
@@ -31,7 +31,7 @@
       path: "{{ vault_recovery_snapshot | custodes.security_dr.controller_path }}"
     __vault_snapshot_store: "{{ __vault_snapshot_folder if '/' in vault_recovery_snapshot | default('') else vault_recovery_store | default({}) }}"
   tasks:
-    - name: Fail if there is neither a store nor a folder
+    - name: Fail if no store or folder is set
       ansible.builtin.fail:
         msg: "Cannot list snapshots: set vault_recovery_store, or set vault_recovery_snapshot to the path of a folder, such as ./snapshots/."
       when: __vault_snapshot_store | length == 0

@@ -17,15 +17,15 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the hosts of this run
+    - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        whole: false
-        needed: ["{{ log_pipeline_hosts | default('all') }}"]
+        __check_limit_allow_tags: true
+        __check_limit_any_host_in: ["{{ log_pipeline_hosts | default('all') }}"]
 
-- name: Verify the log delivery of each host
-  # Ansible evaluates this line without inventory variables. localhost has those of the group `all`.
+- name: Verify log delivery from each host
+  # Inventory variables are not available in `hosts`, so read the `all` group's variables through localhost.
   hosts: "{{ log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all') }}"
   strategy: ansible.builtin.linear
   become: true
@@ -35,8 +35,8 @@
       ansible.builtin.assert:
         that: log_pipeline_backends | default([]) | length >= 2
         fail_msg: >-
-          Set log_pipeline_backends to a list of at least two backends, with the options of the module log_marker_info.
-          Each line has to reach both.
+          Set log_pipeline_backends to a list of at least two backends, in the format of the log_marker_info module.
+          Every log line must reach both backends.
         quiet: true
 
     - name: Log a marker line

@@ -13,11 +13,11 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the hosts of this run
+    - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        needed: [localhost]
+        __check_limit_any_host_in: [localhost]
 
 - name: Step 1 - Read the root of the rebuilt CA
   hosts: localhost
@@ -77,7 +77,7 @@
         tasks_from: require_trust
       when: not ansible_check_mode
 
-- name: Step 5 - Reissue the certificates of the hosts
+- name: Step 5 - Reissue the host certificates
   hosts: ca_rotation_clients
   strategy: ansible.builtin.linear
   become: true

@@ -8,7 +8,7 @@
 #
 # Before you start, Vault must be running on every node, with an empty data folder. To replace a cluster that holds data, name
 # that cluster in vault_recovery_confirm. The nodes need nothing but Vault: the playbook uses Vault's API from the
-# controller. On the hosts of the inventory, it locks the cluster against a recovery from another controller, reads
+# controller. On the inventory hosts, it locks the cluster against a recovery from another controller, reads
 # the free disk space, checks whether the origin cluster still runs, and restarts Vault if the restore requires it.
 #
 # If the playbook fails or is killed, run it again to resume where it stopped.
@@ -19,11 +19,11 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the hosts of this run
+    - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        needed: [localhost]
+        __check_limit_any_host_in: [localhost]
 
 - name: Start the recovery, or resume the previous run
   hosts: localhost
@@ -69,7 +69,7 @@
         tasks_from: check_locks
         rolespec_validate: false
 
-    - name: Recover
+    - name: Run the recovery and clean up
       block:
         - name: Step 1 - Choose the snapshot
           ansible.builtin.import_role:
@@ -122,7 +122,7 @@
                 rolespec_validate: false
               when: __vault_recovery_plan.seal_type == 'shamir' or vault_recovery_canaries | length == 0
 
-            - name: Step 6 - Read the canaries at every node and wait for fault tolerance
+            - name: Step 6 - Read the canaries on every node and wait for fault tolerance
               ansible.builtin.import_role:
                 name: custodes.security_dr.vault_recovery
                 tasks_from: verify
@@ -141,7 +141,7 @@
           when: __vault_recovery_plan.action == 'nothing'
 
       rescue:
-        - name: Write the record of the failed recovery and fail
+        - name: Record the failed recovery and report the error
           ansible.builtin.import_role:
             name: custodes.security_dr.vault_recovery
             tasks_from: fail

@@ -15,12 +15,12 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the hosts of this run
+    - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        needed: [localhost]
-        every: [vault]
+        __check_limit_any_host_in: [localhost]
+        __check_limit_all_hosts_in: [vault]
 
 - name: Step 1 - Read the Raft data of every node
   hosts: vault
@@ -69,7 +69,7 @@
         __vault_recovery_holder: "{{ hostvars['localhost'].__vault_quorum_run.holder }}"
         __vault_recovery_lock_hosts: ["{{ inventory_hostname }}"]
 
-- name: Fail if another controller recovers this cluster
+- name: Fail if another controller is recovering this cluster
   hosts: localhost
   strategy: ansible.builtin.linear
   connection: local
@@ -77,7 +77,7 @@
   vars: *controller
   module_defaults: *connection
   tasks:
-    - name: Check the locks of the nodes
+    - name: Check the node locks
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: check_locks
@@ -115,7 +115,7 @@
         name: custodes.security_dr.vault_quorum
         tasks_from: write_peers
 
-- name: Step 5 - Wait until the survivors serve
+- name: Step 5 - Wait until the survivors serve requests
   hosts: localhost
   strategy: ansible.builtin.linear
   connection: local
@@ -129,7 +129,7 @@
         tasks_from: wait_for_leader
       when: not ansible_check_mode and __vault_quorum_plan.action != 'nothing'
 
-- name: Step 6 - Let the lost nodes join with empty data folders
+- name: Step 6 - Rejoin the lost nodes with empty data folders
   hosts: "{{ groups['vault_quorum_to_rejoin'] | default('!all', true) }}"
   strategy: ansible.builtin.linear
   gather_facts: false
@@ -142,7 +142,7 @@
         name: custodes.security_dr.vault_quorum
         tasks_from: join
 
-- name: Step 7 - Read the canaries at every node, wait for fault tolerance, and write the record
+- name: Step 7 - Read the canaries on every node, wait for fault tolerance, and write the record
   hosts: localhost
   strategy: ansible.builtin.linear
   connection: local

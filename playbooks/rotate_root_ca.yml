@@ -15,12 +15,12 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the hosts of this run
+    - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        whole: false
-        needed: [localhost]
+        __check_limit_allow_tags: true
+        __check_limit_any_host_in: [localhost]
 
 - name: Step 1 - Check the options
   hosts: localhost
@@ -32,7 +32,7 @@
   module_defaults: &connection
     group/custodes.security_dr.vault: "{{ ca_rotation_vault | default({}) }}"
   tasks:
-    - name: Check the names of the roots and the endpoints
+    - name: Check the root names and the endpoints
       ansible.builtin.import_role:
         name: custodes.security_dr.ca_rotation
         tasks_from: preflight
@@ -95,7 +95,7 @@
         tasks_from: activate
       when: not ansible_check_mode
 
-- name: Step 6 - Reissue the certificates of the hosts
+- name: Step 6 - Reissue the host certificates
   hosts: ca_rotation_clients
   strategy: ansible.builtin.linear
   become: true

@@ -15,20 +15,20 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the hosts of this run
+    - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        needed: ["{{ dr_drill_schedule_hosts | default('dr_drill_controller') }}"]
+        __check_limit_any_host_in: ["{{ dr_drill_schedule_hosts | default('dr_drill_controller') }}"]
 
 - name: Schedule the weekly rehearsal
-  # Ansible evaluates this line without inventory variables. localhost has those of the group `all`.
+  # Inventory variables are not available in `hosts`, so read the `all` group's variables through localhost.
   hosts: "{{ dr_drill_schedule_hosts | default(hostvars['localhost'].dr_drill_schedule_hosts) | default('dr_drill_controller') }}"
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
   tasks:
-    - name: Install the timer of the rehearsal
+    - name: Install the rehearsal timer
       ansible.builtin.import_role:
         name: custodes.security_dr.dr_drill
         tasks_from: schedule

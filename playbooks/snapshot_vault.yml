@@ -15,11 +15,11 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the hosts of this run
+    - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        needed: [localhost]
+        __check_limit_any_host_in: [localhost]
 
 - name: Take a Vault snapshot
   hosts: localhost
@@ -42,10 +42,10 @@
         nodes: "{{ __vault_snapshot_nodes }}"
       register: __vault_snapshot_cluster
 
-    - name: Fail if no node serves requests
+    - name: Fail if no node is serving requests
       ansible.builtin.fail:
         msg: >-
-          Cannot take a snapshot: no node serves requests
+          Cannot take a snapshot: no node is serving requests
           ({{ __vault_snapshot_cluster.nodes | map(attribute='url') | zip(__vault_snapshot_states) | map('join', ' is ') | join(', ') }}).
           Nothing was written. Repair or unseal a node, then run the playbook again.
       vars:
@@ -57,12 +57,12 @@
         url: "{{ (__vault_snapshot_cluster.nodes | selectattr('serving') | first).url }}"
         dest: "{{ vault_snapshot_dest | custodes.security_dr.controller_path }}"
         max_age: "{{ vault_snapshot_max_age | default(0) }}"
-      register: __vault_snapshot_taken
+      register: __vault_snapshot_result
 
     - name: Show the snapshot
       ansible.builtin.debug:
         msg:
-          - "{{ __vault_snapshot_taken.path }}, {{ 'new' if __vault_snapshot_taken is changed else 'existing, still recent enough' }}"
-          - "verified, Raft index {{ __vault_snapshot_taken.index }}, {{ __vault_snapshot_taken.size }} bytes"
-          - "keys: {{ __vault_snapshot_taken.key_counts }}"
-      when: not ansible_check_mode or __vault_snapshot_taken is not changed
+          - "{{ __vault_snapshot_result.path }}, {{ 'new' if __vault_snapshot_result is changed else 'existing, still recent enough' }}"
+          - "verified, Raft index {{ __vault_snapshot_result.index }}, {{ __vault_snapshot_result.size }} bytes"
+          - "keys: {{ __vault_snapshot_result.key_counts }}"
+      when: not ansible_check_mode or __vault_snapshot_result is not changed

@@ -4,9 +4,9 @@
 #   ansible-playbook custodes.security_dr.verify_drill_records -e dr_drill_records=/var/lib/dr-drills
 #
 # dr_drill_records           directory that contains the records.
-# dr_drill_known_sha256      hash of a record that you stored elsewhere, such as in the ticket of the last drill. Without it or signatures,
+# dr_drill_known_sha256      a record hash that you stored elsewhere, such as in the last drill's ticket. Without this hash or signatures,
 #   the playbook cannot detect that the newest records were removed, or that all records were rewritten.
-# dr_drill_verify_signature  options of the module drill_signature, such as {method: ssh, key: …, allowed_signers: …}.
+# dr_drill_verify_signature  options for the drill_signature module, such as {method: ssh, key: …, allowed_signers: …}.
 #
 # The playbook changes nothing. If it fails, see docs/guides/dr-drill-records.md.
 
@@ -15,11 +15,11 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   tasks:
-    - name: Check the hosts of this run
+    - name: Check the selected hosts and tags
       ansible.builtin.import_tasks: tasks/check_limit.yml
       tags: always
       vars:
-        needed: [localhost]
+        __check_limit_any_host_in: [localhost]
 
 - name: Verify the drill records
   hosts: localhost
@@ -47,4 +47,6 @@
 
     - name: Show the number of records and the newest hash
       ansible.builtin.debug:
-        msg: "{{ __dr_drill_verified.records }} records, none was modified. The newest hash is {{ __dr_drill_verified.newest_sha256 | default('none', true) }}"
+        msg: >-
+          {{ __dr_drill_verified.records }} records verified, none modified.
+          The newest hash is {{ __dr_drill_verified.newest_sha256 | default('none', true) }}

@@ -1,6 +1,6 @@
 ---
 # Ansible skips a play without hosts and exits with status 0. With a --limit that leaves out localhost, a recovery would
-# do nothing and look like a success. With --tags, it would skip steps that the following steps need.
+# do nothing and look like a success. With --tags, it would skip steps that later steps depend on.
 - name: Fail if --limit or --tags excludes required hosts or steps
   ansible.builtin.fail:
     msg: >-
@@ -10,24 +10,24 @@
   run_once: true
   vars:
     __check_limit_remedy: >-
-      {{ 'Add such hosts to the inventory, or name the inventory with -i.' if ansible_limit is not defined else
+      {{ 'Add the missing hosts to the inventory, or select another inventory with -i.' if ansible_limit is not defined else
       'Run it again with --limit ' ~ (ansible_limit ~ ':localhost') | quote ~ ', or without --limit.'
       if __check_limit_missing | unique == ['localhost'] else 'Run it again without --limit.' }}
-    # The run needs at least one host of each pattern in `needed`, and all hosts of each pattern in `every`.
+    # Each pattern in __check_limit_any_host_in needs at least one selected host. Each pattern in __check_limit_all_hosts_in needs all its hosts.
     __check_limit_missing: >-
       {%- set missing = [] -%}
-      {%- for pattern in needed -%}
+      {%- for pattern in __check_limit_any_host_in -%}
       {%- set hosts = q('ansible.builtin.inventory_hostnames', pattern) + (['localhost'] if 'localhost' in pattern.split(',') else []) -%}
       {%- if not hosts | intersect(ansible_play_hosts_all) -%}
-      {%- set _ = missing.append('localhost' if pattern == 'localhost' else 'a host of ' ~ pattern) -%}
+      {%- set _ = missing.append('localhost' if pattern == 'localhost' else 'a host in ' ~ pattern) -%}
       {%- endif -%}
       {%- endfor -%}
-      {%- for pattern in every | default([]) -%}
-      {%- set left = q('ansible.builtin.inventory_hostnames', pattern) | difference(ansible_play_hosts_all) -%}
-      {%- if left -%}
-      {%- set _ = missing.append('every host of ' ~ pattern ~ ' (missing: ' ~ left | join(', ') ~ ')') -%}
+      {%- for pattern in __check_limit_all_hosts_in | default([]) -%}
+      {%- set excluded = q('ansible.builtin.inventory_hostnames', pattern) | difference(ansible_play_hosts_all) -%}
+      {%- if excluded -%}
+      {%- set _ = missing.append('every host in ' ~ pattern ~ ' (missing: ' ~ excluded | join(', ') ~ ')') -%}
       {%- endif -%}
       {%- endfor -%}
       {{ missing }}
-    __check_limit_tags: "{{ whole | default(true) and 'all' not in ansible_run_tags }}"
-  when: __check_limit_missing | length > 0 or __check_limit_tags
+    __check_limit_tags_rejected: "{{ not (__check_limit_allow_tags | default(false)) and 'all' not in ansible_run_tags }}"
+  when: __check_limit_missing | length > 0 or __check_limit_tags_rejected

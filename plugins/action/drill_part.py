@@ -84,5 +84,8 @@ def _record(drill: Drill, options: dict[str, Any], now: datetime) -> dict[str, A
         return {"result": result}
     finished = drill.finish_part(options["name"], result, now).get("part")
     if finished is None:
-        return {"summary": f"{options['name']}: no verdict in check mode, read the tasks above", "abort_reason": ""}
+        return {
+            "summary": (f"{options['name']}: no verdict in check mode; see the task results above"),
+            "abort_reason": "",
+        }
     return part.outcome(finished, result, options["stop_on_failure"])

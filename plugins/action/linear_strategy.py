@@ -33,7 +33,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         return {
             "failed": True,
             "strategy": strategy,
-            "msg": f"Cannot run on {len(hosts)} hosts with the strategy '{strategy}': the hosts would not wait for "
-            "each other, and steps for one host at a time would overlap. Set 'strategy: linear' in the play. Nothing "
-            "was changed.",
+            "msg": (
+                f"Cannot run on {len(hosts)} hosts with the strategy '{strategy}': the hosts would not wait for each "
+                "other, and steps that must run on one host at a time would overlap. Set 'strategy: linear' in the "
+                "play. Nothing was changed."
+            ),
         }

@@ -136,7 +136,9 @@ def _wait_for_alert(module: SecurityDrModule) -> dict[str, Any]:
     options = module.params
     kind, url = options["type"], options["url"] or API.get(options["type"], "")
     if not url:
-        raise AlertingError(f"url is not set, and the type {kind} has no default. Give the address of its API.")
+        raise AlertingError(
+            f"url is not set, and the type {kind} has no default. Set url to the receiver's API address."
+        )
     if kind == "webhook" and options["acknowledged"]:
         raise AlertingError("The webhook type does not report acknowledgements. Remove the acknowledged option.")
     login = (options["url_username"] or "", options["url_password"] or "")

@@ -167,7 +167,7 @@ def _check_config(module: SecurityDrModule, path: str) -> tuple[int, str]:
     try:
         code, out, err = module.run_command([amtool, "check-config", path], handle_exceptions=False)
     except OSError as error:
-        raise AlertingError(f"Cannot run {amtool}: {error.strerror}. Install it, or give its path.") from error
+        raise AlertingError(f"Cannot run {amtool}: {error.strerror}. Install it, or specify its path.") from error
     return code, err or out
 
 

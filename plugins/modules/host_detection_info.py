@@ -76,7 +76,7 @@ findings:
       first_seen: "2026-11-24T03:00:00Z"
       last_seen: "2026-11-24T03:00:00Z"
       fingerprint: c31eaab30f4f0e01
-      advice: Find out who started it and how before you kill it.
+      advice: Before you kill the process, find out who started it and how.
 counts:
   description: Number of findings by severity.
   returned: success

@@ -187,7 +187,7 @@ def _search(module: SecurityDrModule) -> dict[str, Any]:
     missing = [name for name, entry in results.items() if not entry["found"]]
     if missing and options["required"]:
         reasons = " ".join(
-            results[name]["problem"] or f"{name} responds but does not have the line." for name in missing
+            results[name]["problem"] or f"{name} responded but did not return the line." for name in missing
         )
         module.fail_json(
             msg=f"{', '.join(missing)} did not return the line {marker} within {options['wait']:g} seconds. {reasons}",

@@ -161,7 +161,7 @@ def main() -> None:
 def _verify(module: SecurityDrModule) -> dict[str, Any]:
     options = module.params
     if not options["endpoints"] and not options["files"]:
-        raise TlsError("Neither endpoints nor files are given. Set at least one of them.")
+        raise TlsError("Neither endpoints nor files is set. Set at least one of them.")
     try:
         bundle = Bundle(Path(options["ca_cert"]).read_bytes(), options["ca_cert"])
     except OSError as error:

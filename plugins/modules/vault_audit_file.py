@@ -75,9 +75,9 @@ def main() -> None:
             current_path = file_device(client, device)
             if current_path not in (None, desired_path):
                 raise VaultConfigError(
-                    f"The audit device {device} writes to {current_path}, not to {desired_path}. Enable one at "
-                    f"another path (device), then disable the old one with 'vault audit disable {device}'. "
-                    "Nothing was changed."
+                    f"The audit device {device} writes to {current_path}, not to {desired_path}. Enable a new audit "
+                    "device at another path (the device option), then disable the old one with 'vault audit disable "
+                    f"{device}'. Nothing was changed."
                 )
             if current_path is None and not module.check_mode:
                 enable_file(client, device, desired_path)

@@ -148,7 +148,7 @@ checks:
   returned: success
   type: list
   elements: dict
-  sample: [{name: every node answers, result: passed, detail: 3 nodes}]
+  sample: [{name: every node responds, result: passed, detail: 3 nodes}]
 seal_type:
   description: Seal type of the nodes.
   returned: success

@@ -64,7 +64,7 @@ def test_certificate_is_reissued_once_per_root_unless_a_server_uses_the_old_root
     finished, revisions = run(tmp_path, "a", "b", **options)
     assert finished.rc == 0, finished.output
     assert revisions == {"a": 1, "b": 2, "other": 1}
-    problems = ["a:443: It chains to the old root."]
+    problems = ["a:443: The certificate chains to the old root."]
     assert run(tmp_path, "a", "b", **options, problems=problems)[1] == {"a": 2, "b": 2, "other": 1}
     assert run(tmp_path, "a", "b", **options, root="root-2")[1] == {"a": 2, "b": 2, "other": 1}
 

@@ -107,7 +107,7 @@ def test_killed_restore_is_cleaned_up_by_the_next_drill(site: DrillLab, tmp_path
     content, mark = (tmp_path / "dr-cluster.restored").read_text(), tmp_path / "dr-cluster.restored"
     mark.write_text(json.dumps({**json.loads(content), "hosts": "another-1 another-2"}))
     other = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
-    assert "has left production's secrets on another-1 another-2, and the DR cluster is" in other.words
+    assert "left production secrets on another-1 another-2, and the DR cluster is" in other.words
     mark.write_text(content)
     rerun = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
     assert rerun.rc == 0, rerun.output
@@ -141,7 +141,7 @@ def test_records_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
     )
     valid_run = verify.run()
     assert valid_run.rc == 0, valid_run.output
-    assert "1 records, none was modified" in valid_run.words
+    assert "1 records verified, none modified" in valid_run.words
     # An attacker without the key rewrites the record.
     (file,) = records.glob("drill-*.json")
     record = json.loads(file.read_text())
@@ -191,7 +191,9 @@ def test_alert_does_not_arrive(site: DrillLab, tmp_path: Path) -> None:
     overrides = {"dr_drill_receiver": wrong_receiver, "dr_drill_alerting_objective": 2}
     run = site.drill_playbook(dr_drill_records=str(tmp_path), **overrides).run("--tags", "alerting")
     assert run.rc == 2
-    assert "DR_DRILL_TEST did not arrive at the webhook within 2 s" in join_findings(read_newest_record(tmp_path))
+    assert "DR_DRILL_TEST did not arrive at the webhook receiver within 2 s" in join_findings(
+        read_newest_record(tmp_path)
+    )
 
 
 def test_fault_without_effect_fails_the_part(site: DrillLab, tmp_path: Path) -> None:
@@ -246,7 +248,7 @@ def test_no_restore_if_the_dr_cluster_is_not_empty(site: DrillLab, tmp_path: Pat
         (tmp_path / "dr-cluster.restored").write_text(json.dumps(mark))
         assert site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault").rc == 2
         findings = join_findings(read_newest_record(tmp_path))
-        assert f"Not emptied: {site.dr.nodes[0].address} in cluster " in findings
+        assert f"Data was not deleted from these nodes: {site.dr.nodes[0].address} in cluster " in findings
         assert "Nothing was stopped or deleted." in findings
         assert site.dr.nodes[0].health() == 200
     finally:
@@ -311,12 +313,16 @@ def test_second_drill_is_refused(site: DrillLab, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("changed", "tags", "expected"),
     [
-        ({"dr_drill_confirm": "production"}, "logs", "This drill stops services of 'lab'"),
+        ({"dr_drill_confirm": "production"}, "logs", "This drill stops services in 'lab'"),
         ({"dr_drill_window": {}}, "logs", "is outside the maintenance window"),
         ({"dr_drill_operator": ""}, "logs", "Set dr_drill_operator to the name of the operator"),
         ({"dr_drill_alertmanagers": []}, "logs", "Set dr_drill_alertmanagers"),
-        ({"dr_drill_logs_hosts": []}, "logs", "The part logs needs dr_drill_logs_hosts"),
-        ({"dr_drill_logs_fault": {"systemd_unit": "loki"}}, "logs", "dr_drill_logs_fault needs a host, and one of"),
+        ({"dr_drill_logs_hosts": []}, "logs", "The logs part needs dr_drill_logs_hosts"),
+        (
+            {"dr_drill_logs_fault": {"systemd_unit": "loki"}},
+            "logs",
+            "dr_drill_logs_fault needs a host and exactly one of",
+        ),
         ({}, "nothing", "No part is selected, or a selected part does not exist"),
     ],
 )

@@ -121,8 +121,8 @@ def test_a_missing_line_and_an_unavailable_backend(loki_servers: tuple[Loki, Lok
         ]
     )
     assert (
-        f"one, down did not return the line {marker} within 0 seconds. one responds but does not have the line. down "
-        in (failed["msg"])
+        f"one, down did not return the line {marker} within 0 seconds. one responded but did not return the line. "
+        "down " in (failed["msg"])
     )
     assert "Connection refused" in optional["backends"]["down"]["problem"]
     assert optional["summary"].startswith("down not found after ")
@@ -244,7 +244,7 @@ def test_a_line_is_appended_to_a_file(tmp_path: Path, ansible: Ansible) -> None:
     assert first.endswith(f" {sent['marker']}")
     assert second.endswith(f" {rerun['marker']}")
     assert start_time <= sent["time"] <= time.time()
-    assert "Set a regular file in an existing directory" in refused["msg"]
+    assert "Specify a regular file in an existing directory" in refused["msg"]
     backend_options = {"name": "file", "type": "file", "url": str(file)}
     (result,) = ansible.run(
         [task("log_marker_info", marker=sent["marker"], since=sent["time"], backends=[backend_options])]

@@ -185,7 +185,7 @@ def test_refused_options_change_neither_files_nor_prometheus(secondary: Site, tm
         "secret": ({"scrape_options": {"vault": {"basic_auth": {"password": SECRET}}}}, "contains a secret"),
         "probe": (
             {"targets": {"vault-health": ["https://a"]}, "blackbox": ""},
-            "need a blackbox_exporter. Set its address",
+            "need a blackbox_exporter. Set monitoring_rules_blackbox",
         ),
         "lifecycle": (
             {"url": without_lifecycle.url, "directory": str(tmp_path / "none")},

@@ -78,7 +78,7 @@ def test_limited_run_fails_if_it_does_nothing(playbook: str, tmp_path: Path) -> 
 def test_snapshots_are_not_reported_as_deployed_without_hosts(tmp_path: Path) -> None:
     code, output = run(tmp_path, str(ROOT / "playbooks/deploy_vault_snapshots.yml"), "-e", "vault_snapshot_hosts=typo")
     assert code != 0
-    assert "it needs a host of typo" in output
+    assert "it needs a host in typo" in output
 
 
 def test_role_fails_without_its_playbook(tmp_path: Path) -> None:

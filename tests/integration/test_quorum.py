@@ -20,11 +20,11 @@ from lab.processes import wait_for
 from lab.vault import VaultNode
 
 STEPS = [
-    "Move the data of the lost node aside",
+    "Move the lost node's data aside",
     "Wait until Vault has stopped, and copy its data aside",
     "Write the new peers to peers.json",
     "Start Vault",
-    "Wait until the survivors serve with one leader",
+    "Wait until the survivors have elected a leader and serve requests",
     "Read every canary at every node",
 ]
 
@@ -171,11 +171,11 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
     wait_for("the survivor is not the leader", lambda: loss.survivor.health() != 200)
     hang_message = loss.run_preflight(ansible, first_lost, second_lost)["msg"]
     assert (
-        f"{loss.names(second_lost)[0]} does not answer this controller, but may be alive: Vault runs there"
+        f"{loss.names(second_lost)[0]} is not responding to this controller, but may be alive: Vault is running"
         in hang_message
     )
     hang_message = loss.run_preflight(ansible, first_lost, second_lost, unreachable=[first_lost, second_lost])["msg"]
-    assert f"may be alive: {loss.names(loss.survivor)[0]} reaches " in hang_message
+    assert f"may be alive: {loss.names(loss.survivor)[0]} can reach " in hang_message
     second_lost.kill()
     no_data_message = loss.run_preflight(ansible, first_lost, second_lost, data="/nowhere")["msg"]
     assert (
@@ -189,7 +189,7 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
     assert refused.rc == 2, refused.output
     assert "In vault_quorum_lost: nothing" in refused.words
     first, second = sorted(loss.names(first_lost, second_lost))
-    assert f"Nodes that do not answer: {first}, {second}." in refused.words
+    assert f"Unresponsive nodes: {first}, {second}." in refused.words
     loss.assert_untouched(pid)
     check_run = loss.playbook(tmp_path, first_lost, second_lost, env=FORKED_VAULT_MODULES).run("--check")
     assert check_run.rc == 0, check_run.output
@@ -221,7 +221,8 @@ def test_a_sealed_majority_has_not_lost_the_quorum(shamir: Loss, ansible: Ansibl
     message = shamir.run_preflight(ansible, *shamir.lost, unreachable=shamir.lost)["msg"]
     for name in shamir.names(*shamir.lost):
         assert (
-            f"{name} does not answer this controller, but may be alive: {shamir.names(shamir.survivor)[0]} r" in message
+            f"{name} is not responding to this controller, but may be alive: {shamir.names(shamir.survivor)[0]} can"
+            in message
         )
     lost.kill()
     sealed = [node for node in cluster.nodes if node is not lost]

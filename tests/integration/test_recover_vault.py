@@ -225,8 +225,8 @@ def test_record_has_all_steps_and_checks(total: TotalLossRecovery) -> None:
     assert all(step["seconds"] >= 0 for step in record["steps"])
     assert record["redundant"] is (len(total.origin.cluster.nodes) > 2)
     assert {check["name"]: check["result"] for check in record["checks"]} == {
-        "every node answers": "passed",
-        "every node runs the snapshot's product, in its version or a newer one": "passed",
+        "every node responds": "passed",
+        "every node runs the snapshot's product, at the same or a newer version": "passed",
         "the nodes have the snapshot's seal type": "passed",
         "free space on every node": "passed",
         "the origin cluster is not running": "passed",

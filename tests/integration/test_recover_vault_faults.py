@@ -150,7 +150,7 @@ def test_recovery_finishes_after_a_kill_at_every_step_and_a_wrong_login(single: 
     run.kill_all()
     rerun = playbook.run()
     assert rerun.rc == 0, rerun.output
-    assert "skip the restore: a previous run did it" in rerun.words
+    assert "skip the restore: a previous run completed it" in rerun.words
     assert_recovered(single)
     assert rerun.record["runs"] == 5
     assert "init.json" not in [file.name for file in rerun.directory.iterdir()]
@@ -209,7 +209,8 @@ def test_node_that_missed_the_key_change_is_reported_even_if_it_serves_requests(
     with suppress(LabError, requests.RequestException):
         wait_for("it has the restored data", lambda: serves_origin_data(lost, late_node), 30)
     with pytest.raises(
-        VaultMissedRestoreError, match=f"{late_node.address} (missed the restored keys|is standby without a path)"
+        VaultMissedRestoreError,
+        match=f"{late_node.address} (failed to load the restored keys|is standby without a path)",
     ):
         wait_until(clients, "serving", 3)
     # Restart all nodes together. In such a new cluster, a node that restarts alone sometimes loses its Raft connection.

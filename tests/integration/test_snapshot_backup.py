@@ -369,7 +369,7 @@ def test_clock_that_went_back_deletes_nothing(run: BackupJob) -> None:
     before = run.names
     report = run.run(now=lambda: datetime.now(timezone.utc) - timedelta(days=400))
     assert report.result == "success"
-    assert "have a time in the future" in report.warnings[0]
+    assert "are dated in the future" in report.warnings[0]
     assert report.snapshot is not None
     assert run.names == [[*names, report.snapshot["name"]] for names in before]
 

@@ -283,7 +283,7 @@ def test_lost_response_does_not_fail_the_upload(
         ("unavailable", r"503 ServiceUnavailable: .* \(tried 2 times\)\. The service is overloaded or unavailable"),
         ("slow_down", r"503 SlowDown: Please reduce your request rate \(tried 2 times\)\. The service is overloaded"),
         ("denied", r"403 AccessDenied: .*permissions listed in docs/guides/snapshot-stores\.md"),
-        ("expired", r"400 ExpiredToken: .*Check the credentials, whether they have expired"),
+        ("expired", r"400 ExpiredToken: .*Check that the credentials are valid and have not expired"),
         ("hang", r"got no response: .*Check endpoint_url, region, network and firewall"),
         ("cut", r"got no response: .*Check endpoint_url, region, network and firewall"),
     ],
@@ -418,7 +418,11 @@ def test_warns_about_missing_bucket_settings(moto: Moto, bucket: str) -> None:
         make_store(moto, bucket, vault_region=moto.region, object_lock_mode="GOVERNANCE", object_lock_days=1).warnings()
     )
 
-    for phrase in ("versioning is not enabled", "object_lock_mode GOVERNANCE will be refused", "no default encryption"):
+    for phrase in (
+        "versioning is not enabled",
+        "object_lock_mode GOVERNANCE will be refused",
+        "default encryption is not enabled",
+    ):
         assert phrase in warnings
     assert "public access is not blocked (BlockPublicAcls, IgnorePublicAcls," in warnings
 
@@ -437,7 +441,7 @@ def test_fully_configured_bucket_has_no_warnings(moto: Moto) -> None:
         for warning in make_store(moto, bucket, vault_region=moto.region).warnings()
     ] == [True]
     (region_warning,) = make_store(moto, bucket, region="us-west-2").warnings()
-    assert f"it is in {moto.region}, but the region option is us-west-2" in region_warning
+    assert f"the bucket is in {moto.region}, but the region option is us-west-2" in region_warning
 
 
 def test_denied_bucket_checks_are_only_warnings(moto: Moto, bucket: str, faulty: FaultyS3) -> None:

@@ -181,7 +181,7 @@ def test_reports_refused_logins(
         assert result["error_type"] == "VaultAuthError", result
         assert f"auth_method {method} (mount {method}) was refused" in result["msg"]
         assert cluster.addresses[1] in result["msg"]
-        assert "Check the credentials" in result["msg"]
+        assert "Check that the credentials" in result["msg"]
     assert missing["error_type"] == "VaultConfigError"
     assert "auth_method userpass needs password" in missing["msg"]
     assert no_file["error_type"] == "VaultConfigError"

@@ -7,7 +7,7 @@ Every path except ``/control/…`` is a webhook. Python code uses the methods; o
 
     PUT /control/first {"status": 500}        # set the answer, as Receiver.answer; without a body: 200 again
     GET /control/first                        # {"forgotten": 0, "arrived": [...]}, each as Arrival.as_json
-    POST /control/first {"holds": [...], "since": 0, "seconds": 60}    # wait, as Receiver.wait
+    POST /control/first {"patterns": [...], "since": 0, "seconds": 60}    # wait, as Receiver.wait
     DELETE /control/first                     # forget what arrived there
     PUT /control/switch/loki {"state": "up"}  # call the lab's function in `switches`, which may take a while
 """
@@ -189,13 +189,13 @@ class Receiver:
             return list(hook.arrived)
 
     def wait(
-        self, name: str, holds: Sequence[Any], since: float = 0.0, seconds: float = 60.0
+        self, name: str, patterns: Sequence[Any], since: float = 0.0, seconds: float = 60.0
     ) -> tuple[list[Any], float]:
         """Wait until the requests that ``/NAME`` answered with 2xx contain all of these.
 
         Args:
             name: name of the webhook.
-            holds: mappings, each contained in an object of some body, or texts, each contained in a string of some
+            patterns: mappings, each contained in an object of some body, or texts, each contained in a string of some
             body.
             since: seconds since 1970; earlier requests are ignored.
             seconds: maximum time to wait.
@@ -214,9 +214,9 @@ class Receiver:
                 ]
                 match_times = [
                     next((arrival.time for arrival in accepted if _contains(arrival.body, expected)), None)
-                    for expected in holds
+                    for expected in patterns
                 ]
-                missing = [expected for expected, arrived in zip(holds, match_times) if arrived is None]
+                missing = [expected for expected, arrived in zip(patterns, match_times) if arrived is None]
                 remaining = deadline - time.monotonic()
                 if not missing or remaining <= 0 or self._stopped.is_set():
                     return missing, max((arrived for arrived in match_times if arrived is not None), default=0.0)

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Simulate an intruder with root on a host. The changes are harmless: the miners only sleep.
 
-intruder.py plant     # prints the expected findings for lab.judge
+intruder.py plant     # prints the expected findings for lab.event_check
 intruder.py remove    # restores the previous state
 """
 
@@ -101,7 +101,7 @@ def plant() -> None:
             break
         time.sleep(0.1)
     json.dump(
-        [{"rule": rule, "technique": number, "names": names} for rule, number, names in EXPECTED_FINDINGS], sys.stdout
+        [{"rule": rule, "technique": number, "mentions": text} for rule, number, text in EXPECTED_FINDINGS], sys.stdout
     )
 
 

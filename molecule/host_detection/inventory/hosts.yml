@@ -26,7 +26,7 @@ all:
         token_credential: webhook
         ca_cert: "{{ lab_ca_on_host }}"
         timeout: 10
-    # The names of all webhooks, for lab_judge.
+    # The names of all webhooks, for lab_check_events.
     lab_webhook_names: [first, second, third, fourth]
     lab_hold_seconds: 5
 fleet:

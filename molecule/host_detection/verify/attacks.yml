@@ -16,10 +16,10 @@
       changed_when: true
 
     - name: Verify that every change is found and sent once
-      lab_judge:
+      lab_check_events:
         expected: "{{ planted.stdout | from_json }}"
         # The service of the planted timer, and the unavailable log store.
-        also: [persistence.unit, schedule.timer, infrastructure.*]
+        allowed_rules: [persistence.unit, schedule.timer, infrastructure.*]
 
     - name: Print the last report as text
       ansible.builtin.raw: custodes detect --last
@@ -33,18 +33,18 @@
           - last.stdout is not search('\x1b|\u202e')
 
     - name: Verify that no finding is sent again
-      lab_judge:
-        also: []
+      lab_check_events:
+        allowed_rules: []
 
     - name: Undo the intruder's changes
       ansible.builtin.raw: python3 /srv/lab/intruder.py remove
       changed_when: true
 
     - name: Verify that each finding is reported as resolved once
-      lab_judge:
+      lab_check_events:
         expected: "{{ planted.stdout | from_json }}"
         state: resolved
-        also: [persistence.unit, schedule.timer]
+        allowed_rules: [persistence.unit, schedule.timer]
 
     - name: Read the requests of the first webhook
       ansible.builtin.uri:

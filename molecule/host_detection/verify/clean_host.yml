@@ -15,13 +15,13 @@
       changed_when: true
 
     - name: Verify that the only finding is the new baseline
-      lab_judge:
+      lab_check_events:
         scan: false
         expected:
           - rule: baseline.written
             technique: ""
-            names: ""
-        also: []
+            mentions: ""
+        allowed_rules: []
         delivered: never
 
     - name: Print the last report as JSON

@@ -24,11 +24,11 @@
       run_once: true
 
     - name: Verify that the next scan sends the finding and that it is logged once
-      lab_judge:
+      lab_check_events:
         expected:
           - rule: schedule.cron
             technique: T1053.003
-            names: /etc/cron.d/killed
+            mentions: /etc/cron.d/killed
 
     - name: Start the log store
       lab_control:
@@ -36,20 +36,20 @@
       run_once: true
 
     - name: Verify that the recovery is reported to the webhook that received the outage
-      lab_judge:
+      lab_check_events:
 
     - name: Add a cron job while the log store is ready
       ansible.builtin.raw: printf "0 5 * * * root /bin/true\n" > /etc/cron.d/held
       changed_when: true
 
     - name: Verify that nothing is sent while the log store is ready
-      lab_judge:
+      lab_check_events:
         expected:
           - rule: schedule.cron
             technique: T1053.003
-            names: /etc/cron.d/held
+            mentions: /etc/cron.d/held
         delivered: later
-        also: []
+        allowed_rules: []
 
     - name: Stop the log store before the hold time has passed
       lab_control:
@@ -57,7 +57,7 @@
       run_once: true
 
     - name: Verify that the finding is sent now, because the log store may not have it
-      lab_judge:
+      lab_check_events:
 
     - name: Start the log store again
       lab_control:
@@ -65,29 +65,29 @@
       run_once: true
 
     - name: Verify that no finding is lost
-      lab_judge:
+      lab_check_events:
 
     - name: Add a cron job that the log store has time to receive
       ansible.builtin.raw: printf "0 5 * * * root /bin/true\n" > /etc/cron.d/stored
       changed_when: true
 
     - name: Verify that the finding is logged
-      lab_judge:
+      lab_check_events:
         expected:
           - rule: schedule.cron
             technique: T1053.003
-            names: /etc/cron.d/stored
+            mentions: /etc/cron.d/stored
         delivered: later
-        also: []
+        allowed_rules: []
 
     - name: Wait until the hold time has passed
       ansible.builtin.pause:
         seconds: "{{ lab_hold_seconds + 1 }}"
 
     - name: Verify that the finding is no longer queued
-      lab_judge:
+      lab_check_events:
         delivered: never
-        also: []
+        allowed_rules: []
 
     - name: Stop the log store after the hold time
       lab_control:
@@ -95,7 +95,7 @@
       run_once: true
 
     - name: Verify that the stored finding is not sent
-      lab_judge:
+      lab_check_events:
 
     - name: Start the log store, round 1
       lab_control:
@@ -107,11 +107,11 @@
       changed_when: true
 
     - name: Verify that the finding is logged and not sent yet, round 1
-      lab_judge:
+      lab_check_events:
         expected:
           - rule: schedule.cron
             technique: T1053.003
-            names: /etc/cron.d/flapping-1
+            mentions: /etc/cron.d/flapping-1
         delivered: later
 
     - name: Stop the log store, round 1
@@ -120,7 +120,7 @@
       run_once: true
 
     - name: Verify that the finding is sent, round 1
-      lab_judge:
+      lab_check_events:
 
     - name: Start the log store, round 2
       lab_control:
@@ -132,11 +132,11 @@
       changed_when: true
 
     - name: Verify that the finding is logged and not sent yet, round 2
-      lab_judge:
+      lab_check_events:
         expected:
           - rule: schedule.cron
             technique: T1053.003
-            names: /etc/cron.d/flapping-2
+            mentions: /etc/cron.d/flapping-2
         delivered: later
 
     - name: Let the log store hang, round 2
@@ -145,7 +145,7 @@
       run_once: true
 
     - name: Verify that the finding is sent, round 2
-      lab_judge:
+      lab_check_events:
 
     - name: Start the log store, round 3
       lab_control:
@@ -157,11 +157,11 @@
       changed_when: true
 
     - name: Verify that the finding is logged and not sent yet, round 3
-      lab_judge:
+      lab_check_events:
         expected:
           - rule: schedule.cron
             technique: T1053.003
-            names: /etc/cron.d/flapping-3
+            mentions: /etc/cron.d/flapping-3
         delivered: later
 
     - name: Stop the log store, round 3
@@ -170,7 +170,7 @@
       run_once: true
 
     - name: Verify that the finding is sent, round 3
-      lab_judge:
+      lab_check_events:
 
     - name: Let the first webhook answer 429 with a Retry-After of one second
       lab_control:
@@ -183,11 +183,11 @@
       changed_when: true
 
     - name: Verify that the first webhook receives the finding after the pause
-      lab_judge:
+      lab_check_events:
         expected:
           - rule: schedule.cron
             technique: T1053.003
-            names: /etc/cron.d/patience
+            mentions: /etc/cron.d/patience
 
     - name: Let the first webhook fail
       lab_control:
@@ -199,11 +199,11 @@
       changed_when: true
 
     - name: Verify that the second webhook receives the finding
-      lab_judge:
+      lab_check_events:
         expected:
           - rule: schedule.cron
             technique: T1053.003
-            names: /etc/cron.d/broken
+            mentions: /etc/cron.d/broken
 
     - name: Let the second webhook hang
       lab_control:
@@ -215,11 +215,11 @@
       changed_when: true
 
     - name: Verify that the third webhook receives the finding
-      lab_judge:
+      lab_check_events:
         expected:
           - rule: schedule.cron
             technique: T1053.003
-            names: /etc/cron.d/hanging
+            mentions: /etc/cron.d/hanging
 
     - name: Let the third webhook refuse requests
       lab_control:
@@ -231,14 +231,14 @@
       changed_when: true
 
     - name: Verify that the finding stays queued
-      lab_judge:
+      lab_check_events:
         expected:
           - rule: schedule.cron
             technique: T1053.003
-            names: /etc/cron.d/refused
+            mentions: /etc/cron.d/refused
         delivered: later
 
     - name: Verify that the refusal is reported as a finding
-      lab_judge:
+      lab_check_events:
         delivered: later
-        also: [delivery.rejected]
+        allowed_rules: [delivery.rejected]

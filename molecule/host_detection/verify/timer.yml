@@ -63,12 +63,12 @@
       delay: 1
 
     - name: Verify that the finding of the killed scan is delivered
-      lab_judge:
+      lab_check_events:
         expected:
           - rule: schedule.cron
             technique: T1053.003
-            names: /etc/cron.d/timer
-        also: [infrastructure.*, delivery.rejected]
+            mentions: /etc/cron.d/timer
+        allowed_rules: [infrastructure.*, delivery.rejected]
 
 - name: Tamper with the baseline
   hosts: fleet
@@ -83,28 +83,28 @@
         replace: '\g<1>{{ "0" * 64 }}'
 
     - name: Verify that the modified baseline is reported
-      lab_judge:
+      lab_check_events:
         expected:
           - rule: baseline.damaged
             technique: T1565.001
-            names: baseline.json
+            mentions: baseline.json
         # It is resolved when the third webhook accepts an event again.
-        also: [infrastructure.*, delivery.rejected]
+        allowed_rules: [infrastructure.*, delivery.rejected]
 
     - name: Write a new baseline after the modification
       ansible.builtin.raw: custodes detect --rebaseline --yes
       changed_when: true
 
     - name: Verify that the finding is resolved and earlier changes are accepted
-      lab_judge:
+      lab_check_events:
         expected:
           - rule: baseline.damaged
             technique: T1565.001
-            names: baseline.json
+            mentions: baseline.json
         state: resolved
-        also: ["*"]
+        allowed_rules: ["*"]
         # The webhooks that hung are still in back-off.
-        delivered: ends_later
+        delivered: resolved_later
 
     - name: Remove the baseline
       ansible.builtin.file:
@@ -112,25 +112,25 @@
         state: absent
 
     - name: Verify that the missing baseline is reported and not replaced
-      lab_judge:
+      lab_check_events:
         expected:
           - rule: baseline.missing
             technique: T1070.004
-            names: baseline.json
-        also: [infrastructure.*, delivery.rejected]
-        delivered: ends_later
+            mentions: baseline.json
+        allowed_rules: [infrastructure.*, delivery.rejected]
+        delivered: resolved_later
 
     - name: Write a new baseline after the removal
       ansible.builtin.raw: custodes detect --rebaseline --yes
       changed_when: true
 
     - name: Verify that the finding about the missing baseline is resolved
-      lab_judge:
+      lab_check_events:
         expected:
           - rule: baseline.missing
             technique: T1070.004
-            names: baseline.json
+            mentions: baseline.json
         state: resolved
-        also: ["*"]
+        allowed_rules: ["*"]
         # The webhooks that hung are still in back-off.
-        delivered: ends_later
+        delivered: resolved_later

@@ -41,9 +41,9 @@
         state: stopped
 
     - name: Verify that the queued events were kept and are delivered now
-      lab_judge:
+      lab_check_events:
         # Findings about the changed units, if any.
-        also: [infrastructure.*, delivery.rejected, persistence.unit, schedule.timer]
+        allowed_rules: [infrastructure.*, delivery.rejected, persistence.unit, schedule.timer]
 
     - name: Read the baseline again
       ansible.builtin.slurp:

@@ -6,7 +6,7 @@
     - name: Wait for the alerts that the host is down
       lab_arrived:
         webhook: second
-        holds:
+        patterns:
           - {status: firing, labels: {alertname: PrometheusDown}}
           - {status: firing, labels: {alertname: AlertmanagerDown}}
         since: "{{ killed_at }}"
@@ -15,7 +15,7 @@
     - name: Wait for the alert that the first webhook fails
       lab_arrived:
         webhook: second
-        holds:
+        patterns:
           - {status: firing, labels: {alertname: AlertmanagerDeliveryFailing}}
         since: "{{ killed_at }}"
         within: 120

@@ -11,7 +11,7 @@
     - name: Wait until the watchdog's webhook names the host
       lab_arrived:
         webhook: emergency
-        holds: [Prometheus mon-2]
+        patterns: [Prometheus mon-2]
         since: "{{ now(utc=true).timestamp() }}"
         within: 90
 

@@ -20,7 +20,7 @@
     - name: Wait for the heartbeat of each Prometheus
       lab_arrived:
         webhook: heartbeat
-        holds:
+        patterns:
           - labels: {prometheus: "{{ inventory_hostname }}"}
         within: 90
 

@@ -34,7 +34,7 @@ def read_config(path: str, environ: Mapping[str, str]) -> dict[str, Any]:
         config = read_json(path)
         world_readable = bool(os.stat(path).st_mode & stat.S_IROTH)
     except FileNotFoundError as error:
-        raise ConfigError(f"{path} does not exist. Set the path of the configuration with --config.") from error
+        raise ConfigError(f"{path} does not exist. Specify the configuration file with --config.") from error
     except FileError as error:
         raise ConfigError(str(error)) from error
     inline = sorted(_find_inline_secrets(config))
@@ -81,7 +81,7 @@ def _read_credential(folder: str, option: str, name: Any) -> str:
         reason = explain(error) if isinstance(error, OSError) else "it is not text"
         raise ConfigError(
             f"Cannot read {path} (set by {option}): {reason}. The service loads it with LoadCredential= in its unit. "
-            "For a manual run, use root."
+            "Manual runs require root."
         ) from error
     if not value:
         raise ConfigError(f"{path} (set by {option}) is empty. Write the secret to this file.")

@@ -266,8 +266,8 @@ class Service:
         code, out, _err = self._run([interpreter, "-I", "-c", "import sys; print(sys.version_info >= (3, 9))"], {})
         if code != 0 or out.strip() != "True":
             raise ServiceError(
-                f"{interpreter} is not a working Python 3.9 or newer, which the agent needs. Install one and set its "
-                "path as interpreter. Nothing was changed."
+                f"{interpreter} is not a working Python 3.9 or newer, which the agent needs. Install one and set "
+                "'interpreter' to its path. Nothing was changed."
             )
 
     def _check_config(self, interpreter: str, agent: Path, config: Path, credentials: Path) -> None:

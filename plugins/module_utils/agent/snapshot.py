@@ -58,8 +58,8 @@ class Snapshot:
 
         if HVAC_IMPORT_ERROR is not None:
             raise ConfigError(
-                f"{sys.executable} cannot import the packages for snapshots: {HVAC_IMPORT_ERROR}. Install hvac, boto3 "
-                "and requests there, or run the vault_snapshot role again."
+                f"{sys.executable} cannot import the packages that snapshots require: {HVAC_IMPORT_ERROR}. Install "
+                "hvac, boto3 and requests there, or run the vault_snapshot role again."
             )
         config = read_config(options.config, environ)
         if not options.once:
@@ -93,14 +93,14 @@ def _write_recovery_kit(folder: str, vault: Mapping[str, Any], destinations: lis
         raise ConfigError(str(error)) from error
     return "".join(f"Warning: {warning}\n" for warning in warnings) + (
         f"Created {folder}. It may contain the credentials of the snapshot store. Next:\n"
-        "  1. Move the folder to the Ansible controller, and complete the lines with TODO in recovery.yml.\n"
+        "  1. Move the folder to the Ansible controller, and fill in the lines marked TODO in recovery.yml.\n"
         "  2. Encrypt the file: ansible-vault encrypt recovery.yml\n"
         "  3. Keep the folder and its password with the key shares, outside of Vault.\n"
     )
 
 
 def _handle_sigterm(_number: int, _frame: Optional[FrameType]) -> None:
-    raise SystemExit("stopped by SIGTERM: manually, or because the run took longer than TimeoutStartSec of its service")
+    raise SystemExit("stopped by SIGTERM, either manually or because the run exceeded the service's TimeoutStartSec")
 
 
 def format_report(report: Mapping[str, Any]) -> str:

@@ -102,7 +102,7 @@ def build_alertmanager_config(options: Mapping[str, Any], secrets: Secrets) -> d
     email_receivers = [name for name, settings in options["receivers"].items() if settings["type"] == "email"]
     if email_receivers and not smtp:
         raise AlertingError(
-            f"The receiver {email_receivers[0]} sends mail, but 'smtp' does not set smarthost and from."
+            f"The receiver {email_receivers[0]} sends mail, but 'smtp' does not set 'smarthost' and 'from'."
         )
     routes = [_build_heartbeat_route(name, options["receivers"][name]) for name in options["watchdog"]]
     # Watchdog stops here: the routes below would notify the other receivers as well.
@@ -174,7 +174,7 @@ def _build_smtp(settings: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]
     unknown = sorted(options.keys() - set(SMTP))
     if unknown:
         raise AlertingError(
-            f"'smtp' has no option {unknown[0]}. Valid options: {', '.join((*SMTP, 'auth_password_secret'))}."
+            f"Unknown option '{unknown[0]}' in 'smtp'. Valid options: {', '.join((*SMTP, 'auth_password_secret'))}."
         )
     missing = [name for name in ("smarthost", "from") if settings and not options.get(name)]
     if missing:
@@ -186,9 +186,9 @@ def _build_smtp(settings: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]
 
 def _build_receiver(name: str, settings: Any, secrets: Secrets) -> Receiver:
     if name == NULL_RECEIVER:
-        raise AlertingError(f"A receiver must not have the name {name}: it is reserved for discarding alerts.")
+        raise AlertingError(f"The receiver name {name} is reserved for discarding alerts. Choose another name.")
     if not isinstance(settings, Mapping):
-        raise AlertingError(f"The receiver {name} is not a dictionary with a type and its options.")
+        raise AlertingError(f"The receiver {name} must be a dictionary with a type and its options.")
     options = dict(settings)
     kind = options.pop("type", None)
     if kind not in _KINDS:
@@ -200,7 +200,8 @@ def _build_receiver(name: str, settings: Any, secrets: Secrets) -> Receiver:
         raise AlertingError(f"The receiver {name} does not set {missing[0]}, which is required.")
     if unknown:
         raise AlertingError(
-            f"The receiver {name} has no option {unknown[0]}. Valid options: {', '.join((*required, *optional))}."
+            f"Unknown option '{unknown[0]}' for the receiver {name}. Valid options: "
+            f"{', '.join((*required, *optional))}."
         )
     return {"name": name, key: [build_section(f"The receiver {name}", options, secrets)]}
 
@@ -219,7 +220,7 @@ def _validate_http_url(owner: str, url: Any, option: str) -> str:
 
 def _build_webhook(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     if ("url" in options) == ("url_secret" in options):
-        raise AlertingError(f"{owner} needs either url or url_secret, the name of a secret.")
+        raise AlertingError(f"{owner} needs either url or url_secret (the name of a secret).")
     secret = options.get("url_secret")
     url = _validate_http_url(owner, secrets.value(secret, owner) if secret else options["url"], secret or "url")
     token = options.get("token_secret")
@@ -238,7 +239,9 @@ def _build_http_config(authorization: Optional[dict[str, str]], ca_cert: Optiona
 def _build_heartbeat(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     name = options.get("prometheus", "any")
     if not isinstance(name, str) or not name.strip():
-        raise AlertingError(f"{owner}: 'prometheus' is not a name. Use the prometheus label from a Watchdog alert.")
+        raise AlertingError(
+            f"{owner}: 'prometheus' is not a valid name. Use the prometheus label from a Watchdog alert."
+        )
     return {**_build_webhook(owner, options, secrets), "send_resolved": False}
 
 

@@ -82,7 +82,9 @@ class AlertmanagerServer:
             except AlertingError as error:
                 reason = getattr(error.__cause__, "reason", None)
                 if not isinstance(reason, ConnectionRefusedError) or self._monotonic() >= deadline:
-                    raise AlertingError(f"{error} With 'reload: false' the module does not contact it.") from error
+                    raise AlertingError(
+                        f"{error} Set 'reload: false' to write the files without contacting Alertmanager."
+                    ) from error
             self._sleep(RETRY_SECONDS)
         if status != 200:
             raise AlertingError(f"Alertmanager at {self.url} returned HTTP {status} for {path}: {body[:1000].strip()}.")
@@ -166,8 +168,8 @@ class ConfigFiles:
             return [*leftovers, *self._plan_secret_removal(())]
         if original is None:
             raise AlertingError(
-                f"Cannot restore the configuration from before the first run: {self._original} does not exist. Write "
-                f"another {self.dest}, or remove Alertmanager."
+                f"Cannot restore the configuration from before the first run: {self._original} does not exist. Replace "
+                f"{self.dest} manually, or remove Alertmanager."
             )
         return [
             Change(self.dest, current, original),

@@ -90,7 +90,7 @@ class Reload:
             )
         if loaded.loaded_at is not None and loaded.loaded_at < math.floor(start_time):
             raise AlertingError(
-                f"Prometheus has not reloaded within {wait:g} s. Check that the service's reload sends SIGHUP to this "
+                f"Prometheus did not reload within {wait:g} s. Check that the service's reload sends SIGHUP to this "
                 "Prometheus, and that the address belongs to the same server."
             )
         for path, names in self._expected.items():

@@ -71,7 +71,7 @@ def select(
     for name, value in labels.items():
         if not _LABEL_NAME.match(name) or name.startswith("__") or name in _RESERVED:
             raise AlertingError(
-                f"{name!r} is not a valid label for alerts: use letters, digits and _, do not start with a digit or "
+                f"{name!r} is not a valid label name: use letters, digits and _, do not start with a digit or "
                 f"__, and do not use {', '.join(sorted(_RESERVED))}."
             )
         if not isinstance(value, str):

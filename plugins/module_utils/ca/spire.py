@@ -101,7 +101,7 @@ class Spire:
         if not _is_in_slot(slots, "prepared", authority):
             raise CaError(
                 f"SPIRE's authority {authority} is not the prepared one ({_format_slots(slots)}), so it was not "
-                "activated. Prepare one, and pass its ID as name."
+                "activated. Prepare an authority, and pass its ID in the name option."
             )
         if dry_run:
             return True

@@ -177,7 +177,11 @@ class StepCa:
             )
         except (requests.RequestException, OSError) as error:
             rejected = "CERTIFICATE_VERIFY_FAILED" in str(error)
-            hint = "Check that ca_cert is its root." if rejected else "Check that step-ca is running."
+            hint = (
+                ("Check that ca_cert is the step-ca root certificate.")
+                if rejected
+                else "Check that step-ca is running."
+            )
             # Only the type of the error is shown, as its text may contain parts of the request.
             raise CaError(f"{method} {request_url} failed ({type(error).__name__}). {hint}") from error
         try:

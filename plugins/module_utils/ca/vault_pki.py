@@ -155,8 +155,8 @@ class VaultPki:
         self._call("POST", "config/issuers", _build_default_config(issuer.id))
         if self.default_issuer_id() != issuer.id:
             raise CaError(
-                f"{self.mount}/config/issuers accepted {issuer.id} as the default, but does not return it. "
-                "Check for another program that changes this mount, then run the module again."
+                f"{self.mount}/config/issuers accepted {issuer.id} as the default, but does not return it. Check "
+                "whether another program is changing this mount, then run the module again."
             )
         return True
 

@@ -70,7 +70,7 @@ def detect_tampering(path: str, checkpoint: Mapping[str, Any]) -> list[Finding]:
     if size is not None and size >= checkpoint["size"]:
         return []
     problem = "is missing" if size is None else f"was truncated to {size}"
-    summary = f"The alert log had {checkpoint['size']} bytes after the last run, and {problem}. Events may be lost."
+    summary = f"The alert log had {checkpoint['size']} bytes after the last run, but {problem}. Events may be lost."
     evidence = {"inode": checkpoint["inode"], "size": checkpoint["size"], "size_now": size}
     return [
         create_finding(
@@ -169,7 +169,9 @@ def _open(folder: int, path: str) -> int:
     info = os.fstat(handle)
     if not stat.S_ISREG(info.st_mode) or info.st_uid != os.geteuid():
         os.close(handle)
-        raise DetectionError(f"{path} is not a regular file of this user. Find out who created it, then move it away.")
+        raise DetectionError(
+            f"{path} is not a regular file owned by this user. Find out who created it, then move it elsewhere."
+        )
     if info.st_mode & 0o022:
         os.fchmod(handle, 0o600)
     return handle

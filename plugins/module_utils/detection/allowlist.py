@@ -36,16 +36,16 @@ def read(
     Returns the entries that apply today, and a finding for each expired entry. Raises ConfigError.
     """
     if not isinstance(entries, (list, type(None))):
-        raise ConfigError(f"The configuration's {option_path} must be a list, not {entries!r:.80}.")
+        raise ConfigError(f"Configuration option '{option_path}' must be a list, not {entries!r:.80}.")
     active_entries, expired = [], []
-    for number, raw_entry in enumerate(entries or [], start=1):
-        name = f"{option_path}, entry {number}"
+    for number, raw_entry in enumerate(entries or []):
+        name = f"{option_path}[{number}]"
         entry = options.read(raw_entry, name, {**spec, "reason": (str, ...), "expires": (str, None)})
         if not entry["reason"].strip():
-            raise ConfigError(f"The configuration's {name} needs a reason.")
+            raise ConfigError(f"Allowlist entry '{name}' is missing 'reason'.")
         if entry["expires"] is not None and not _DATE.fullmatch(entry["expires"]):
             raise ConfigError(
-                f"The configuration's {name} has an invalid date {entry['expires']!r:.80} in expires. Use YYYY-MM-DD."
+                f"Allowlist entry '{name}' has an invalid date {entry['expires']!r:.80} in 'expires'. Use YYYY-MM-DD."
             )
         if entry["expires"] is not None and entry["expires"] < today:
             expired.append(_make_expired_finding(raw_entry, option_path))
@@ -62,7 +62,7 @@ def _make_expired_finding(raw_entry: Mapping[str, Any], option_path: str) -> Fin
     return create_finding(
         "allowlist.expired",
         f"{option_path}: {text}",
-        f"An entry of {option_path} expired on {raw_entry['expires']} and has no effect: {raw_entry['reason']}",
+        f"An entry in '{option_path}' expired on {raw_entry['expires']} and has no effect: {raw_entry['reason']}",
         dict(raw_entry),
         [option_path, json.dumps(criteria, sort_keys=True)],
     )
@@ -73,9 +73,7 @@ def read_general(entries: Any, today: str) -> tuple[list[dict[str, Any]], list[F
     active_entries, expired = read(entries, "allow", ENTRY, today)
     for entry in active_entries:
         if not entry["rule"].strip("*") and not entry["subject"].strip("*"):
-            raise ConfigError(
-                "An entry in the configuration's allow list matches every finding. Set a rule or a subject."
-            )
+            raise ConfigError("An entry in 'allow' matches every finding. Set a rule or a subject.")
     return active_entries, expired
 
 

@@ -108,7 +108,7 @@ def _read(path: Name) -> bytes:
         if status.st_uid not in (0, os.geteuid()):
             raise BaselineDamaged(f"{path} belongs to user {status.st_uid}, who could have changed it. {_NEXT_STEP}")
         if status.st_mode & 0o022:
-            raise BaselineDamaged(f"{path} can be written by others (mode {status.st_mode & 0o7777:04o}). {_NEXT_STEP}")
+            raise BaselineDamaged(f"{path} is writable by others (mode {status.st_mode & 0o7777:04o}). {_NEXT_STEP}")
         return file.read(MAX_BASELINE_BYTES)
 
 
@@ -223,7 +223,7 @@ def _make_permanent_finding(path: str, item: Item, reader: Reader) -> Finding:
     summary = (
         "Libraries are preloaded into every program"
         if item.kind != "account"
-        else "An account besides root has the user ID 0"
+        else "An account other than root has user ID 0"
     )
     evidence = {"after": _collect_facts(item, reader), **_read_excerpt(path, item, reader)}
     return create_finding(

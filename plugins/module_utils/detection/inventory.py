@@ -264,7 +264,7 @@ class Reader:
                     os.stat(self.root + real_path).st_uid != ROOT_UID or self._listed_count > 10 * MAX_ENTRIES_PER_RUN
                 ):
                     raise _LimitExceededError(
-                        f"There are more than {MAX_ENTRIES_PER_RUN} entries; the rest was not scanned."
+                        f"There are more than {MAX_ENTRIES_PER_RUN} entries; the rest were not scanned."
                     )
                 entries = list(islice(listing, MAX_ENTRIES + 1))
                 self._listed_count += len(entries)
@@ -273,7 +273,7 @@ class Reader:
             return "", []
         if len(entries) > MAX_ENTRIES:
             inventory.add_blind_spot(
-                real_path, f"{real_path} contains more than {MAX_ENTRIES} entries; the rest was not scanned."
+                real_path, f"{real_path} contains more than {MAX_ENTRIES} entries; the rest were not scanned."
             )
         return real_path, entries[:MAX_ENTRIES]
 

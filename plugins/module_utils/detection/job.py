@@ -148,7 +148,7 @@ def load_last_report(settings: Settings) -> dict[str, Any]:
     if scan_state.load_error:
         raise DetectionError(
             f"The report of the last run in {settings.state_file} is damaged: {scan_state.load_error}. "
-            "The next run keeps a copy and reports it. To scan now, run: custodes detect"
+            "The next run saves a copy of the file and reports the damage. To scan now, run: custodes detect"
         )
     return {**scan_state.last_run, "findings": scan_state.list_open_findings()} if scan_state.last_run else {}
 
@@ -322,7 +322,7 @@ def rebaseline(
         lines = [
             baseline.describe_change(change, reader) for change in changed if not _is_unreadable(change, inventory)
         ]
-        lines += [f"Not scanned, the old baseline applies: {message}" for message in inventory.blind_spots]
+        lines += [f"Not scanned, so the old baseline applies: {message}" for message in inventory.blind_spots]
     # Release the lock while waiting for the operator's answer, so that scheduled scans can run.
     if not confirm(lines):
         return None

@@ -50,7 +50,9 @@ class BackgroundScan:
         if result is not None:
             return {name: Scan.from_json(scan) for name, scan in result.items()}
         if self._child is not None and time.monotonic() >= self._deadline:
-            message = f"The scan of {{}} did not finish within {MAX_SECONDS:.0f} seconds: reading a process may block."
+            message = (
+                f"The scan of {{}} did not finish within {MAX_SECONDS:.0f} seconds: a read from /proc may be hanging."
+            )
             return {name: Scan([], [message.format(name)]) for name in ("processes", "listeners")}
         return self._work()
 

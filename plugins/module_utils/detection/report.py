@@ -80,7 +80,7 @@ def _format_blind_spots(messages: Sequence[str]) -> list[str]:
     rest = [f"  and {omitted} more: custodes detect --json"] if omitted > 0 else []
     return [
         "",
-        "NOT SCANNED, an intruder may hide there:",
+        "NOT SCANNED (an intruder could be hiding here):",
         *(f"  {line}" for line in messages[:MAX_BLIND_SPOTS]),
         *rest,
     ]
@@ -91,7 +91,9 @@ def _format_status(report: Mapping[str, Any]) -> list[str]:
     lines = []
     if baseline:
         written = (
-            f" of {_format_time(baseline['written'])}, {baseline.get('items')} items" if baseline.get("written") else ""
+            f" from {_format_time(baseline['written'])}, {baseline.get('items')} items"
+            if baseline.get("written")
+            else ""
         )
         lines.append(f"Baseline{written}: {baseline['state']}.")
     if store:

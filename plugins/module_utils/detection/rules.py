@@ -40,13 +40,13 @@ class Rule(NamedTuple):
 
 
 _PROCESS_ADVICE = (
-    "Find out who started it and how before you kill it. While it runs, /proc/PID/exe can still be copied."
+    "Before you kill the process, find out who started it and how. You can copy /proc/PID/exe while it is running."
 )
 _CHANGE_ADVICE = (
-    "Ask the administrators who changed it. If none of them did, keep a copy, remove it, and find out how the intruder "
-    "got in."
+    "Ask whether an administrator made this change. If not, save a copy of the file, revert the change, and find out "
+    "how the intruder got in."
 )
-_SERVER_ADVICE = "Check that server, and the network between this host and it."
+_SERVER_ADVICE = "Check the server and the network path to it from this host."
 
 RULES = {
     "process.miner_name": Rule(
@@ -75,7 +75,7 @@ RULES = {
         technique="T1070.004",
         detects="the executable of a running process was deleted",
         false_positives="a service that was not restarted after its update",
-        advice="After an update, restart it. Otherwise: " + _PROCESS_ADVICE,
+        advice="If the program was updated, restart it. Otherwise: " + _PROCESS_ADVICE,
     ),
     "process.memfd_executable": Rule(
         severity="critical",
@@ -103,21 +103,21 @@ RULES = {
         technique="T1564.013",
         detects="a mount over the folder of a process in `/proc`",
         false_positives="",
-        advice="Unmount it, then inspect the process that it covered. " + _PROCESS_ADVICE,
+        advice="Remove the mount, then inspect the process that it was hiding. " + _PROCESS_ADVICE,
     ),
     "listener.unexpected": Rule(
         severity="high",
         technique="T1571",
         detects="an open TCP or UDP port that is not in the allowlist",
         false_positives="a new service without an entry in the allowlist",
-        advice="Add it to the allowlist with a reason, or find out who opened it.",
+        advice="Add the port to the allowlist with a reason, or find out who opened it.",
     ),
     "listener.unexpected_loopback": Rule(
         severity="low",
         technique="T1571",
         detects="an open loopback port that is not in the allowlist",
         false_positives="tools that developers start",
-        advice="Add it to the allowlist with a reason, or find out who opened it.",
+        advice="Add the port to the allowlist with a reason, or find out who opened it.",
     ),
     "schedule.cron": Rule(
         severity="high",
@@ -150,7 +150,7 @@ RULES = {
         severity="high",
         technique="T1098.004",
         detects="SSH keys, and the sshd settings that specify the key files",
-        false_positives="new colleagues",
+        false_positives="keys added for new team members",
         advice=_CHANGE_ADVICE,
         noun="An SSH key or configuration file",
         deletion_severity="medium",
@@ -203,10 +203,10 @@ RULES = {
     "persistence.uid0": Rule(
         severity="critical",
         technique="T1136.001",
-        detects="an account with the user ID 0 besides root",
+        detects="an account other than root with user ID 0",
         false_positives="",
         advice=_CHANGE_ADVICE,
-        noun="An account with the user ID 0",
+        noun="An account with user ID 0",
         deletion_severity="low",
     ),
     "package.changed": Rule(
@@ -235,7 +235,7 @@ RULES = {
         technique="",
         detects="a certificate that expires soon or cannot be verified",
         false_positives="",
-        advice="Renew it, and find out why it was not renewed automatically.",
+        advice="Renew the certificate, and find out why it was not renewed automatically.",
     ),
     "heartbeat.missing": Rule(
         severity="critical",
@@ -247,16 +247,16 @@ RULES = {
     "baseline.written": Rule(
         severity="info",
         technique="",
-        detects="this host had no baseline and has one now",
+        detects="a baseline was created on a host that had none",
         false_positives="",
-        advice="None, if you expected it. Host detection now treats everything on the host as legitimate.",
+        advice="None, if you expected a new baseline. Host detection now treats everything on the host as legitimate.",
     ),
     "baseline.missing": Rule(
         severity="high",
         technique="T1070.004",
         detects="the baseline was removed",
         false_positives="",
-        advice="If no administrator removed it, do not trust the state of this host.",
+        advice="Unless an administrator removed the baseline, do not trust the state of this host.",
     ),
     "baseline.damaged": Rule(
         severity="high",
@@ -270,14 +270,14 @@ RULES = {
         technique="",
         detects="an allowlist entry has expired and has no effect",
         false_positives="",
-        advice="Renew the entry with its reason, or remove it.",
+        advice="Extend the entry if its reason still applies, or remove it.",
     ),
     "scan.blind_spot": Rule(
         severity="medium",
         technique="T1562.001",
         detects="a location that could not be scanned",
         false_positives="",
-        advice="Fix the reported cause. Until then an intruder may hide something there.",
+        advice="Fix the reported cause. Until then, an intruder could hide in that location.",
     ),
     "delivery.rejected": Rule(
         severity="medium",
@@ -306,14 +306,14 @@ RULES = {
         technique="T1562.006",
         detects="more findings than the scan can record: an intruder may hide one among many",
         false_positives="",
-        advice="Inspect the host itself.",
+        advice="Log in to the host and inspect it manually.",
     ),
     "log.tampered": Rule(
         severity="high",
         technique="T1070.002",
         detects="`alerts.log` was removed, replaced or truncated since the last scan",
         false_positives="",
-        advice="If no administrator did it, rely on the copy in the log store, not on this file.",
+        advice="Unless an administrator changed the log, rely on the copy in the log store, not on this file.",
         is_past_event=True,
     ),
 }

@@ -293,7 +293,8 @@ def _enforce_limits(
     if overflow:
         counts = ", ".join(f"{count} {severity}" for severity, count in overflow.items())
         summary = (
-            f"There are more findings than the limit of {MAX_EPISODES} per severity. Not listed individually: {counts}."
+            f"The number of findings exceeds the limit of {MAX_EPISODES} per severity. Not listed individually: "
+            f"{counts}."
         )
         worst = max(overflow, key=SEVERITIES.index)
         overflow_finding = create_finding("state.full", "findings", summary, overflow, [], severity=worst)
@@ -366,4 +367,6 @@ def _back_up_damaged_file(path: str) -> None:
     except FileNotFoundError:
         return
     except OSError as error:
-        raise FileError(f"Cannot keep a copy of the damaged {path}: {explain(error)}. Move the file away.") from error
+        raise FileError(
+            f"Cannot keep a copy of the damaged {path}: {explain(error)}. Move the file elsewhere."
+        ) from error

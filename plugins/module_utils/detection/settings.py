@@ -76,12 +76,12 @@ class Settings(NamedTuple):
     @classmethod
     def from_config(cls, config: Mapping[str, Any], now: float, version: str = "") -> Settings:
         """Validate a configuration. `now` determines which allowlist entries have expired. Raises ConfigError."""
-        values = read(config, "file", _OPTIONS)
+        values = read(config, "", _OPTIONS)
         # Templates may set an empty string to disable the metrics.
         values["metrics_file"] = values["metrics_file"] or None
         for name in ("state_directory", "log_directory", "metrics_file"):
             if values[name] is not None and not values[name].startswith("/"):
-                raise ConfigError(f"The configuration's {name} must be an absolute path, not {values[name]!r:.80}.")
+                raise ConfigError(f"Configuration option '{name}' must be an absolute path, not {values[name]!r:.80}.")
         today = time.strftime("%Y-%m-%d", time.gmtime(now))
         allow, expired = allowlist.read_general(values["allow"], today)
         listener_options = listeners.Options.from_config(values["listeners"], today)

@@ -110,7 +110,7 @@ def desired_replicas(
     status, output = run(argv)
     if status != 0 or not output.strip().isdigit():
         raise DrillError(
-            f"Cannot read the replicas of {workload} in {namespace}: {_describe_failure(argv, status, output)}"
+            f"Cannot read the replica count of {workload} in {namespace}: {_describe_failure(argv, status, output)}"
         )
     return int(output)
 
@@ -237,8 +237,8 @@ class FaultInjector:
         # Many rollback commands fail if there is nothing to roll back.
         if status != 0 and self.is_active(fault):
             raise DrillError(
-                f"Cannot roll back the fault: {_describe_failure(state['rollback'], status, output)} It is still "
-                "active. The rollback timer on this host tries again. To roll back manually: "
+                f"Cannot roll back the fault: {_describe_failure(state['rollback'], status, output)} The fault is "
+                "still active. The rollback timer on this host will retry. To roll back manually: "
                 f"{' '.join(state['rollback'])}"
             )
         if timer_file.exists():
@@ -342,7 +342,8 @@ class FaultInjector:
 def _check_name(name: str) -> None:
     if not _NAME.match(name):
         raise DrillError(
-            f"{name!r:.60} is not a valid fault name. Use lower-case letters, digits and -, at most 41 characters."
+            f"{name!r:.60} is not a valid fault name. Use lower-case letters, digits and hyphens, at most 41 "
+            "characters."
         )
 
 

@@ -17,8 +17,8 @@ Result = dict[str, Any]
 _EARLY_ROLLBACK_MESSAGES = {
     "timer": "The rollback timer rolled the fault back before the part was finished. The measured value is invalid.",
     "other": (
-        "The service was healthy again before the drill rolled the fault back. Another tool may have started it. The "
-        "measured value is invalid."
+        "The service was healthy again before the drill rolled the fault back. Another tool may have restarted the "
+        "service. The measured value is invalid."
     ),
 }
 

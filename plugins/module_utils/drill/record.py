@@ -89,7 +89,7 @@ class Drill:
         if records and f"drill-{now.astimezone(timezone.utc):%Y%m%dT%H%M%SZ}.json" <= records[-1][0]:
             raise DrillError(
                 f"Cannot start a drill: this machine's clock reads {format_timestamp(now)}, but the newest record, "
-                f"{records[-1][0]}, is not older. Correct the clock."
+                f"{records[-1][0]}, is dated at or after that time. Correct the clock."
             )
         drill = {
             "schema_version": SCHEMA_VERSION,

@@ -57,5 +57,6 @@ def format_isolation_warning(targets: Sequence[str], key_counts: dict[str, int])
     summary = f"The snapshot has {leases} leases, and only the isolation from {', '.join(targets)} was checked"
     return (
         f"{summary if targets else 'must_not_reach is empty, so no isolation was checked'}. This host may reach other "
-        "systems whose leases a restored copy revokes. They cannot be listed, because the snapshot is encrypted."
+        "systems whose leases a restored copy would revoke. Those systems cannot be listed, because the snapshot is "
+        "encrypted."
     )

@@ -164,8 +164,8 @@ def _verify_existing(
             raise EscrowError(
                 f"Cannot verify the existing escrow snapshot {name} in {store.label}: {str(error).rstrip('.')}. "
                 "Nothing was changed there. Check the key shares and canaries of this run, and that Vault runs on this "
-                "host. Only if the escrow snapshot itself is the cause, move it and its manifest aside, and run this "
-                "again to create a new one."
+                "host. If you are certain that the escrow snapshot itself is the cause, move it and its manifest "
+                "aside, and run this again to create a new one."
             ) from error
     return {"canaries": secrets, "steps": steps.completed}
 
@@ -194,8 +194,8 @@ def _find_existing(store: Store, sha256: str) -> Optional[dict[str, Any]]:
         if manifest["sha256"] == sha256:
             raise FileError(
                 f"{manifest['name']} in {store.label} is not an escrow snapshot, but a copy of the snapshot that its "
-                "manifest names as the source. Only the KMS unseals it. Nothing was changed. Find out who wrote that "
-                "manifest, move both files aside, and run this again."
+                "manifest names as the source. Only the KMS can unseal it. Nothing was changed. Find out who wrote "
+                "that manifest, move both files aside, and run this again."
             )
         try:
             verify_copy(store, manifest["name"], manifest["sha256"], read_back=True)

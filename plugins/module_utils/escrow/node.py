@@ -55,7 +55,7 @@ def temporary_folder(parent: Path) -> Iterator[Path]:
         folder = Path(tempfile.mkdtemp(prefix=PREFIX, dir=parent))
         lock = os.open(folder / "lock", os.O_RDWR | os.O_CREAT, 0o600)
     except OSError as error:
-        raise FileError(f"Cannot create a work folder in {parent}: {explain(error)}. Set another folder.") from error
+        raise FileError(f"Cannot create a work folder in {parent}: {explain(error)}. Choose another folder.") from error
     exit_signals = (signal.SIGTERM, signal.SIGHUP)
     previous_handlers = {number: signal.signal(number, _exit_on_signal) for number in exit_signals}
     try:

@@ -77,7 +77,7 @@ def new_file(dest: Name, *, sync: bool = True) -> Iterator[IO[bytes]]:
         if error.filename is not None and os.fspath(error.filename) not in (partial, os.fspath(dest)):
             raise
         raise FileError(
-            f"Cannot write {dest}: {explain(error)}. No partial file was left, and an existing file is unchanged. "
+            f"Cannot write {dest}: {explain(error)}. No partial file was left, and any existing file is unchanged. "
             "Free disk space or choose another folder, then run this again."
         ) from error
     finally:
@@ -184,7 +184,7 @@ def _open_for_keys(dest: Path) -> int:
     # In a folder that other users can write to, an attacker could prepare a file or a link, and would then receive the
     # keys.
     refusal = FileError(
-        f"Cannot write keys to {dest}: it exists, and is not a file that only this user can open. Nothing was "
+        f"Cannot write keys to {dest}: it already exists and is not a private file owned by this user. Nothing was "
         "changed. Find out who created it, rename it, and choose a folder that only this user can write to."
     )
     try:

@@ -18,26 +18,27 @@ def read(config: Any, section: str, spec: Mapping[str, tuple[Kind, Any]]) -> dic
 
     Args:
         config: the section; None means an empty one.
-        section: name of the section for messages, such as "listeners".
+        section: name of the section for messages, such as "listeners", or "" for the top level.
         spec: type (bool, int, float for any number, str, list, dict) and default of each option. An option with the
             default ``...`` is required. None counts as not set.
 
     Raises ConfigError. Its message includes the option and the expected type.
     """
+    location = f"section '{section}'" if section else "file"
     if not isinstance(config, (Mapping, type(None))):
-        raise ConfigError(f"The configuration's {section} must be an object, not {_describe_type(config)}.")
+        raise ConfigError(f"Configuration {location} must be an object, not {_describe_type(config)}.")
     values = {name: value for name, value in (config or {}).items() if value is not None}
     unknown = sorted(set(values) - set(spec))
     if unknown:
         raise ConfigError(
-            f"The configuration's {section} has no option {unknown[0]}. Valid options: {', '.join(spec)}."
+            f"Unknown option '{unknown[0]}' in configuration {location}. Valid options: {', '.join(spec)}."
         )
     result: dict[str, Any] = {}
     for name, (kind, default) in spec.items():
         if name in values:
-            result[name] = _check_value(values[name], f"{section}.{name}", kind)
+            result[name] = _check_value(values[name], f"{section}.{name}" if section else name, kind)
         elif default is ...:
-            raise ConfigError(f"The configuration's {section} is missing {name}.")
+            raise ConfigError(f"Configuration {location} is missing '{name}'.")
         else:
             result[name] = default
     return result
@@ -48,9 +49,9 @@ def _check_value(value: Any, name: str, kind: Kind) -> Any:
     accepted = (*kinds, int) if float in kinds else kinds
     if not isinstance(value, accepted) or (isinstance(value, bool) and bool not in kinds):
         expected = " or ".join(_TYPE_NAMES[value_type] for value_type in kinds)
-        raise ConfigError(f"The configuration's {name} must be {expected}, not {_describe_type(value)}.")
+        raise ConfigError(f"Configuration option '{name}' must be {expected}, not {_describe_type(value)}.")
     if isinstance(value, (int, float)) and not isinstance(value, bool) and not value > 0:
-        raise ConfigError(f"The configuration's {name} must be greater than 0, not {value!r}.")
+        raise ConfigError(f"Configuration option '{name}' must be greater than 0, not {value!r}.")
     return value
 
 

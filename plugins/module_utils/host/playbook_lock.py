@@ -110,9 +110,9 @@ def acquire(directory: Path, holder: Holder, run_kind: str) -> None:
                 return
             if lock_data or time.monotonic() >= deadline:
                 raise LockHeldError(
-                    f"Another {run_kind} is running: ansible-playbook with process id {other['pid']} of "
-                    f"{other['user']} on {other['host']}, since {other['since']} ({path}). Two simultaneous runs would "
-                    "damage each other's work. Nothing was changed. Wait until that process has ended, then run this "
+                    f"Another {run_kind} is running: ansible-playbook with process id {other['pid']} was started by "
+                    f"{other['user']} on {other['host']} at {other['since']} ({path}). Two simultaneous runs would "
+                    "interfere with each other. Nothing was changed. Wait until that process has ended, then run this "
                     "again."
                 )
             time.sleep(0.05)
@@ -177,7 +177,7 @@ def _start_keeper(file: IO[str], pid: int, path: Path) -> None:
         )
     except OSError as error:
         raise FileError(
-            f"Cannot keep the lock {path} for process {pid}: {explain(error)}. Nothing was changed."
+            f"Cannot hold the lock {path} for process {pid}: {explain(error)}. Nothing was changed."
         ) from error
     finally:
         if pidfd >= 0:

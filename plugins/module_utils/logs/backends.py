@@ -79,7 +79,7 @@ def check(backends: Sequence[Backend], marker: str) -> None:
     names = [backend.name for backend in backends]
     for name in names:
         if names.count(name) > 1:
-            raise LogsError(f"Two backends have the name {name}. Give each backend its own name.")
+            raise LogsError(f"Two backends are named {name}. Give each backend its own name.")
     for backend in backends:
         _validate_backend(backend)
 
@@ -112,7 +112,7 @@ def _validate_url(backend: Backend) -> None:
         if complete and _HEADER.fullmatch(backend.url) and " " not in backend.url:
             return
     raise LogsError(
-        f"{backend.name}: url is not of the form https://HOST:PORT or http://HOST:PORT, without credentials."
+        f"{backend.name}: url must have the form https://HOST:PORT or http://HOST:PORT, without credentials."
     )
 
 

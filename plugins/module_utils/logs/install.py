@@ -142,9 +142,9 @@ class Installation:
             # systemd would reject the unit as well, because its program does not exist.
             if self._service and not check_mode:
                 raise LogsError(
-                    f"{self._binary} does not exist, but the unit starts it. Install Fluent Bit 5.1 or newer, set "
-                    "fluent_bit_install so that the role installs it, or set its path as fluent_bit_binary. Nothing "
-                    "was changed."
+                    f"{self._binary} does not exist, but the systemd unit needs it. Install Fluent Bit 5.1 or newer, "
+                    "set fluent_bit_install so that the role installs it, or set fluent_bit_binary to its path. "
+                    "Nothing was changed."
                 )
             return False
         folder = tempfile.mkdtemp(prefix="custodes-fluent-bit-")

@@ -38,7 +38,7 @@ def write_to_journal(marker: str, path: str = JOURNAL) -> float:
     except OSError as error:
         raise LogsError(
             f"Cannot log to the journal at {path}: {error.strerror or error}. Is systemd-journald running? On a host "
-            "without it, set a file that Fluent Bit reads."
+            "without journald, specify a file that Fluent Bit reads."
         ) from error
     return now
 
@@ -69,8 +69,8 @@ def append_to_file(marker: str, path: str, line_format: str = "plain") -> float:
             os.close(handle)
     except OSError as error:
         raise LogsError(
-            f"Cannot append a line to {path}: {error.strerror}. Set a regular file in an existing directory. Fluent "
-            "Bit must read this file, and it must not be a symbolic link."
+            f"Cannot append a line to {path}: {error.strerror}. Specify a regular file in an existing directory. "
+            "Fluent Bit must read this file, and it must not be a symbolic link."
         ) from error
     return now
 

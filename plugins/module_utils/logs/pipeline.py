@@ -95,7 +95,7 @@ def _reject_unknown(owner: str, spec: Mapping[str, Any], kind: str) -> None:
     unknown = sorted(set(spec) - _OPTIONS[kind])
     if unknown:
         valid = ", ".join(sorted(_OPTIONS[kind]))
-        raise LogsError(f"{owner} has no option {', '.join(unknown)}. Valid options: {valid}.")
+        raise LogsError(f"{owner} has unknown options: {', '.join(unknown)}. Valid options: {valid}.")
 
 
 def _parse_boolean(label: str, value: Any) -> bool:
@@ -128,7 +128,7 @@ def _convert_output(alias: str, spec: Mapping[str, Any]) -> dict[str, Any]:
             converted[name] = _parse_boolean(f"The {alias} output's {name}", converted[name])
     if converted.get("token_env") and not _NAME.fullmatch(str(converted["token_env"])):
         raise LogsError(
-            f"The {alias} output's token_env has to be the name of an environment variable, such as LOKI_TOKEN, not a "
+            f"The {alias} output's token_env must be the name of an environment variable, such as LOKI_TOKEN, not a "
             "token."
         )
     if converted.get("labels") is not None and not isinstance(converted["labels"], dict):

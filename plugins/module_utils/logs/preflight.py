@@ -70,9 +70,9 @@ def problems(
 def warnings(outputs: Mapping[str, Mapping[str, Any]]) -> list[str]:
     """Return warnings about accepted options that can lose lines. `outputs` is as for fluent_bit.build_sections()."""
     return [
-        f"The {alias} output has the type es, which drops individual lines without an error: those that the server "
-        "rejects because of a field's type, or because it is overloaded. The opensearch type retries these lines. It "
-        "also supports Elasticsearch, with a user and password."
+        f"The {alias} output has the type es, which silently drops lines that the server rejects because of a field "
+        "type conflict or overload. The opensearch type retries these lines. It also supports Elasticsearch, with a "
+        "user and password."
         for alias, output in outputs.items()
         if output.get("type") == "es"
     ]
@@ -93,7 +93,7 @@ def validate_options(
 def _check_output(alias: str, output: Mapping[str, Any], resolve: Resolve) -> Iterator[str]:
     host = str(output["host"])
     if not _HOST.fullmatch(host):
-        yield f"The {alias} output's host is {host!r:.60}. Set a name or an address without scheme, port and path."
+        yield f"The {alias} output's host is {host!r:.60}. Use a host name or address without a scheme, port or path."
         return
     if not 0 < int(output["port"]) < 65536:
         yield f"The {alias} output's port is {output['port']}. Set a port from 1 to 65535."
@@ -159,9 +159,9 @@ def _check_backlog(options: Mapping[str, Any]) -> Iterator[str]:
     backlog = fluent_bit.estimate_backlog_chunks(options, fluent_bit.MAX_FLUSH)
     if backlog >= fluent_bit.MAX_WAITING_CHUNKS:
         yield (
-            f"After an outage of {options['outage_seconds']} s, {backlog} chunks would be queued. Fluent Bit has room "
-            f"for {fluent_bit.MAX_WAITING_CHUNKS} for all outputs together, and would then send nothing to any "
-            "output. Use fewer inputs (the files type accepts several paths, separated by commas), or a shorter "
+            f"After an outage of {options['outage_seconds']} s, {backlog} chunks would be queued. Fluent Bit can queue "
+            f"{fluent_bit.MAX_WAITING_CHUNKS} chunks across all outputs, and stops sending to every output at that "
+            "limit. Use fewer inputs (the files type accepts several paths, separated by commas), or a shorter "
             "outage_seconds."
         )
 
@@ -213,6 +213,9 @@ def _check_disk(options: Mapping[str, Any], root: str) -> list[str]:
     total = shutil.disk_usage(folder).total
     if needed > total:
         return [
-            f"The queues may need {needed} bytes, but the file system of {folder} has {total}. Lower queue_max_bytes."
+            (
+                f"The queues may need {needed} bytes, but the file system of {folder} holds only {total} bytes. Lower "
+                "queue_max_bytes."
+            )
         ]
     return []

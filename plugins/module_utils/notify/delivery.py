@@ -61,7 +61,7 @@ class Options(NamedTuple):
         options = read(config, "delivery", _OPTIONS)
         for name, values in (("when", ("degraded", "always")), ("to", ("first", "all")), ("min_severity", SEVERITIES)):
             if options[name] not in values:
-                raise ConfigError(f"The configuration's delivery.{name} must be one of {', '.join(values)}.")
+                raise ConfigError(f"Configuration option 'delivery.{name}' must be one of {', '.join(values)}.")
         options["destinations"] = tuple(
             receivers.read_destination(entry, f"delivery.destinations[{number}]")
             for number, entry in enumerate(options["destinations"])
@@ -69,7 +69,7 @@ class Options(NamedTuple):
         names = [destination.name for destination in options["destinations"]]
         for name in names:
             if names.count(name) > 1:
-                raise ConfigError(f"The configuration's delivery lists the destination {name!r:.100} twice.")
+                raise ConfigError(f"Configuration section 'delivery' lists the destination {name!r:.100} twice.")
         return cls(version=version, **options)
 
 

@@ -94,28 +94,28 @@ def read_destination(config: Any, option_path: str) -> Destination:
     kind = options["type"]
     if kind not in _DEFAULT_URLS:
         raise ConfigError(
-            f"The configuration's {option_path}.type is {kind!r:.40}, but must be one of {', '.join(_DEFAULT_URLS)}."
+            f"Configuration option '{option_path}.type' is {kind!r:.40}, but must be one of {', '.join(_DEFAULT_URLS)}."
         )
     options["url"] = options["url"] or _DEFAULT_URLS[kind]
     if not options["url"]:
-        raise ConfigError(f"The configuration's {option_path} is missing url.")
+        raise ConfigError(f"Configuration section '{option_path}' is missing 'url'.")
     url = parse_url(options["url"], f"{option_path}.url")
     if url.scheme != "https" and url.host not in ("localhost", "127.0.0.1", "::1"):
         raise ConfigError(
-            f"The configuration's {option_path}.url must begin with https://, because alerts are confidential."
+            f"Configuration option '{option_path}.url' must begin with https://, because alerts are confidential."
         )
     if options["proxy"] and (parse_url(options["proxy"], f"{option_path}.proxy").scheme, url.scheme) != (
         "http",
         "https",
     ):
         raise ConfigError(
-            f"The configuration's {option_path}.proxy must begin with http://, and the url with https://."
+            f"Configuration option '{option_path}.proxy' must begin with http://, and 'url' must begin with https://."
         )
     if kind in _TYPES_REQUIRING_TOKEN and not options["token"]:
-        raise ConfigError(f"The configuration's {option_path} is missing token or token_credential.")
+        raise ConfigError(f"Configuration section '{option_path}' is missing 'token' or 'token_credential'.")
     token = options["token"] or ""
     if not token.isascii() or not token.isprintable() or " " in token:
-        raise ConfigError(f"The configuration's {option_path}.token contains an invalid character, such as a space.")
+        raise ConfigError(f"Configuration option '{option_path}.token' contains an invalid character, such as a space.")
     return Destination(**options)
 
 

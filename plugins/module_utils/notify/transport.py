@@ -90,8 +90,8 @@ def parse_url(url: str, option_path: str) -> Url:
     port = int(match[3] or (443 if match[1] == "https" else 80)) if match else 0
     if match is None or not 0 < port < 65536:
         raise ConfigError(
-            f"The configuration's {option_path} is not a valid URL. Use the form https://host:port/path "
-            "in plain ASCII, without user, password and fragment."
+            f"Configuration option '{option_path}' is not a valid URL. Use the form https://host:port/path "
+            "in plain ASCII, without a user name, password or fragment."
         )
     target = match[4] if match[4].startswith("/") else "/" + match[4]
     return Url(match[1], match[2].strip("[]"), port, target)
@@ -156,7 +156,7 @@ def _exchange(
             sock = _start_tls(sock, context, peer, peer.host, deadline)
         return send_request(_TimedSocket(sock, deadline), peer)
     except socket.timeout as error:
-        raise HttpError("timeout", f"{peer.address} sent no full response within {timeout:g} seconds.") from error
+        raise HttpError("timeout", f"{peer.address} did not finish responding within {timeout:g} seconds.") from error
     except (OSError, ValueError) as error:
         # The text of the error may contain data from the server.
         reason = error.strerror if isinstance(error, OSError) and error.strerror else type(error).__name__

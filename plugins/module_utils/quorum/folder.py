@@ -225,7 +225,7 @@ def back_up_data(path: Path, timestamp: str, move: bool, writes: bool = True) ->
             if not {DATABASE, PEERS.parts[0], backup_name}.intersection(existing_names):
                 raise QuorumError(
                     f"Cannot find Vault's Raft data in {path}: the folder contains {', '.join(entries[:3])}. Nothing "
-                    "was moved or copied. Set the path to 'path' of the storage stanza in Vault's configuration."
+                    "was moved or copied. Use the 'path' value from the storage stanza in Vault's configuration."
                 )
             if writes and move:
                 _move(data_folder, backup_name, entries)
@@ -233,8 +233,8 @@ def back_up_data(path: Path, timestamp: str, move: bool, writes: bool = True) ->
                 _copy_to_backup(data_folder, backup_name, entries)
     except OSError as error:
         raise FileError(
-            f"Cannot save the data of {path} in {path / backup_name}: {explain(error)}. Check the free space, "
-            "the owner and the mounts, and run this again."
+            f"Cannot back up the data in {path} to {path / backup_name}: {explain(error)}. Check the free space, the "
+            "owner and the mounts, and run this again."
         ) from error
     return True, path / backup_name
 

@@ -24,9 +24,9 @@ def check_single_cluster(nodes: Sequence[Node]) -> Optional[str]:
         if node.api_reachable
     ]
     return (
-        f"Found more than one cluster or more than one active node: {', '.join(node_states)}. Nothing was changed. "
-        "If the inventory group 'vault' has nodes of several clusters, correct it. Otherwise the cluster may have "
-        "split in two: block client traffic, and compare the latest writes of each part before you stop a node."
+        f"Found more than one cluster or more than one active node: {', '.join(node_states)}. Nothing was changed. If "
+        "the inventory group 'vault' contains nodes from several clusters, correct it. Otherwise the cluster may have "
+        "split in two: block client traffic, and compare the latest writes on each side before you stop a node."
     )
 
 
@@ -43,9 +43,9 @@ def describe_stopped_survivors(nodes: Sequence[Node], earlier_plan: Mapping[str,
         node.name for node in nodes if node.name in earlier_plan["survivors"] and not node.api_reachable
     )
     return (
-        f"An earlier run was killed before it changed the data of {stopped}. These nodes answer: {responding}. "
-        f"The cluster may recover without any loss. Nothing was changed. Start Vault on {stopped}, "
-        "unseal every node, wait for a leader, and run this again."
+        f"An earlier run was killed before it changed the data on {stopped}. These nodes are responding: {responding}. "
+        f"The cluster may recover without any loss. Nothing was changed. Start Vault on {stopped}, unseal every node, "
+        "wait for a leader, and run this again."
     )
 
 
@@ -67,17 +67,17 @@ def check_lost_nodes_are_down(lost: Sequence[str], nodes: Sequence[Node], *, joi
         peer = peers.get((find_node_id(node, list(peers.values())) if node else name) or "")
         addresses = [node.url if node else None, peer["address"] if peer else None]
         evidence = [
-            f"{observer.name} reaches {address}"
+            f"{observer.name} can reach {address}"
             for observer in nodes
             for address in observer.data.get("reachable_addresses", [])
             if address in addresses
         ]
         if node and node.data.get("in_use"):
-            evidence.insert(0, "Vault runs there (it has its database open)")
+            evidence.insert(0, "Vault is running there (its database is open)")
         if evidence:
             problems.append(
-                f"{name} does not answer this controller, but may be alive: {'; '.join(evidence)}. Nothing was "
-                f"changed. Run 'vault status' on the host of {name}. If Vault answers there, the node is not lost: "
+                f"{name} is not responding to this controller, but may be alive: {'; '.join(evidence)}. Nothing was "
+                f"changed. Run 'vault status' on the host of {name}. If Vault responds there, the node is not lost: "
                 "repair the network between the controller and the node, or correct vault_api_addr. If Vault hangs, "
                 "read its log."
             )

@@ -30,7 +30,7 @@ def write_peers(path: Path, peers: Sequence[dict[str, Any]], writes: bool = True
     content = (json.dumps(list(peers), indent=2, sort_keys=True) + "\n").encode()
     if not (path / DATABASE).is_file() or not (path / PEERS.parent).is_dir():
         raise QuorumError(
-            f"Cannot write {PEERS.name}: {path} has no Raft data of Vault, so this node is not a survivor. Check the "
+            f"Cannot write {PEERS.name}: {path} contains no Vault Raft data, so this node is not a survivor. Check the "
             "path."
         )
     if writes and is_in_use(path / DATABASE):

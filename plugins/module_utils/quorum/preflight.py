@@ -104,8 +104,8 @@ def plan(
 def _check_lost_folders(lost_nodes: Sequence[Node]) -> list[str]:
     """Return a problem for each reachable lost host whose data folder was not found and so cannot be moved aside."""
     return [
-        f"{node.name} is reachable, but its data was not found: {node.data['problem'].rstrip('.')}. Its old data "
-        "could create a second cluster. Nothing was changed. Set vault_quorum_data_path to 'path' of the storage "
+        f"{node.name} is reachable, but its data was not found: {node.data['problem'].rstrip('.')}. Its old data could "
+        "create a second cluster. Nothing was changed. Set vault_quorum_data_path to the 'path' value from the storage "
         "stanza in Vault's configuration. If the host was reinstalled, install Vault there first."
         for node in lost_nodes
         if node.connected and node.data.get("problem")
@@ -138,15 +138,15 @@ def _continue_plan(
         result.problems.append(
             f"An earlier run started with vault_quorum_lost {', '.join(result.lost)}, but now it is "
             f"{', '.join(lost) or 'empty'}. Nothing was changed. To continue that run, use the same value. If that "
-            "incident is over, move the journal.json of that run aside."
+            "incident is over, move that run's journal.json aside."
         )
         return result
     active = [node for node in nodes if node.is_active]
     if active and not survivors_served and any(node.name in result.lost for node in active):
         result.problems.append(
             f"{active[0].name}, which an earlier run declared lost, is the leader. That run may have created a second "
-            f"cluster of {', '.join(result.survivors)}. Nothing was changed. Block client traffic to both, and compare "
-            "the latest writes of both before you stop a node or move data."
+            f"cluster from {', '.join(result.survivors)}. Nothing was changed. Block client traffic to both clusters, "
+            "and compare their latest writes before you stop a node or move data."
         )
         return result
     result.action = REJOIN if active else RECOVER
@@ -159,10 +159,10 @@ def _continue_plan(
         )
     elif result.action == RECOVER and responding_again:
         result.problems.append(
-            f"{', '.join(responding_again)}, which an earlier run declared lost, answers again. "
-            f"That run may have written a peers.json on {', '.join(result.survivors)}, so there could be two "
-            "clusters. Nothing was changed. Block client traffic to both, and compare the latest writes of both "
-            "before you stop a node or move data."
+            f"{', '.join(responding_again)}, which an earlier run declared lost, is responding again. That run may "
+            f"have written a peers.json on {', '.join(result.survivors)}, so there could be two clusters. Nothing was "
+            "changed. Block client traffic to both clusters, and compare their latest writes before you stop a node or "
+            "move data."
         )
     unreachable = [node.name for node in nodes if node.name in result.survivors and not node.connected]
     if result.action == RECOVER and unreachable:
@@ -184,8 +184,8 @@ def _create_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
     problems = result.problems
     if not survivors:
         problems.append(
-            "No node answers this controller. Either no node survived, or the network is down. Nothing was changed. "
-            "Run 'vault status' on the hosts. Run recover-vault.yml only if all data is lost."
+            "No node is responding to this controller. Either no node survived, or the network is down. Nothing was "
+            "changed. Run 'vault status' on the hosts. Run recover-vault.yml only if all data is lost."
         )
         return result
     if any(node.is_active for node in survivors):
@@ -240,7 +240,7 @@ def _check_host_matches(
     # A host that does not respond needs no node_id if there are as many hosts as nodes.
     unmatched_names = unknown if len(ids) != len(peers) else [node.name for node in survivors if node.name in unknown]
     problems = [
-        f"Cannot match the host {name} to one of Vault's nodes: {peer_list}. Set vault_quorum_node_id of that host to "
+        f"Cannot match the host {name} to one of Vault's nodes: {peer_list}. Set vault_quorum_node_id for that host to "
         "the node_id in its configuration. If it is not a node of this cluster, remove it from the inventory group "
         "'vault'."
         for name in unmatched_names
@@ -249,7 +249,7 @@ def _check_host_matches(
     for name, node_id in ids.items():
         claims.setdefault(node_id or "", []).append(name)
     problems += [
-        f"{' and '.join(names)} match the same node {node_id}: set vault_quorum_node_id of each host."
+        f"{' and '.join(names)} match the same node {node_id}: set vault_quorum_node_id for each host."
         for node_id, names in claims.items()
         if node_id and len(names) > 1
     ]
@@ -267,31 +267,31 @@ def _describe_lost_mismatch(
     declared = ", ".join(lost) or "nothing"
     peer_list = ", ".join(f"{peer['id']} at {peer['address']}" for peer in without_host)
     missing_host_hint = (
-        f" Vault's data also has {peer_list}, and the inventory group 'vault' has no such host. If that node may be "
-        "alive, add it to the group with its vault_api_addr. If it is lost, use its node_id in vault_quorum_lost."
+        f" Vault's Raft configuration also lists {peer_list}, but the inventory group 'vault' has no such host. If "
+        "that node may be alive, add it to the group with its vault_api_addr. If it is lost, use its node_id in "
+        "vault_quorum_lost."
         if peer_list
         else ""
     )
     return (
-        "vault_quorum_lost must name exactly the lost nodes. Nodes that do not answer: "
-        f"{', '.join(unresponsive) or 'none'}. In vault_quorum_lost: {declared}.{missing_host_hint} Nothing was "
-        "changed. The recovery discards all writes that the survivors have not received. "
-        "If the nodes are permanently lost, list them in vault_quorum_lost."
+        f"vault_quorum_lost must name exactly the lost nodes. Unresponsive nodes: {', '.join(unresponsive) or 'none'}. "
+        f"In vault_quorum_lost: {declared}.{missing_host_hint} Nothing was changed. The recovery discards all writes "
+        "that the survivors have not received. If the nodes are permanently lost, list them in vault_quorum_lost."
     )
 
 
 def _check_survivor_data(survivors: Sequence[Node]) -> list[str]:
     problems = [
-        f"{node.name} answers, but its Raft data was not found"
-        f"{'' if node.connected else ', as the host cannot be reached'}: "
+        f"{node.name} is responding, but its Raft data was not "
+        f"found{'' if node.connected else ', as the host cannot be reached'}: "
         f"{str(node.data.get('problem') or 'no Raft peers were read').rstrip('.')}. Correct vault_quorum_data_path, or "
-        "repair the connection of Ansible to the host."
+        "repair Ansible's connection to the host."
         for node in survivors
         if not node.data.get("peers")
     ]
     problems += [
-        f"{node.name} answers, but its Vault does not have the Raft data in vault_quorum_data_path open. The data is "
-        "an old copy, or belongs to another Vault. Nothing was changed. Correct vault_quorum_data_path."
+        f"{node.name} is responding, but Vault is not using the Raft data in vault_quorum_data_path. The data is an "
+        "old copy, or belongs to another Vault. Nothing was changed. Correct vault_quorum_data_path."
         for node in survivors
         if node.data.get("peers") and not node.data.get("in_use")
     ]

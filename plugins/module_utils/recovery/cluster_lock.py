@@ -60,8 +60,10 @@ def lock_cluster(
     if nodes_locked and store.get("type") == "s3":
         # The bucket may be lost too, and a recovery from a folder must not wait for it.
         store = {**store, "timeout": 5, "retries": 0}
-    problems = [f"{result['item']}: {result.get('problem') or result.get('msg') or 'no answer'}" for result in results]
-    reasons = [] if nodes_locked else problems[:1] or ["no node is a host of the inventory group 'vault'"]
+    problems = [
+        (f"{result['item']}: {result.get('problem') or result.get('msg') or 'no response'}") for result in results
+    ]
+    reasons = [] if nodes_locked else problems[:1] or ["none of the nodes is in the inventory group 'vault'"]
     try:
         if store.get("path") and not os.path.isdir(store["path"]):
             # Writing the lock would create a mistyped folder.
@@ -75,7 +77,7 @@ def lock_cluster(
         return {"store": False}
     source = "a controller without SSH access to the nodes" if nodes_locked else "another controller"
     explanation = "; ".join(reason.rstrip(".") for reason in reasons)
-    advice = "The recovery continues. Make sure that no colleague starts a second one."
+    advice = "The recovery continues. Make sure that no other operator starts a second one."
     return {
         "store": False,
         "warnings": [f"Cannot lock the cluster against a recovery from {source}: {explanation}. {advice}"],
@@ -123,7 +125,9 @@ def unlock_cluster(holder: Mapping[str, Any], store: Mapping[str, Any], *, write
         if writes:
             unlock_store(open_store(store), holder)
     except FileError as error:
-        return {"warnings": [f"Cannot remove the lock from the snapshot store. It expires after 24 hours: {error}"]}
+        return {
+            "warnings": [(f"Cannot remove the lock from the snapshot store (the lock expires after 24 hours): {error}")]
+        }
     return {}
 
 
@@ -146,6 +150,6 @@ def _make_locked_error(other: Mapping[str, Any], location: str) -> RecoveryError
         f"Cannot start: another recovery of this cluster is in progress, by {details['user']} on the controller "
         f"{details['host']}, since {details['since']}. Its lock is {location}. Its progress is in journal.json in "
         f"{details['directory']} on that controller. This run has changed nothing. Wait until that recovery has ended, "
-        "then run the playbook again. Only if you know that its ansible-playbook is dead, set "
+        "then run the playbook again. If you are certain that its ansible-playbook process is dead, set "
         f"vault_recovery_force_unlock to the ID of its lock, {details['id']}."
     )

@@ -54,7 +54,7 @@ def query_node(url: str, ca_pem: str | None, timeout: float) -> dict[str, Any]:
             health = _query_health(parts, unverified, timeout)
             return {**result, **health, "problem": f"its certificate does not verify: {error.verify_message}"}
     except ssl.SSLError as error:
-        return {**result, "reachable": True, "problem": f"TLS fails: {error.reason or error}"}
+        return {**result, "reachable": True, "problem": f"TLS failed: {error.reason or error}"}
     except (OSError, http.client.HTTPException, ValueError) as error:
         return {**result, "problem": str(error) or type(error).__name__}
 
@@ -126,12 +126,9 @@ def check_origin(
             "want a copy, isolate its nodes from the origin cluster and set vault_recovery_origin_isolated to true."
         )
     if not origin_urls and not cluster_id:
-        return (
-            NOT_CHECKED,
-            "Cannot check whether the origin cluster is running: the snapshot has no manifest with its ID",
-        )
+        return (NOT_CHECKED, "Cannot check whether the origin cluster is running: no manifest records its cluster ID")
     if not origin_urls:
-        return PASSED, "The origin cluster has no known address except those of the nodes to recover"
+        return PASSED, "The origin cluster has no known address other than the nodes being recovered"
     if not responses:
         return NOT_CHECKED, f"{', '.join(origin_urls)} could not be queried"
     unknown = [
@@ -147,4 +144,4 @@ def check_origin(
         explanation = "; ".join(sorted(set(reasons))) or "the manifest has no cluster ID"
         return NOT_CHECKED, f"Cannot check whether the origin cluster is running: {explanation}"
     hosts = ", ".join(sorted({str(response["from"]) for response in responses}))
-    return PASSED, f"No node of the origin cluster answers at {', '.join(origin_urls)} (queried from {hosts})"
+    return PASSED, f"No node of the origin cluster responds at {', '.join(origin_urls)} (queried from {hosts})"

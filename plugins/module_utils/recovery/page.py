@@ -114,7 +114,7 @@ def _collect_warnings(record: Record, manifest: Mapping[str, Any]) -> list[str]:
     if record["rto_met"] is False:
         messages.append("The recovery time objective was missed.")
     if record["rpo_met"] is False:
-        messages.append("The snapshot was older than its objective allows. Check the job that takes snapshots.")
+        messages.append("The snapshot was older than the RPO allows. Check the job that takes snapshots.")
     if record["redundant"] is False:
         messages.append("The cluster does not tolerate the loss of a node yet.")
     if record["status"] == RECOVERED and not record["secrets"]:

@@ -29,7 +29,7 @@ def describe_plan(inputs: PlanInputs, plan: Plan, now: datetime) -> list[str]:
     lines = list(_describe_snapshot(inputs.snapshot, now))
     lines += [f"Node {node['url']}: {node['state']}, {_describe_server(node)}" for node in inputs.nodes]
     if inputs.verify_with_key_shares:
-        lines.append("Login: a root token that the key shares generate. The playbook revokes it at the end.")
+        lines.append("Login: a root token generated from the key shares. The playbook revokes it at the end.")
     else:
         lines += [f"Login: {inputs.login_method}", *PERMISSIONS]
     lines += [
@@ -53,7 +53,7 @@ def _describe_snapshot(snapshot: Mapping[str, Any], now: datetime) -> Iterator[s
     location = f"{snapshot['store']}/{snapshot['name']}" if snapshot.get("store") else snapshot.get("path")
     yield f"Snapshot: {location} (cluster {cluster})"
     if taken_at := snapshot.get("taken_at"):
-        yield f"Taken: {taken_at}, {_format_age(taken_at, now)} ago. Data that was written since then is lost."
+        yield f"Taken: {taken_at}, {_format_age(taken_at, now)} ago. Data written since then will be lost."
     if snapshot.get("verified") is False:
         yield "Check mode does not download the snapshot. If it is damaged, the recovery uses an older one."
     megabytes = (snapshot.get("size") or (snapshot.get("manifest") or {}).get("size") or 0) / 1e6

@@ -27,8 +27,10 @@ INITIALIZE, CONTINUE, REPLACE, VERIFY, NOTHING = "initialize", "continue", "repl
 STEPS = {
     INITIALIZE: ["initialize a temporary cluster on the fresh nodes"],
     CONTINUE: ["continue with the temporary cluster that a previous run initialized"],
-    REPLACE: ["take a safety snapshot of the cluster that is replaced"],
-    VERIFY: ["skip the restore: a previous run did it (to restore again, first move journal.json to another folder)"],
+    REPLACE: ["take a safety snapshot of the cluster being replaced"],
+    VERIFY: [
+        ("skip the restore: a previous run completed it (to restore again, first move journal.json to another folder)")
+    ],
 }
 
 
@@ -127,15 +129,19 @@ def plan(inputs: PlanInputs) -> Plan:
     nodes = inputs.nodes
     manifest = inputs.snapshot.get("manifest") or {}
     connection_errors = [
-        str(node["problem"] or f"{node['url']} does not answer").rstrip(".") for node in nodes if not node["reachable"]
+        str(node["problem"] or (f"{node['url']} is not responding")).rstrip(".")
+        for node in nodes
+        if not node["reachable"]
     ]
     reachable_urls = ", ".join(str(node["url"]) for node in nodes if node["reachable"])
     advice = (
-        "If Vault runs on a node that does not answer, restart it. If such a node is permanently lost, list only the "
+        "If Vault is running on an unresponsive node, restart Vault. If such a node is permanently lost, list only the "
         f"others in vault_recovery_nodes: {reachable_urls}."
         if reachable_urls
-        else "No node answers. If the nodes still have their data, start Vault there. Only if all data is lost, start "
-        "Vault on new nodes with empty data folders, and run the playbook again."
+        else (
+            "No node is responding. If the nodes still have their data, start Vault there. If you are certain that all "
+            "data is lost, start Vault on new nodes with empty data folders, and run the playbook again."
+        )
     )
     unreachable = [f"{problem}." for problem in connection_errors[:-1]] + [
         f"{problem}. {advice}" for problem in connection_errors[-1:]
@@ -146,7 +152,7 @@ def plan(inputs: PlanInputs) -> Plan:
         for node in nodes
         if node["removed_from_cluster"]
     ]
-    check("every node answers", unreachable + removed, None, f"{len(nodes)} nodes")
+    check("every node responds", unreachable + removed, None, f"{len(nodes)} nodes")
     reachable = [node for node in nodes if node["reachable"]]
 
     check(*check_version(reachable, manifest, inputs.allow_other_product))
@@ -193,8 +199,8 @@ def plan(inputs: PlanInputs) -> Plan:
     if action is not None:
         if standby_reads:
             steps.append(
-                "restart OpenBao on every node after the restore, because its standbys answer reads with the mounts "
-                "from before the restore (restart the nodes yourself if their hosts are not in the inventory)"
+                "restart OpenBao on every node after the restore, because its standbys keep serving reads from the old "
+                "mounts (restart the nodes yourself if their hosts are not in the inventory)"
             )
         steps += ["wait until every node serves requests", "read the canaries and write the record"]
     versions = sorted({str(node["version"]) for node in reachable if node["version"]})
@@ -251,9 +257,9 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
         return VERIFY, None
     if inputs.init_file_empty:
         return None, (
-            f"{initialized[0]['url']} is initialized, but init.json in the recovery folder has no keys: a previous "
-            "run was killed while it initialized a cluster. If that run initialized this cluster, the cluster is "
-            "empty and its keys are lost: stop Vault on every node, move their data aside, start Vault, and run the "
+            f"{initialized[0]['url']} is initialized, but init.json in the recovery folder has no keys: a previous run "
+            "was killed while initializing a cluster. If that run initialized this cluster, the cluster is empty and "
+            "its keys are lost: stop Vault on every node, move each node's data aside, start Vault, and run the "
             "playbook again. If the cluster may hold data, do not empty it: remove init.json and run the playbook "
             "again."
         )
@@ -268,8 +274,8 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
     if len(sealed) == len(initialized):
         return None, (
             f"{sealed[0]['url']} is initialized but sealed: it may hold data, and a safety snapshot of a sealed "
-            "cluster is not possible. Unseal it and run the playbook again. If you do not need its data, stop Vault "
-            "on every node, move their data aside, start Vault, and run the playbook again."
+            "cluster is not possible. Unseal it and run the playbook again. If you do not need its data, stop Vault on "
+            "every node, move each node's data aside, start Vault, and run the playbook again."
         )
     names = sorted({node["cluster_name"] for node in initialized if node["cluster_name"]})
     if len(names) > 1:
@@ -283,8 +289,8 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
         )
     if inputs.confirm == name and not ids:
         return None, (
-            f"Cannot replace the cluster '{name}': no node reports its cluster ID, which the playbook compares again "
-            "before the restore. Wait until the cluster has a leader and run the playbook again."
+            f"Cannot replace the cluster '{name}': no node reports its cluster ID, which the playbook rechecks before "
+            "the restore. Wait until the cluster has a leader and run the playbook again."
         )
     if inputs.confirm == name and not any(node["http_status"] == 200 for node in initialized):
         leaders = ", ".join(sorted({str(node["leader_address"]) for node in initialized if node["leader_address"]}))

@@ -74,8 +74,10 @@ class Recovery:
                     "use the same hosts and vault_api_addr in the inventory group 'vault'. To recover another cluster, "
                     "use another vault_quorum_directory."
                     if previous.data.get("quorum")
-                    else "list its nodes in vault_recovery_nodes. You may leave out nodes that failed since: they join "
-                    "later. To recover another cluster, use another vault_recovery_directory."
+                    else (
+                        "list its nodes in vault_recovery_nodes. You may leave out nodes that have failed since then: "
+                        "they can join later. To recover another cluster, use another vault_recovery_directory."
+                    )
                 )
                 raise RecoveryError(
                     f"{self.directory} has an unfinished recovery of {', '.join(previous_nodes)}, but this recovery is "
@@ -174,8 +176,8 @@ class Recovery:
                 file.write(text.encode())
         except Exception as error:  # noqa: BLE001  Even a full disk must not fail a successful recovery.
             return (
-                f"Cannot write the HTML page of the recovery, {page}: {type(error).__name__}: {error} "
-                "The recovery and its record, the JSON file with the same name, are not affected."
+                f"Cannot write the HTML recovery report {page}: {type(error).__name__}: {error} The recovery and its "
+                "record, the JSON file with the same name, are not affected."
             )
         return None
 

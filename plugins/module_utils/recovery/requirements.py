@@ -18,7 +18,7 @@ FREE_SPACE_FACTOR = 3
 During a restore, the disk holds the restored database, the uploaded snapshot and Raft's copy of it.
 """
 
-NO_ANSWER = "no node answers"
+NO_ANSWER = "no node is responding"
 UNKNOWN_SEAL = "an auto-unseal"
 
 Nodes = Sequence[Mapping[str, Any]]
@@ -43,7 +43,7 @@ class Check(NamedTuple):
 
 def check_version(nodes: Nodes, manifest: Mapping[str, Any], allow_other_product: bool) -> Check:
     """Check the product and its version. `allow_other_product` accepts a snapshot of the other product."""
-    name = "every node runs the snapshot's product, in its version or a newer one"
+    name = "every node runs the snapshot's product, at the same or a newer version"
     product, version = known_product(manifest), manifest.get("vault_version")
     source = f"{product or 'version'} {version or ''}".strip()
     other = next((node for node in nodes if product and node["product"] not in (None, product)), None)
@@ -57,14 +57,14 @@ def check_version(nodes: Nodes, manifest: Mapping[str, Any], allow_other_product
         )
         return Check(name, [f"{difference}. The two products store their data differently. {advice}"])
     if not version:
-        return Check(name, skip_reason="the snapshot has no manifest with its version")
+        return Check(name, skip_reason="the snapshot has no manifest that records its version")
     problems = [
         f"{node['url']} runs {node['product'] or VAULT} {node['version']}, but the snapshot is from {source}: install "
         "that version or a newer one."
         for node in nodes
         if node["version"] and parse_version(node["version"]) < parse_version(version)
     ]
-    skip_reason = None if product else f"the manifest has the version {version}, but not the product"
+    skip_reason = None if product else f"the manifest records version {version}, but not the product"
     return Check(name, problems, skip_reason if nodes else NO_ANSWER, source)
 
 
@@ -78,17 +78,19 @@ def check_seal(nodes: Nodes, manifest: Mapping[str, Any]) -> Check:
         types = ", ".join(sorted(node_seals))
         return Check(name, [f"The nodes have different seal types ({types}): correct their configuration."])
     if not snapshot_seal:
-        return Check(name, skip_reason="the snapshot has no manifest with its seal type")
+        return Check(name, skip_reason="the snapshot has no manifest that records its seal type")
     if not node_seals or snapshot_seal in node_seals:
         return Check(name, skip_reason=None if node_seals else NO_ANSWER, detail=snapshot_seal)
     if not known_seals and snapshot_seal != "shamir":
-        skip_reason = f"the nodes do not report the type of their auto-unseal; the snapshot's type is {snapshot_seal}"
+        skip_reason = f"the nodes do not report their auto-unseal type; the snapshot's type is {snapshot_seal}"
         return Check(name, skip_reason=skip_reason)
     advice = (
         "Remove the seal stanza from the configuration of every node, and restart Vault."
         if snapshot_seal == "shamir"
-        else f"Configure the '{snapshot_seal}' seal with the same key on every node. If that key is lost, you need "
-        "an escrow snapshot, and this is not one. Choose the folder or prefix that is in vault_escrow_stores."
+        else (
+            f"Configure the '{snapshot_seal}' seal with the same key on every node. If that key is lost, you need an "
+            "escrow snapshot, and this is not one. Choose the folder or prefix listed in vault_escrow_stores."
+        )
     )
     problem = (
         f"The snapshot was sealed with '{snapshot_seal}', but the nodes have a '{min(known_seals or node_seals)}' seal"
@@ -100,7 +102,7 @@ def check_space(free_bytes: Mapping[str, int], state_size: Optional[int]) -> Che
     """Compare the free space on each host with the size of the database in the snapshot."""
     name = "free space on every node"
     if not free_bytes:
-        return Check(name, skip_reason="the nodes are not hosts in the inventory, or could not be queried")
+        return Check(name, skip_reason="the nodes are not in the inventory, or could not be queried")
     if state_size is None:
         return Check(name, skip_reason="the snapshot is not downloaded yet")
     needed_bytes = FREE_SPACE_FACTOR * state_size

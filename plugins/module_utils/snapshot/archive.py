@@ -166,7 +166,7 @@ class SnapshotReader:
             )
         if self._part != _END:
             raise SnapshotCorruptError(
-                f"the tar in it ends in the middle of {self._describe_position()}: it was truncated"
+                f"the tar archive ends in the middle of {self._describe_position()}: it was truncated"
             )
 
     def _describe_position(self) -> str:
@@ -208,8 +208,8 @@ class SnapshotReader:
         self._expect(f"the padding of {name}", -size % _BLOCK, lambda _padding: self._expect_header())
 
     def _expect_header(self) -> None:
-        name = ORDER[len(self._seen)] if len(self._seen) < len(ORDER) else "the end of the tar"
-        self._expect(f"the header of {name}", _BLOCK, self._handle_header)
+        name = f"the header of {ORDER[len(self._seen)]}" if len(self._seen) < len(ORDER) else "the first closing block"
+        self._expect(name, _BLOCK, self._handle_header)
 
     def _handle_header(self, block: bytes) -> None:
         if block == _ZEROS:
@@ -257,7 +257,7 @@ class SnapshotReader:
         """Read the header that Go's archive/tar writes for files of 8 GiB or more. It contains only a size."""
         record = _PAX_SIZE.fullmatch(data)
         if not record or int(record[1]) != len(data):
-            raise SnapshotCorruptError("the extended header of state.bin is not a size")
+            raise SnapshotCorruptError("the extended header of state.bin is not a size record")
         self._pax_size = int(record[2])
         self._expect_padding("the extended header", len(data))
 

@@ -122,10 +122,10 @@ class Upload:
         future = find_future_dated(self.entries, now)
         if future:
             self.warnings.append(
-                f"{len(future)} snapshots in {self.label} have a time in the future, such as {future[0].name}. Either "
-                f"the clock of this host ({now:%Y-%m-%dT%H:%M:%SZ}) is wrong, or that of the host that took them was. "
-                "They are never deleted automatically. Correct the clock, and delete the snapshots with a wrong time "
-                "yourself."
+                f"{len(future)} snapshots in {self.label} are dated in the future, such as {future[0].name}. Either "
+                f"this host's clock ({now:%Y-%m-%dT%H:%M:%SZ}) is wrong, or the clock was wrong on the host that took "
+                "them. These snapshots are never deleted automatically. Correct the clock, and delete the misdated "
+                "snapshots manually."
             )
 
     def start(self, name: str, read_back: bool) -> None:
@@ -328,7 +328,7 @@ def _stream(leader: VaultClient, uploads: Sequence[Upload], first_byte_timeout: 
     except SnapshotCorruptError as error:
         raise SnapshotCorruptError(
             f"The snapshot from {leader.connection.url} is incomplete or damaged: {error}. It was deleted. Existing "
-            "snapshots are unchanged. Read the leader's log for this time, then run this again."
+            "snapshots are unchanged. Check the leader's log around this time, then run this again."
         ) from error
 
 
@@ -354,9 +354,7 @@ def get_flag_reason(
     if isinstance(index, int) and info.index < index:
         reasons.append(f"its Raft index is lower than before ({info.index}, was {index})")
     if current_keys < keys * (1 - max_key_loss_percent / 100):
-        reasons.append(
-            f"it has {current_keys} keys, the last one had {keys} (a loss of more than {max_key_loss_percent:g}%)"
-        )
+        reasons.append(f"it has {current_keys} keys, down from {keys} (a loss of more than {max_key_loss_percent:g}%)")
     if not reasons:
         return None
     if last_manifest.get("cluster_id") != origin.cluster_id:

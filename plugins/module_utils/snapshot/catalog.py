@@ -143,7 +143,7 @@ def _format_table(descriptions: Sequence[dict[str, Any]], total: int, now: datet
         rows = [row[:-1] for row in rows]
     widths = [max(map(len, column)) for column in zip(*rows)]
     lines = ["  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip() for row in rows]
-    return [*lines, f"{len(descriptions)} of {total} snapshots. The status is from the time of the backup."]
+    return [*lines, f"{len(descriptions)} of {total} snapshots. Each status was recorded at backup time."]
 
 
 def _describe_store(store: Store, copies: list[Copy], problem: str | None) -> dict[str, Any]:
@@ -153,7 +153,7 @@ def _describe_store(store: Store, copies: list[Copy], problem: str | None) -> di
         try:
             warnings = store.warnings()
         except FileError as error:
-            warnings = [f"The protections of the store could not be checked: {error}"]
+            warnings = [f"The store's protection settings could not be checked: {error}"]
     return {
         "store": store.label,
         "problem": problem,

@@ -111,7 +111,7 @@ def take_snapshot(
     except SnapshotCorruptError as error:
         raise SnapshotCorruptError(
             f"The snapshot from {leader.connection.url} is incomplete or damaged: {error}. It was deleted. Existing "
-            "snapshots are unchanged. Read the leader's log for this time, then run this again."
+            "snapshots are unchanged. Check the leader's log around this time, then run this again."
         ) from error
     try:
         manifest = write_manifest(path, info, origin, taken_at)

@@ -133,7 +133,7 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
     try:
         is_folder, status = path.is_dir(), path.stat()
     except FileNotFoundError:
-        raise SnapshotError(f"{path} does not exist. Set the path of a snapshot or of its folder.") from None
+        raise SnapshotError(f"{path} does not exist. Specify a snapshot file or its folder.") from None
     except OSError as error:
         raise SnapshotError(f"Cannot read {path}: {explain(error)}. Check its owner and mode.") from error
     store = FilesystemStore(str(path if is_folder else path.parent))
@@ -231,8 +231,8 @@ def _select_candidates(copies: list[Copy], name: str, now: datetime) -> list[Cop
         cutoff = datetime.fromisoformat(name[:-1] + "+00:00" if name.endswith("Z") else name)
     except ValueError:
         raise SnapshotError(
-            f"'{name}' is not a valid snapshot. Use '{LATEST}', '{PREVIOUS}', the name of a snapshot, which ends in "
-            f"{SUFFIX}, or a time such as 2026-11-24T05:30:00Z."
+            f"'{name}' is not a valid snapshot. Use '{LATEST}', '{PREVIOUS}', a snapshot name ending in {SUFFIX}, or a "
+            "time such as 2026-11-24T05:30:00Z."
         ) from None
     if cutoff.tzinfo is None:
         raise SnapshotError(f"The time '{name}' has no time zone. Add Z for UTC, or an offset such as +01:00.")
@@ -311,7 +311,7 @@ def _not_found_message(
         reasons.append("there is no snapshot that matches" if copies else "there is no snapshot")
     untried = sorted({copy.entry.name for copy in copies} - {entry["name"] for entry in rejected}, reverse=True)
     advice = (
-        f" Not tried: {', '.join(untried[:5])}{' and more' if untried[5:] else ''}; you can request each of them by "
-        "its name."
+        f" Not tried: {', '.join(untried[:5])}{' and more' if untried[5:] else ''}; you can request any of them by "
+        "name."
     )
     return f"Cannot find a valid snapshot for '{name}': {'; '.join(reasons)}.{advice if untried else ''}"

@@ -89,7 +89,9 @@ def write_kit(folder: str, vault: Mapping[str, Any], destinations: list[Mapping[
         files = {name: read_regular(path, MAX_BUNDLE_BYTES) for name, path in certificates.items() if path}
         _create(folder, {**files, "ansible.cfg": ANSIBLE_CFG.encode(), "recovery.yml": variables.encode()})
     except FileExistsError as error:
-        raise FileError(f"Cannot create {folder}: it exists. Nothing was changed. Choose a new folder.") from error
+        raise FileError(
+            f"Cannot create {folder}: it already exists. Nothing was changed. Choose a new folder."
+        ) from error
     except OSError as error:
         raise FileError(f"Cannot write the recovery kit: {error.filename or folder}: {explain(error)}.") from error
     return list(_collect_warnings(store))
@@ -115,8 +117,11 @@ def _create(folder: str, files: Mapping[str, bytes]) -> None:
 
 def _collect_warnings(store: Mapping[str, Any]) -> Iterator[str]:
     if store["type"] == "filesystem":
-        yield f"The backup has no bucket. The controller needs a copy of {store['path']}, which is lost with this host."
+        yield (
+            f"The backup has no bucket. The controller needs a copy of {store['path']}, which would be lost with this "
+            "host."
+        )
     elif "session_token" in store:
-        yield "The session token of the bucket expires. Replace the credentials in recovery.yml with permanent ones."
+        yield "The bucket's session token will expire. Replace the credentials in recovery.yml with permanent ones."
     elif "secret_key" not in store:
         yield "The backup uses the AWS role or profile of this host. The controller needs its own access to the bucket."

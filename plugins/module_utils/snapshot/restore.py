@@ -67,7 +67,7 @@ def inspect_target(client: VaultClient, cluster_id: str | None = None, nodes: Se
             f"Cannot restore: the leader {leader.connection.url} is in the cluster with the ID "
             f"{health.cluster_id or 'not reported'} (name '{health.cluster_name or 'not reported'}'), but only the "
             f"data of the cluster {cluster_id} may be replaced. No snapshot was sent, and no data was changed. Find "
-            "out how the node joined that cluster (retry_join in its configuration, its data folder) before the next "
+            "out how the node joined that cluster (check its retry_join setting and its data folder) before the next "
             "run."
         )
     return health
@@ -80,8 +80,8 @@ def _find_leader(client: VaultClient, nodes: Sequence[VaultClient]) -> VaultClie
     raise VaultConfigError(
         f"Cannot restore: none of {', '.join(node.connection.url for node in nodes)} is the leader of its cluster. "
         f"{client.connection.url} reports the leader {client.leader_address()}. No snapshot was sent. List all nodes "
-        "of the cluster in nodes. If that address belongs to another cluster, correct api_addr in the configuration "
-        "of the leader."
+        "of the cluster in the nodes option. If that address belongs to another cluster, correct api_addr in the "
+        "configuration of the leader."
     )
 
 
@@ -132,7 +132,7 @@ def restore(
             f"The upload of {path} ({info.size / 1e6:.0f} MB) to {leader.connection.url} ended after "
             f"{monotonic() - timestamps[1]:.1f} s: {error} Vault aborts a request that takes longer than the "
             "listener's http_read_timeout. Vault's default is 30 s. The vault_server role uses "
-            "vault_server_http_read_timeout. If the upload ended after about that timeout, increase it and restart "
+            "vault_server_http_read_timeout. If the upload ran for about that long, increase the timeout and restart "
             "Vault. It is unknown whether the snapshot was restored: wait for a leader, read a secret that exists only "
             "in the snapshot, and restore again if it is missing."
         ) from error
@@ -171,16 +171,16 @@ def _wait_reloaded(
         if health.removed_from_cluster:
             raise VaultSealedError(
                 f"{leader.connection.url} loaded the snapshot, but reports that it was removed from its cluster "
-                f"(sys/health: {health.http_status}). So the origin cluster, which the snapshot was taken from, is "
-                "still running and reachable. Isolate the nodes from the origin cluster, stop Vault on them, empty "
-                "their data folders, start Vault, and run this again."
+                f"(sys/health: {health.http_status}). This means that the origin cluster, which the snapshot was taken "
+                "from, is still running and reachable. Isolate the nodes from the origin cluster, stop Vault on them, "
+                "empty their data folders, start Vault, and run this again."
             )
         if health.sealed and (before.seal or {}).get("type") != "shamir":
             raise VaultSealedError(
                 f"{leader.connection.url} received the snapshot and sealed itself. Its API does not report the reason "
-                f"(sys/health: {health.http_status}, seal type {(health.seal or {}).get('type')}). The reason is in "
-                "the log of Vault on that host. Known reasons: the KMS cannot decrypt the keys in the snapshot "
-                "(another KMS key, or no permission), or the KMS is unreachable."
+                f"(sys/health: {health.http_status}, seal type {(health.seal or {}).get('type')}). Check the Vault log "
+                "on that host. Known causes: the KMS cannot decrypt the keys in the snapshot (another KMS key, or no "
+                "permission), or the KMS is unreachable."
             )
         if health.sealed:
             return True

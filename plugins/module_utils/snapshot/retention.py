@@ -59,9 +59,11 @@ class Retention:
         unknown = sorted(set(values) - set(cls.__dataclass_fields__))
         missing = sorted({"max_age_days", "min_count"} - set(values))
         if unknown or missing:
+            problem = (
+                f"Unknown retention option '{unknown[0]}'" if unknown else f"Missing retention option '{missing[0]}'"
+            )
             raise ConfigError(
-                f"retention {f'has no option {unknown[0]}' if unknown else f'needs {missing[0]}'}. Required options: "
-                "max_age_days, min_count. Optional: daily, weekly, monthly."
+                f"{problem}. Required options: max_age_days, min_count. Optional: daily, weekly, monthly."
             )
         return cls(**values)
 

@@ -75,11 +75,11 @@ class Settings:
         unknown = sorted(set(config) - _KNOWN_OPTIONS)
         if unknown:
             raise ConfigError(
-                f"The configuration has no option {unknown[0]}. Valid options: {', '.join(sorted(_KNOWN_OPTIONS))}."
+                f"Unknown configuration option '{unknown[0]}'. Valid options: {', '.join(sorted(_KNOWN_OPTIONS))}."
             )
         for name in ("only_on_leader", "accept_flagged"):
             if not isinstance(config.get(name), (bool, type(None))):
-                raise ConfigError(f"The configuration's {name} is {config[name]!r} but must be true or false.")
+                raise ConfigError(f"Configuration option '{name}' is {config[name]!r} but must be true or false.")
         if not config.get("state_directory"):
             raise ConfigError("The configuration needs state_directory, a folder for the lock and the state.")
         vault = dict(config.get("vault") or {})
@@ -110,7 +110,7 @@ def _read_number(config: Mapping[str, Any], name: str) -> Any:
     value = default if config.get(name) is None else config[name]
     if isinstance(value, bool) or not isinstance(value, (int, type(default))) or not value >= minimum:
         raise ConfigError(
-            f"The configuration's {name} is {value!r} but must be a number greater than or equal to {minimum:g}."
+            f"Configuration option '{name}' is {value!r} but must be a number greater than or equal to {minimum:g}."
         )
     return value
 

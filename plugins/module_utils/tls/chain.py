@@ -146,7 +146,7 @@ def verify_chain(
     matches = None if host is None else _matches_host(host, leaf)
     sentences = [problem] if problem else []
     if matches is False:
-        sentences.append(f"It is valid for {', '.join(names) or 'no name'}, not for {host}.")
+        sentences.append(f"The certificate is valid for {', '.join(names) or 'no name'}, not for {host}.")
     expiry = min((certificate.not_valid_after_utc for certificate in path or chain), default=leaf.not_valid_after_utc)
     return ChainVerdict(
         chain_valid=problem is None,
@@ -214,11 +214,11 @@ def _explain_openssl_error(
             "of this host and of the CA."
         )
     if code == _SELF_SIGNED_LEAF:
-        return f"It is self-signed and not in {bundle.source}."
+        return f"The certificate is self-signed and not in {bundle.source}."
     if code == _SELF_SIGNED_IN_CHAIN:
         return (
-            f"It chains to the root {subject}, which is not in {bundle.source}. Distribute that root, or reissue the "
-            "certificate."
+            f"The certificate chains to the root {subject}, which is not in {bundle.source}. Distribute that root, or "
+            "reissue the certificate."
         )
     if code in _UNABLE_TO_GET_ISSUER or code == _NO_ISSUER_CERT:
         if any(candidate.subject == certificate.issuer for candidate in bundle.certificates):
@@ -228,8 +228,8 @@ def _explain_openssl_error(
             )
         if len(chain) == 1 or any(candidate.subject == certificate.issuer for candidate in chain):
             return (
-                f"Its issuer {issuer} is missing from the chain and from {bundle.source}. Add the intermediate to the "
-                "certificate file of the server, or distribute the root."
+                f"The issuer {issuer} is missing from the chain and from {bundle.source}. Add the intermediate to the "
+                "server's certificate file, or distribute the root."
             )
         return f"The chain ends at {issuer}, which is not in {bundle.source}."
     if code in _NOT_A_CA:

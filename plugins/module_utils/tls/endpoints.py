@@ -67,7 +67,10 @@ class EndpointResult:
             return {"name": self.name, "valid": False, "reason": self.problem}
         fields, reason = self.verdict.to_dict(), self.verdict.reason
         if not reason and self.verdict.days_left < min_days:
-            reason = f"It expires in {self.verdict.days_left:g} days, less than the required {min_days:g}. Renew it."
+            reason = (
+                f"The certificate expires in {self.verdict.days_left:g} days, less than the required {min_days:g}. "
+                "Renew it."
+            )
         return {**fields, "name": self.name, "valid": not reason, "reason": reason}
 
 
@@ -131,13 +134,13 @@ def _verify_endpoint(endpoint: Endpoint, bundle: Bundle, timeout: float, fetch_c
         return EndpointResult(endpoint.name, None, f"{endpoint.name} did not respond within {timeout:g} s.")
     except SSL.Error as error:
         return EndpointResult(
-            endpoint.name, None, f"{endpoint.name} does not complete a TLS handshake: {_error_text(error)}."
+            endpoint.name, None, f"{endpoint.name} did not complete a TLS handshake: {_error_text(error)}."
         )
     except (OSError, UnicodeError) as error:
         reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
         return EndpointResult(endpoint.name, None, f"{endpoint.name} cannot be reached: {reason}.")
     if not chain:
-        return EndpointResult(endpoint.name, None, f"{endpoint.name} presents no certificate.")
+        return EndpointResult(endpoint.name, None, f"{endpoint.name} presented no certificate.")
     return EndpointResult(endpoint.name, verify_chain(chain, bundle, endpoint.server_name or endpoint.host))
 
 

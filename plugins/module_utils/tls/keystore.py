@@ -41,7 +41,9 @@ class Keystore:
         self._run = run
         self._keytool = keytool
         if not os.path.isfile(password_file):
-            raise TlsError(f"Cannot open {path}: there is no password_file {password_file}. Create it with mode 0600.")
+            raise TlsError(
+                f"Cannot open {path}: password_file {password_file} does not exist. Create it with mode 0600."
+            )
 
     def entries(self, path: str = "") -> dict[str, str]:
         """Return the fingerprints by alias, empty for an entry without a certificate. keytool lowercases aliases."""
@@ -80,7 +82,7 @@ class Keystore:
             ]
             if aliases and root.name.lower() not in aliases:
                 raise TlsError(
-                    f"{self.path} still has {root.name}: alias {', '.join(aliases)} also contains it. Remove that "
+                    f"{self.path} still trusts {root.name}: alias {', '.join(aliases)} also contains it. Remove that "
                     f"alias with {self._keytool} -delete. Nothing was changed."
                 )
             if entries.get(root.name.lower()) != (root.fingerprint if root.present else None):

@@ -108,7 +108,8 @@ def _parse_root(name: str, content: str, present: bool, now: datetime) -> Root:
     authorities = context.get_ca_certs()
     if not authorities:
         raise TlsError(
-            f"The certificate of {name} is not a CA certificate. Provide the root CA of the server certificates."
+            f"The certificate of {name} is not a CA certificate. Provide the root CA that the server certificates "
+            "chain to."
         )
     details: Mapping[str, Any] = authorities[0]
     subject, issuer = _format_name(details["subject"]), _format_name(details["issuer"])

@@ -228,8 +228,8 @@ class TrustStore:
         if file.system:
             if self._system is None:
                 raise TlsError(
-                    f"{file.path} needs the system roots, but this host has no system trust store. Set 'system' of "
-                    "this bundle to false."
+                    f"{file.path} needs the system roots, but this host has no system trust store. Set 'system' to "
+                    "false for this bundle."
                 )
             system = {key: pem for key, pem in self._system_roots().items() if key not in self._listed_fingerprints}
         if not (before and file.system and before.data.startswith(HEADER)):
@@ -327,7 +327,7 @@ class TrustStore:
                 if root.fingerprint in _read_fingerprints(path)
             ]
             raise TlsError(
-                f"{self._managed_store.bundle} still has {root.name}: "
+                f"{self._managed_store.bundle} still trusts {root.name}: "
                 + (
                     f"{', '.join(others)} also contains it. Remove that file."
                     if others
@@ -349,7 +349,7 @@ class TrustStore:
             try:
                 self._call(self._managed_store.update)
             except (TlsError, FileError) as error:
-                update_problem = f" The update failed again during the rollback: {error} Fix it."
+                update_problem = f" The update failed again during the rollback: {error} Fix the cause."
             self._remove_links(created)
             if old_bundle != read(self._managed_store.bundle, MAX_STORE_BYTES):
                 put(self._managed_store.bundle, old_bundle)
@@ -372,7 +372,7 @@ def _reject_expired(roots: Iterable[Root], existing: Iterable[str], location: st
     for root in roots:
         if root.present and root.expired and root.fingerprint not in existing:
             raise TlsError(
-                f"The root {root.name} expired on {root.not_after:%Y-%m-%d %H:%M} UTC, so it is not added to "
+                f"The root {root.name} expired on {root.not_after:%Y-%m-%d %H:%M} UTC, so it was not added to "
                 f"{location}. Nothing was changed. Provide the new root."
             )
 

@@ -106,7 +106,7 @@ def find_token(options: Options, environment: Mapping[str, str]) -> Optional[str
     """
     for option in ("token", "token_path", "token_file"):
         if options.get(option) is not None and not str(options[option]).strip():
-            raise VaultConfigError(f"The option {option} is set but empty. Set a value, or omit it.")
+            raise VaultConfigError(f"The option {option} is set but empty. Set a value, or omit the option.")
     if options.get("token") is not None:
         return str(options["token"])
     name = options.get("token_file") or ".vault-token"

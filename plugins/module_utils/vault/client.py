@@ -84,8 +84,8 @@ class Connection:
             )
         if parts.username or parts.password or parts.query or parts.fragment:
             raise VaultConfigError(
-                "url must be https://HOST:PORT without user name, password and query. Put credentials into the "
-                "options of the auth method."
+                "url must be https://HOST:PORT without a user name, password or query string. Pass credentials in the "
+                "auth method's options."
             )
         if self.ca_cert and not os.path.exists(self.ca_cert):
             raise VaultConfigError(
@@ -221,7 +221,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
         if not token:
             raise VaultAuthError(
                 f"The login at {self.base_uri} returned no token. If the auth method requires multi-factor "
-                "authentication, use another one. Otherwise check that the address is that of a Vault server."
+                "authentication, use another one. Otherwise check that the address points to a Vault server."
             )
         return str(token)
 
@@ -279,8 +279,8 @@ class VaultClient:
             body = None
         if not isinstance(body, dict):
             raise VaultUnreachableError(
-                f"{method} {path} at {self._transport.endpoint} returned HTTP {response.status_code} without Vault's "
-                "JSON. Check that the address is that of a Vault server, and not of a proxy or load balancer."
+                f"{method} {path} at {self._transport.endpoint} returned HTTP {response.status_code} without a Vault "
+                "JSON body. Check that the address points to a Vault server, not to a proxy or load balancer."
             )
         return body
 

@@ -135,8 +135,9 @@ def _report_stale_keys(state: ClusterState) -> list[str]:
     """
     cluster_id = next((node.cluster_id for node in state.nodes if node.http_status == 200), None)
     return [
-        f"{node.url} missed the restored keys and cannot decrypt its data: restart Vault on all nodes simultaneously "
-        "(if that does not help, stop Vault on this node, move its data aside, and start Vault: the node joins again)"
+        f"{node.url} failed to load the restored keys and cannot decrypt its data: restart Vault on all nodes "
+        "simultaneously (if that does not help, stop Vault on this node, move its data aside, and start Vault: the "
+        "node then rejoins)"
         for node in state.nodes
         if cluster_id and node.reachable and node.initialized and not node.sealed and node.cluster_id != cluster_id
     ]
@@ -182,13 +183,13 @@ def wait_for(
         elapsed, stale = monotonic() - start_time, _has_stale_node(state)
         if elapsed >= timeout or (elapsed >= KEY_RELOAD_TIMEOUT and stale):
             advice = (
-                "Read the logs of these nodes, fix the cause, and run this again. If a log has 'tls: unrecognized "
+                "Read the logs of these nodes, fix the cause, and run this again. If a log contains 'tls: unrecognized "
                 "name', first restart Vault on all nodes simultaneously: that node has lost its Raft connection."
             )
             if goal == "redundant" and not unmet_conditions(state, "serving"):
                 advice = (
-                    "The nodes already serve requests. Run 'vault operator raft autopilot state' until it reports a "
-                    "healthy cluster."
+                    "The nodes are already serving requests. Run 'vault operator raft autopilot state' until it "
+                    "reports a healthy cluster."
                 )
             raise (VaultMissedRestoreError if stale or _has_isolated_node(state) else VaultUnreachableError)(
                 f"The cluster is not {goal} after {elapsed:.0f} s: {'; '.join(state.waiting_for).rstrip('.')}. {advice}"
@@ -228,7 +229,7 @@ def wait_for_peers(
             problem = str(error).rstrip(".")
         if monotonic() >= deadline:
             raise VaultUnreachableError(
-                f"The cluster of {client.connection.url} does not have {count} Raft peers after {timeout:g} s: "
+                f"The cluster at {client.connection.url} does not have {count} Raft peers after {timeout:g} s: "
                 f"{problem}. Read the log of the missing node, and check retry_join in its configuration. If the node "
                 "is permanently lost, list only the other nodes in vault_recovery_nodes."
             )

@@ -105,8 +105,8 @@ def from_exception(
         ), True
     if any(isinstance(cause, (exceptions.ConnectTimeout, urllib3_exceptions.ConnectTimeoutError)) for cause in causes):
         return VaultUnreachableError(
-            f"{label}: no connection within {connect:g} s. Check that the host is running and that no firewall drops "
-            "the packets."
+            f"{label}: no connection within {connect:g} s. Check that the host is running and that no firewall is "
+            "dropping packets."
         ), True
     # The connection timeout applies to the TLS handshake, although requests reports a read timeout.
     if "handshake operation timed out" in texts:
@@ -116,11 +116,11 @@ def from_exception(
         ), True
     if any(_is_timeout(cause) for cause in causes):
         return VaultUnreachableError(
-            f"{label}: connected, but no response within {read:g} s. The server is hung or is overloaded. If it is "
-            "only slow, increase timeout."
+            f"{label}: connected, but no response within {read:g} s. The server is hung or overloaded. If it is only "
+            "slow, increase timeout."
         ), False
     return VaultUnreachableError(
-        f"{label}: the connection was lost ({_get_root_cause(causes)}). Read the server's log for this time."
+        f"{label}: the connection was lost ({_get_root_cause(causes)}). Check the server's log around this time."
     ), False
 
 
@@ -136,7 +136,7 @@ def _describe_proxy_problem(causes: list[BaseException], connect: float) -> str:
     if any(isinstance(cause, (exceptions.ConnectTimeout, urllib3_exceptions.ConnectTimeoutError)) for cause in causes):
         return f"no connection to the proxy within {connect:g} s"
     tunnel = next((str(cause) for cause in causes if str(cause).startswith("Tunnel connection failed")), "")
-    return f"the proxy does not connect to Vault ({tunnel})" if tunnel else ""
+    return f"the proxy did not connect to Vault ({tunnel})" if tunnel else ""
 
 
 def _describe_certificate_problem(texts: str) -> str:
@@ -145,7 +145,7 @@ def _describe_certificate_problem(texts: str) -> str:
     if "not yet valid" in texts:
         return "the server's certificate is not valid yet. Compare the clocks of both hosts."
     if "mismatch" in texts or "doesn't match" in texts or "not valid for" in texts:
-        return "the server's certificate is for another host name. Use a host name in the certificate."
+        return "the server's certificate is for another host name. Use a host name that the certificate lists."
     return (
         "the server's certificate was not issued by a trusted CA. Set ca_cert (or VAULT_CACERT) to the CA that issued "
         "it."
@@ -180,8 +180,8 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
         )
     if status == 407:
         return VaultUnreachableError(
-            f"{label}: the proxy requires a login (HTTP 407). Add user and password to the address of the proxy, or "
-            "set proxies to {} to connect without it."
+            f"{label}: the proxy requires a login (HTTP 407). Add a user name and password to the proxy URL, or set "
+            "proxies to {} to connect without it."
         )
     if status == 503 and "sealed" in message:
         return VaultSealedError(f"{label}: Vault is sealed. Unseal the node, or restore access to its KMS key.")
@@ -192,8 +192,8 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
                 "another cluster. Log in again."
             )
         return VaultPermissionError(
-            f"{label}: permission denied (HTTP 403: {message}). "
-            "The token's policies do not allow this, or it has expired."
+            f"{label}: permission denied (HTTP 403: {message}). The token's policies do not allow this, or the token "
+            "has expired."
         )
     if status == 400 and "not initialized" in message:
         return VaultApiError(f"{label}: Vault is not initialized yet (HTTP 400: {message}).", status, errors)

@@ -88,8 +88,8 @@ def generate_root(client: VaultClient, key_shares: Sequence[str], cancel_existin
         if not cancel_existing:
             raise VaultApiError(
                 f"Cannot generate a root token: another attempt is in progress at {client.connection.url} "
-                f"({attempt.get('progress')} of {attempt.get('required')} key shares sent). Ask the other operators, "
-                "or cancel it with cancel_existing.",
+                f"({attempt.get('progress')} of {attempt.get('required')} key shares sent). Check with the other "
+                "operators, or cancel the attempt with cancel_existing.",
                 400,
             )
         client.request("DELETE", ATTEMPT)
@@ -104,16 +104,15 @@ def generate_root(client: VaultClient, key_shares: Sequence[str], cancel_existin
             except VaultApiError as error:
                 raise VaultConfigError(
                     f"{client.connection.url} refused key share {number} of {len(key_shares)} "
-                    f"({format_errors(error)}). "
-                    "Check that they are the recovery key shares (with an auto-unseal) or the unseal key shares (with "
-                    "Shamir) of this cluster."
+                    f"({format_errors(error)}). Check that you supplied this cluster's recovery key shares "
+                    "(auto-unseal) or unseal key shares (Shamir)."
                 ) from None
             if response.get("complete"):
                 break
         if not response.get("complete"):
             raise VaultConfigError(
-                f"Cannot generate a root token: {attempt.get('required')} key shares are required, but there are only "
-                f"{len(key_shares)}."
+                f"Cannot generate a root token: {attempt.get('required')} key shares are required, but you supplied "
+                f"only {len(key_shares)}."
             )
     except VaultError:
         # Otherwise this attempt would block the next one.

@@ -96,8 +96,8 @@ def read_health(client: VaultClient) -> NodeHealth:
                 reachable=False,
                 http_status=status,
                 problem=(
-                    f"sys/health at {url} returned HTTP {status}. OpenBao does so if it cannot decrypt its data, for "
-                    "example because the node missed the restored keys. Read the log of the node."
+                    f"sys/health at {url} returned HTTP {status}. OpenBao returns this status if it cannot decrypt its "
+                    "data, for example because the node failed to load the restored keys. Check the node's log."
                 ),
             )
         if status not in HEALTH_CODES:
@@ -107,7 +107,7 @@ def read_health(client: VaultClient) -> NodeHealth:
                 http_status=status,
                 problem=(
                     f"sys/health at {url} returned HTTP {status}, which is not a Vault status code. Check that the "
-                    "address is that of a Vault server, and not of a proxy or load balancer."
+                    "address points to a Vault server, not to a proxy or load balancer."
                 ),
             )
         seal = client.get_optional("sys/seal-status") or {}

@@ -126,10 +126,9 @@ def unseal(
             status = client.request("PUT", "sys/unseal", json={"key": share, "migrate": migrate})
         except VaultApiError as error:
             raise VaultConfigError(
-                f"{client.connection.url} refused key share {number} of {len(key_shares)} "
-                f"({format_errors(error)}). Check "
-                "that they belong to this cluster and to the current seal of the node, that there are enough, and "
-                "that none is a duplicate."
+                f"{client.connection.url} refused key share {number} of {len(key_shares)} ({format_errors(error)}). "
+                "Check that the key shares belong to this cluster and to the node's current seal, and that you "
+                "supplied enough distinct shares."
             ) from None
         # Vault resets the progress to 0 when it has enough key shares. A joining node stays sealed for another
         # second, and another key share would start a new round.
@@ -198,6 +197,6 @@ def step_down(
         if monotonic() >= deadline:
             raise VaultUnreachableError(
                 f"{client.connection.url} stepped down, but there is no new leader after {timeout:g} s. Read the logs "
-                "of the other nodes: at least one of them has to be unsealed and a voter."
+                "of the other nodes: at least one of them must be an unsealed voter."
             )
         sleep(0.1)

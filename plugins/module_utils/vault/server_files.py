@@ -226,7 +226,7 @@ class ServerFiles:
         if code not in (0, 2) or _UNKNOWN_OPTION in out:
             output = "; ".join(parse_problems(out)) or (out + err).strip()
             raise VaultConfigError(
-                f"Vault refuses the new configuration {self._desired.config.path}: {output.replace(stage, 'STAGE')}. "
+                f"Vault rejected the new configuration {self._desired.config.path}: {output.replace(stage, 'STAGE')}. "
                 "The current configuration was not touched."
             )
 
@@ -237,7 +237,7 @@ class ServerFiles:
         code, out, err = self._run(["systemd-analyze", "verify", unit])
         if code != 0:
             output = (out + err).strip().replace(unit, self._desired.unit.path)
-            raise VaultConfigError(f"systemd refuses the new unit: {output[-1500:]} Nothing was changed.")
+            raise VaultConfigError(f"systemd rejected the new unit: {output[-1500:]} Nothing was changed.")
 
 
 def account(name: str, *, check: bool = False) -> Account:

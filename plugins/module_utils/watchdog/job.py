@@ -93,25 +93,29 @@ class Settings(NamedTuple):
     @classmethod
     def from_config(cls, config: Mapping[str, Any], version: str = "") -> Settings:
         """Validate a configuration. Raises ConfigError."""
-        values = read(config, "file", _OPTIONS)
+        values = read(config, "", _OPTIONS)
         if not values["state_directory"].startswith("/"):
-            raise ConfigError("The configuration's state_directory must be an absolute path.")
+            raise ConfigError("Configuration option 'state_directory' must be an absolute path.")
         targets = [
             _parse_target(kind, entry, f"{kind}[{number}]")
             for kind in ("prometheus", "alertmanager")
             for number, entry in enumerate(values[kind])
         ]
         if not values["alertmanager"]:
-            raise ConfigError("The configuration's alertmanager is empty. Add at least one server to check.")
+            raise ConfigError("Configuration option 'alertmanager' is empty. Add at least one server to check.")
         keys = [target.key for target in targets]
         duplicate = next((key for key in keys if keys.count(key) > 1), None)
         if duplicate:
             raise ConfigError(f"The configuration lists {duplicate!r:.100} twice.")
         if not re.fullmatch(r"[A-Za-z_][A-Za-z0-9_]*", values["alert"]):
-            raise ConfigError("The configuration's alert must be an alert name consisting of letters, digits and '_'.")
+            raise ConfigError(
+                "Configuration option 'alert' must be an alert name consisting of letters, digits and '_'."
+            )
         webhooks = delivery.Options.from_config(values["delivery"], version)
         if not webhooks.destinations:
-            raise ConfigError("The configuration's delivery.destinations is empty. Add at least one webhook to notify.")
+            raise ConfigError(
+                "Configuration option 'delivery.destinations' is empty. Add at least one webhook to notify."
+            )
         return cls(
             values["state_directory"],
             tuple(targets),
@@ -167,7 +171,7 @@ def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) ->
             for alert in json.loads(body)
         ]
     except (ValueError, KeyError, TypeError, AttributeError) as error:
-        problem = f"{title} returned no list of alerts ({type(error).__name__}). Check its URL."
+        problem = f"{title} did not return a list of alerts ({type(error).__name__}). Check its URL."
         return Health(problem, settings.grace_period)
     labels = sorted({str(sender) for _state, _updated, sender in alerts if sender})
     # Without the label, the alerts of several servers cannot be distinguished.
@@ -177,15 +181,15 @@ def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) ->
         matching = [alert for alert in alerts if sender in (None, alert[2])]
         if not matching:
             # Alertmanager loses its alerts on restart, until Prometheus sends them again.
-            detail = f"it has only the alert from {', '.join(labels)}. " if sender else ""
-            problem = f"{title} has no {name}: {detail}Prometheus does not send it, or does not evaluate its rules."
+            detail = f", only from {', '.join(labels)}" if sender else ""
+            problem = f"{title} has no {name}{detail}. Prometheus is not sending alerts or not evaluating its rules."
             return Health(problem, settings.heartbeat_age)
         active = [updated for state, updated, _sender in matching if state != "suppressed"]
         if not active:
-            return Health(f"{title} has the {name} silenced or inhibited. Remove the silence.")
+            return Health(f"The {name} is silenced or inhibited in {title}. Remove the silence.")
         age = now - max(active)
         if age > settings.heartbeat_age:
-            return Health(f"{title} last received the {name} {age:.0f} seconds ago, or the clocks differ.")
+            return Health(f"{title} last received the {name} {age:.0f} seconds ago, or the clocks are out of sync.")
     return Health()
 
 

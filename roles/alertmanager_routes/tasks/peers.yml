@@ -5,7 +5,7 @@
     path: "{{ __alertmanager_routes_drop_in }}"
   register: __alertmanager_routes_drop_in_existing
 
-- name: Read the existing drop-in for a rollback
+- name: Save the existing drop-in in case of a rollback
   ansible.builtin.slurp:
     src: "{{ __alertmanager_routes_drop_in }}"
   when: __alertmanager_routes_drop_in_existing.stat.exists
@@ -36,7 +36,7 @@
         mode: "0755"
       when: __alertmanager_routes_has_peers
 
-    - name: Write the drop-in with the peers
+    - name: Write the peers drop-in
       ansible.builtin.template:
         src: peers.conf.j2
         dest: "{{ __alertmanager_routes_drop_in }}"
@@ -44,7 +44,7 @@
       when: __alertmanager_routes_has_peers
       register: __alertmanager_routes_drop_in_written
 
-    - name: Remove the drop-in with the peers
+    - name: Remove the peers drop-in
       ansible.builtin.file:
         path: "{{ __alertmanager_routes_drop_in }}"
         state: absent
@@ -61,7 +61,7 @@
       register: __alertmanager_routes_restarted
 
     # systemd also reports success for a process that exits a moment later.
-    - name: Wait until Alertmanager answers
+    - name: Wait until Alertmanager responds
       ansible.builtin.uri:
         url: "{{ alertmanager_routes_url }}/-/ready"
         ca_path: "{{ alertmanager_routes_ca_cert | default(omit, true) }}"
@@ -96,7 +96,7 @@
       failed_when: false
       register: __alertmanager_routes_restored
 
-    - name: Fail with the cause
+    - name: Fail with the original error
       ansible.builtin.fail:
         msg: >-
           {{ alertmanager_routes_service }} does not start with alertmanager_routes_peers

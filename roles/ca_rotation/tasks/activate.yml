@@ -2,7 +2,7 @@
 - name: Check that every host trusts the new root
   ansible.builtin.import_tasks: require_trust.yml
 
-- name: Make the new root the default issuer of Vault
+- name: Make the new root Vault's default issuer
   custodes.security_dr.ca_issuer:
     provider: vault_pki
     pki_mount: "{{ ca_rotation_mount }}"
@@ -34,7 +34,7 @@
     fail_msg: >-
       Vault's role {{ item.item.mount | default(ca_rotation_mount) }}/{{ item.item.role }} issues from
       {{ item.issuer }}, not from {{ ca_rotation_new }}. All hosts trust the new root, and the old root was not removed, so no connection is affected. Set
-      issuer_ref of the role to default, or have the new root sign the intermediate. Then run the playbook again.
+      the role's issuer_ref to default, or have the new root sign the intermediate. Then run the playbook again.
     quiet: true
   loop: "{{ __ca_rotation_probe_results.results }}"
   loop_control:

@@ -2,7 +2,7 @@
 # This file is separate because only these tasks need the kubernetes.core collection. cert-manager reissues a certificate
 # when its Secret is missing (see the cert-manager documentation, "Certificate resource"). Running pods keep the mounted
 # certificate meanwhile.
-- name: Reissue the certificates unless they are already from the new root
+- name: Reissue the certificates unless the new root already issued them
   when: __ca_rotation_needs_reissue
   vars:
     __ca_rotation_state_file: "{{ __ca_rotation_folder }}/certificate-{{ item.namespace }}_{{ item.name }}.reissued"

@@ -45,14 +45,14 @@
     __ca_rotation_fingerprints: >-
       {{ dict(__ca_rotation_pem | zip(__ca_rotation_root_check.certificates | map(attribute='fingerprint_sha256'))) }}
 
-- name: Add the hosts that have to trust the roots to a group
+- name: Group the hosts that must trust the roots
   ansible.builtin.add_host:
     name: "{{ item }}"
     groups: ca_rotation_clients
   loop: "{{ query('ansible.builtin.inventory_hostnames', ca_rotation_hosts) }}"
   changed_when: false
 
-- name: Fail if no host has to trust the roots
+- name: Fail if ca_rotation_hosts matches no host
   ansible.builtin.assert:
     that: groups['ca_rotation_clients'] | default([]) | length > 0
     fail_msg: "No host in the inventory matches ca_rotation_hosts ({{ ca_rotation_hosts }}). No host was changed. Correct the pattern."

@@ -4,6 +4,6 @@
 - name: Fail because this role needs a playbook
   ansible.builtin.fail:
     msg: >-
-      Cannot run the role custodes.security_dr.ca_rotation alone: playbooks run its steps. Nothing was changed. Run
+      Cannot run the role custodes.security_dr.ca_rotation alone: it requires a playbook. Nothing was changed. Run
       ansible-playbook custodes.security_dr.rotate_root_ca (playbooks/rotate_root_ca.yml) or
       custodes.security_dr.recover_ca.

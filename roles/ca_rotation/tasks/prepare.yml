@@ -12,7 +12,7 @@
 
 - name: Report that check mode ends here, because the new root does not exist yet
   ansible.builtin.debug:
-    msg: "{{ ca_rotation_new }} would be created. The following steps can be checked when it exists."
+    msg: "{{ ca_rotation_new }} would be created. Check mode cannot run the remaining steps until this root exists."
   when: __ca_rotation_pem.new | length == 0
 
 - name: Check both roots

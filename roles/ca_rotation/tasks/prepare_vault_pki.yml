@@ -1,5 +1,5 @@
 ---
-- name: Read the issuers of Vault
+- name: Read the issuers from Vault
   custodes.security_dr.ca_issuer_info:
     provider: vault_pki
     pki_mount: "{{ ca_rotation_mount }}"

@@ -10,7 +10,7 @@
       ca_rotation_new_file.
     quiet: true
 
-- name: Read the issuers of the rebuilt Vault
+- name: Read the issuers from the rebuilt Vault
   custodes.security_dr.ca_issuer_info:
     provider: vault_pki
     pki_mount: "{{ ca_rotation_mount }}"
@@ -34,7 +34,7 @@
     fail_msg: >-
       {{ ca_rotation_new }} is not the default issuer of {{ ca_rotation_mount }}. Available issuers:
       {{ __ca_rotation_issuer_names }}. Nothing was changed. Set ca_rotation_new to the default issuer, or prepare and
-      activate this one with ca_issuer.
+      activate the new root with the ca_issuer module.
     quiet: true
   when: ca_rotation_provider == 'vault_pki'
 

@@ -1,5 +1,5 @@
 ---
-- name: Reissue the certificates unless they are already from the new root
+- name: Reissue the certificates unless the new root already issued them
   when: __ca_rotation_needs_reissue
   block:
     - name: Run the operator's tasks to renew the certificates

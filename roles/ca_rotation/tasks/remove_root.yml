@@ -1,5 +1,5 @@
 ---
-- name: Remove the old root from the trust store of this host
+- name: Remove the old root from this host's trust store
   ansible.builtin.include_role:
     name: "{{ ca_rotation_trust_role }}"
   vars:

@@ -4,6 +4,6 @@
     that: __ca_rotation_unverified_hosts | length == 0
     fail_msg: >-
       These hosts are not verified to trust {{ ca_rotation_new }}: {{ __ca_rotation_unverified_hosts | join(', ') }}. The
-      authority and the certificates of the servers were not changed. Make the hosts reachable, then run the playbook
+      CA and the server certificates were not changed. Make the hosts reachable, then run the playbook
       again without --limit.
     quiet: true

@@ -1,5 +1,5 @@
 ---
-- name: Fail if the trust store of a host was not read
+- name: Fail if a host's trust store was not read
   ansible.builtin.assert:
     that: __ca_rotation_unverified_hosts | length == 0 and __ca_rotation_bundles | length > 0
     fail_msg: "The trust stores of these hosts were not verified: {{ __ca_rotation_unverified_hosts | join(', ') }}. Run the playbook again without --limit."
@@ -15,7 +15,7 @@
   retries: "{{ [(ca_rotation_wait | int / 2) | int, 1] | max }}"
   delay: 2
 
-- name: Verify every server with the trust store of every host
+- name: Verify every server against every host's trust store
   custodes.security_dr.tls_endpoint_info:
     endpoints: "{{ ca_rotation_endpoints }}"
     ca_cert: "{{ item }}"
@@ -23,7 +23,7 @@
   loop: "{{ __ca_rotation_bundles }}"
   register: __ca_rotation_endpoint_scan
 
-- name: Show the result of the verification
+- name: Show the verification result
   ansible.builtin.debug:
     msg: >-
       All {{ ca_rotation_endpoints | length }} servers chain to the new root, and clients on all

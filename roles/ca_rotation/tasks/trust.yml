@@ -1,5 +1,5 @@
 ---
-- name: Fetch the trust store of this host to check whether it has the old root
+- name: Fetch this host's trust store to check whether it has the old root
   ansible.builtin.fetch:
     src: "{{ ca_rotation_bundle }}"
     dest: "{{ __ca_rotation_folder }}/{{ inventory_hostname }}.bundle.pem"
@@ -11,7 +11,7 @@
   check_mode: false
   when: __ca_rotation_skip_old
 
-- name: Add the roots to the trust store of this host
+- name: Add the roots to this host's trust store
   ansible.builtin.include_role:
     name: "{{ ca_rotation_trust_role }}"
   vars:

@@ -1,5 +1,5 @@
 ---
-- name: Fetch the trust store of this host
+- name: Fetch this host's trust store
   ansible.builtin.fetch:
     src: "{{ ca_rotation_bundle }}"
     dest: "{{ __ca_rotation_folder }}/{{ inventory_hostname }}.bundle.pem"

@@ -19,7 +19,7 @@
   vars:
     __dr_drill_labels: "{{ {'alertname': 'DR_DRILL_TEST', 'drill': __dr_drill_marker} | combine(dr_drill_alerting_labels) }}"
 
-- name: Wait until DR_DRILL_TEST is at the receiver
+- name: Wait until DR_DRILL_TEST reaches the receiver
   custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine(__dr_drill_search) }}"
   vars:
     __dr_drill_search: {marker: "{{ __dr_drill_marker }}", since: "{{ __dr_drill_sent.sent }}", wait: "{{ dr_drill_alerting_objective }}"}
@@ -29,7 +29,7 @@
 - name: Fail if DR_DRILL_TEST did not arrive
   ansible.builtin.fail:
     msg: >-
-      DR_DRILL_TEST did not arrive at the {{ dr_drill_receiver.type }} within {{ dr_drill_alerting_objective }} s, although Alertmanager has the alert.
+      DR_DRILL_TEST did not arrive at the {{ dr_drill_receiver.type }} receiver within {{ dr_drill_alerting_objective }} s, although Alertmanager accepted it.
       {{ __dr_drill_delivery.problem }} Check Alertmanager's log and routes (docs/guides/alert-routes.md).
   when: not __dr_drill_rehearsal and not __dr_drill_delivery.arrived
 
@@ -50,7 +50,7 @@
   failed_when: __dr_drill_acknowledged.msg is defined or not __dr_drill_acknowledged.arrived
   when: not __dr_drill_rehearsal and dr_drill_alerting_acknowledged | bool
 
-- name: Save the time until the acknowledgment
+- name: Record the time to acknowledge
   custodes.security_dr.drill_part:
     result:
       measurements: {acknowledged_seconds: "{{ __dr_drill_acknowledged.seconds }}"}

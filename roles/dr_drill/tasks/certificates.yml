@@ -1,5 +1,5 @@
 ---
-- name: Stop the CA, or check in a rehearsal that it can be stopped
+- name: Stop the CA (dry run in a rehearsal)
   ansible.builtin.include_tasks: fault.yml
   vars:
     __dr_drill_state: injected
@@ -31,7 +31,7 @@
     - name: Fail if the renewal succeeded without the CA
       ansible.builtin.fail:
         msg: >-
-          Either {{ dr_drill_certificates_renew.host }} is unreachable, or the renewal succeeded while the CA was stopped. In the second case, the command of
+          Either {{ dr_drill_certificates_renew.host }} is unreachable, or the renewal succeeded while the CA was stopped. In the latter case, the command in
           dr_drill_certificates_renew does not use this CA, and the drill cannot detect that the CA is unavailable. Correct the host or the command.
       when: __dr_drill_failed_renewal.rc | default(0) == 0
 
@@ -40,7 +40,7 @@
       vars:
         __dr_drill_state: rolled_back
 
-    - name: Save the time at which the CA is available again, from the controller's clock
+    - name: Start timing the renewal on the controller
       ansible.builtin.set_fact:
         __dr_drill_start_time: "{{ now().timestamp() }}"
 
@@ -52,7 +52,7 @@
       register: __dr_drill_renewed
       changed_when: true
 
-    - name: Wait until an endpoint has the new certificate
+    - name: Wait until an endpoint serves the new certificate
       custodes.security_dr.tls_endpoint_info:
         endpoints: "{{ dr_drill_certificates_endpoints }}"
         ca_cert: "{{ dr_drill_certificates_ca_cert | default(omit, true) }}"
@@ -62,12 +62,12 @@
       retries: "{{ (dr_drill_certificates_objective | int / 2) | int }}"
       delay: 2
 
-    - name: Fail if no endpoint has the new certificate
+    - name: Fail if no endpoint serves the new certificate
       ansible.builtin.fail:
         msg: >-
           {{ dr_drill_certificates_renew.host }} renewed its certificate, but after {{ dr_drill_certificates_objective }} s no endpoint has a new certificate,
           or an endpoint has an invalid one. {{ (__dr_drill_after.problems | default([__dr_drill_after.msg | default('')])) | join(' ') }} Check that the
-          command of dr_drill_certificates_renew reloads the server.
+          command in dr_drill_certificates_renew reloads the server.
       when: __dr_drill_new_serials | length == 0
 
     - name: Record the result of the certificates part

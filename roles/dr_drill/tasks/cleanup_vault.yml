@@ -1,6 +1,6 @@
 ---
 # The restored data contains production secrets and must be deleted. A killed drill may have run long ago, and another cluster may
-# have been initialized on these hosts since. Therefore only the data of clusters that a drill has created is deleted.
+# have been initialized on these hosts since. These tasks therefore delete data only from clusters that a drill created.
 - name: Start Vault on the DR cluster in case a killed drill has stopped it
   ansible.builtin.raw: "{{ hostvars[item].vault_recovery_start_command | default('systemctl start vault') }}"
   delegate_to: "{{ item }}"
@@ -31,12 +31,12 @@
   no_log: true
   failed_when: false
 
-- name: Delete the data of the drill's cluster
+- name: Delete the drill cluster's data
   when: __dr_drill_owns_data
   vars:
     __dr_drill_open_db_hosts: "{{ __dr_drill_raft_info.results | selectattr('in_use', 'defined') | selectattr('in_use') | map(attribute='item') | list }}"
   block:
-    # With a wrong path, the data of another Vault could be deleted.
+    # A wrong path could delete another Vault instance's data.
     - name: Check that Vault has its database open in dr_drill_vault_data_path
       custodes.security_dr.vault_raft_peers_info:
         path: "{{ hostvars[item].dr_drill_vault_data_path | default(dr_drill_vault_data_path) }}"
@@ -92,7 +92,8 @@
   register: __dr_drill_cleanup_failure
   vars:
     __dr_drill_cleanup_message: >-
-      Not emptied: {{ __dr_drill_uncleaned_nodes | map(attribute='item') | zip(__dr_drill_uncleaned_ids) | map('join', ' in cluster ') | join(', ') }}.
+      Data was not deleted from these nodes:
+      {{ __dr_drill_uncleaned_nodes | map(attribute='item') | zip(__dr_drill_uncleaned_ids) | map('join', ' in cluster ') | join(', ') }}.
       Clusters that a drill has created here: {{ __dr_drill_drill_cluster_ids | join(', ') or 'not known' }}.
       {{ __dr_drill_reasons if __dr_drill_owns_data else 'Nothing was stopped or deleted.' }}
       Unseal sealed nodes, and compare the cluster IDs with 'vault status'. A node that reports a drill cluster's ID has a copy of the production

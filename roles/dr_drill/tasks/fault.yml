@@ -1,12 +1,12 @@
 ---
 # Input: __dr_drill_state, injected or rolled_back.
-- name: Roll back the fault of a killed drill
+- name: Roll back any fault left by a killed drill
   ansible.builtin.include_tasks: fault_module.yml
   vars:
     __dr_drill_fault_state: rolled_back
   when: __dr_drill_state == 'injected' and not __dr_drill_rehearsal
 
-- name: Save the time of the fault, from the controller's clock
+- name: Start timing the fault on the controller
   ansible.builtin.set_fact:
     __dr_drill_start_time: "{{ now().timestamp() }}"
     __dr_drill_injected: "{{ not __dr_drill_rehearsal or __dr_drill_injected | default(false) }}"
@@ -22,6 +22,6 @@
     msg: "{{ __dr_drill_fault_task.msg | default('Cannot inject the fault: its host is unreachable.') }}"
   when: __dr_drill_state == 'injected' and __dr_drill_fault_task.fault is not defined
 
-- name: Record the fault and the problems of its rollback
+- name: Record the fault and any rollback errors
   custodes.security_dr.drill_part:
     fault_task: "{{ __dr_drill_fault_task | combine({'host': __dr_drill_faults[dr_drill_part].host, 'state': __dr_drill_state}) }}"

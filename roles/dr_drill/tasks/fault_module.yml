@@ -15,6 +15,6 @@
   vars:
     __dr_drill_options: "{{ __dr_drill_faults[dr_drill_part] }}"
   register: __dr_drill_fault_task
-  # The file that includes this one handles errors. They must not prevent the record from being written.
+  # fault.yml handles errors, which must not prevent the record from being written.
   ignore_unreachable: true
   failed_when: false

@@ -1,5 +1,5 @@
 ---
-- name: Write the record of the drill
+- name: Write the drill record
   custodes.security_dr.drill_record:
     folder: "{{ __dr_drill_folder }}"
     state: "{{ 'aborted' if __dr_drill_abort_reason else 'finished' }}"
@@ -8,7 +8,7 @@
   register: __dr_drill_record
 
 # Never sign other unsigned records: an attacker may have written them.
-- name: Sign the record, and the record of a killed drill
+- name: Sign this drill's record and any record written for a killed drill
   custodes.security_dr.drill_signature: "{{ {'path': item} | combine(dr_drill_signature) }}"
   loop: "{{ [__dr_drill_record.record_file] + __dr_drill_killed_records }}"
   vars:
@@ -18,7 +18,7 @@
   failed_when: false
   when: dr_drill_signature | length > 0 and not ansible_check_mode
 
-- name: Write the report of all drills
+- name: Write the report that covers all drills
   custodes.security_dr.drill_report:
     folder: "{{ __dr_drill_folder }}"
     html: "{{ __dr_drill_folder }}/report.html"
@@ -45,8 +45,8 @@
 - name: Fail if the signature, the report or the metrics are missing
   ansible.builtin.fail:
     msg: >-
-      {{ __dr_drill_errors | join(' ') }} The record {{ __dr_drill_record.record_file }} was written. Sign an unsigned record with the module
-      drill_signature (docs/guides/dr-drill-records.md). The next drill writes the report and the metrics again.
+      {{ __dr_drill_errors | join(' ') }} The record {{ __dr_drill_record.record_file }} was written. Sign an unsigned record with the
+      drill_signature module (docs/guides/dr-drill-records.md). The next drill writes the report and the metrics again.
   vars:
     __dr_drill_signing_errors: "{{ __dr_drill_signed.results | default([]) | map(attribute='msg', default='') | select | unique | list }}"
     __dr_drill_errors: >-
@@ -54,7 +54,7 @@
       | select | list }}
   when: __dr_drill_errors | length > 0
 
-- name: Fail if the drill has not passed
+- name: Fail if the drill did not pass
   ansible.builtin.fail:
     msg: >-
       The {{ dr_drill_mode }} {{ 'was aborted' if __dr_drill_abort_reason else 'completed' }} and has not passed.

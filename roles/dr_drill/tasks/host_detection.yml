@@ -4,7 +4,7 @@
   register: __dr_drill_receiver_check
   failed_when: __dr_drill_receiver_check.msg is defined or __dr_drill_receiver_check.problem | default('') | length > 0
 
-- name: Disconnect the host from its log store, or check in a rehearsal that this is possible
+- name: Disconnect the host from its log store (dry run in a rehearsal)
   ansible.builtin.include_tasks: fault.yml
   vars:
     __dr_drill_state: injected
@@ -21,7 +21,7 @@
         prefix: "{{ __dr_drill_marker }}-"
       register: __dr_drill_miner_folder
 
-    - name: Create a copy of sleep that is named like a crypto miner
+    - name: Copy sleep under the name of a crypto miner
       ansible.builtin.copy:
         src: /bin/sleep
         dest: "{{ __dr_drill_miner_folder.path }}/xmrig"
@@ -45,7 +45,7 @@
         argv: "{{ dr_drill_host_detection_command }}"
       changed_when: true
 
-    - name: Wait until the alert is at the emergency receiver
+    - name: Wait until the alert reaches the emergency receiver
       custodes.security_dr.alert_receiver_info: "{{ dr_drill_host_detection_receiver | combine(__dr_drill_search) }}"
       vars:
         __dr_drill_search: {marker: "{{ __dr_drill_marker }}", since: "{{ __dr_drill_start_time | float }}", wait: "{{ dr_drill_host_detection_objective }}"}
@@ -57,7 +57,7 @@
       ansible.builtin.fail:
         msg: >-
           {{ dr_drill_host_detection_host }} ran a program named xmrig, but after {{ dr_drill_host_detection_objective }} s the
-          {{ dr_drill_host_detection_receiver.type }} has no alert about it. {{ __dr_drill_delivery.problem }} On the host, check the output of
+          {{ dr_drill_host_detection_receiver.type }} receiver has no alert about it. {{ __dr_drill_delivery.problem }} On the host, check the output of
           custodes detect --last and of journalctl -u custodes-detection.service.
       when: not __dr_drill_delivery.arrived
 
@@ -68,4 +68,4 @@
         __dr_drill_values:
           since: "{{ __dr_drill_start_time | float }}"
           delivery: "{{ __dr_drill_delivery }}"
-          description: "xmrig on {{ dr_drill_host_detection_host }} at the {{ dr_drill_host_detection_receiver.type }}"
+          description: "xmrig on {{ dr_drill_host_detection_host }} reported to the {{ dr_drill_host_detection_receiver.type }} receiver"

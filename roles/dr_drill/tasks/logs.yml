@@ -1,5 +1,5 @@
 ---
-- name: Stop the primary log backend, or check in a rehearsal that it can be stopped
+- name: Stop the primary log backend (dry run in a rehearsal)
   ansible.builtin.include_tasks: fault.yml
   vars:
     __dr_drill_state: injected

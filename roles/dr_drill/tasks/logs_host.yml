@@ -1,7 +1,7 @@
 ---
 # Input: __dr_drill_host. Adds to __dr_drill_markers and __dr_drill_search_results. The hosts run one after another, each with its own start
-# time. With a common start time, the measured value of the last host would include the time of all other hosts.
-- name: Save the time before the line is logged, from the controller's clock
+# time. With a common start time, the last host's measurement would include the time spent on all other hosts.
+- name: Start timing log delivery on the controller
   ansible.builtin.set_fact:
     __dr_drill_start_time: "{{ now().timestamp() }}"
 

@@ -4,14 +4,14 @@
   register: __dr_drill_receiver_check
   failed_when: __dr_drill_receiver_check.msg is defined or __dr_drill_receiver_check.problem | default('') | length > 0
 
-- name: Search Alertmanager for an earlier alert of the secondary Prometheus server
+- name: Search Alertmanager for an earlier alert from the secondary Prometheus server
   custodes.security_dr.alertmanager_alert_info:
     urls: "{{ dr_drill_alertmanagers }}"
     ca_cert: "{{ dr_drill_alertmanager_options.ca_cert | default(omit) }}"
     url_username: "{{ dr_drill_alertmanager_options.url_username | default(omit) }}"
     url_password: "{{ dr_drill_alertmanager_options.url_password | default(omit) }}"
     labels: "{{ dr_drill_monitoring_labels }}"
-  register: __dr_drill_before
+  register: __dr_drill_already_firing
 
 - name: Search the receiver for an earlier alert
   custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine({'marker': dr_drill_monitoring_labels.alertname, 'wait': 0}) }}"
@@ -20,16 +20,16 @@
 - name: Fail if there is an earlier alert
   ansible.builtin.fail:
     msg: >-
-      {{ dr_drill_monitoring_labels.alertname }} is already firing, or the {{ dr_drill_receiver.type }} still has an earlier alert of this name. The drill
-      cannot distinguish it from its own alert. Nothing was injected. Wait until the alert has resolved, and delete old alerts from the receiver.
-  when: __dr_drill_before.alerts | length > 0 or __dr_drill_earlier_alert.arrived
+      {{ dr_drill_monitoring_labels.alertname }} is already firing, or the {{ dr_drill_receiver.type }} receiver still has an earlier alert with this name.
+      The drill cannot distinguish that alert from its own. Nothing was injected. Wait until the alert has resolved, and delete old alerts from the receiver.
+  when: __dr_drill_already_firing.alerts | length > 0 or __dr_drill_earlier_alert.arrived
 
-- name: Stop the primary Prometheus server, or check in a rehearsal that it can be stopped
+- name: Stop the primary Prometheus server (dry run in a rehearsal)
   ansible.builtin.include_tasks: fault.yml
   vars:
     __dr_drill_state: injected
 
-- name: Wait for the alert of the secondary Prometheus server
+- name: Wait for the alert from the secondary Prometheus server
   when: not __dr_drill_rehearsal
   block:
     - name: Wait until the alert reaches Alertmanager
@@ -49,7 +49,7 @@
           {{ dr_drill_monitoring_labels }}. The secondary server does not monitor the primary one. Check its targets and rules (docs/guides/monitoring.md).
       when: __dr_drill_alert.alerts | length == 0
 
-    - name: Wait until the alert is at the receiver
+    - name: Wait until the alert reaches the receiver
       custodes.security_dr.alert_receiver_info: "{{ dr_drill_receiver | combine(__dr_drill_search) }}"
       vars:
         __dr_drill_search:
@@ -61,7 +61,7 @@
     - name: Fail if the alert did not reach the receiver
       ansible.builtin.fail:
         msg: >-
-          Alertmanager has the alert {{ dr_drill_monitoring_labels.alertname }}, but it did not arrive at the {{ dr_drill_receiver.type }} within
+          Alertmanager has the alert {{ dr_drill_monitoring_labels.alertname }}, but it did not arrive at the {{ dr_drill_receiver.type }} receiver within
           {{ dr_drill_monitoring_objective }} s. {{ __dr_drill_delivery.problem }} Check Alertmanager's log and routes (docs/guides/alert-routes.md).
       when: not __dr_drill_delivery.arrived
 

@@ -6,7 +6,7 @@
     urls: "{{ dr_drill_alertmanagers }}"
     labels: "{{ dr_drill_abort_labels }}"
     ignore: "{{ dr_drill_abort_ignore }}"
-    # Wait until the alerts caused by the faults of this drill have resolved. An alert that keeps firing is real.
+    # Wait until the alerts caused by this drill's faults have resolved. An alert that keeps firing is real.
     absent: true
     wait: "{{ dr_drill_alert_resolve_wait if __dr_drill_injected | default(false) else 0 }}"
     ca_cert: "{{ dr_drill_alertmanager_options.ca_cert | default(omit) }}"
@@ -35,7 +35,7 @@
       folder: "{{ __dr_drill_folder }}"
       name: "{{ dr_drill_part }}"
   block:
-    - name: Run the tasks of the part
+    - name: Run this part's tasks
       ansible.builtin.include_tasks: "{{ dr_drill_part }}.yml"
       when: __dr_drill_part_start.should_run
   rescue:
@@ -43,7 +43,7 @@
       custodes.security_dr.drill_part:
         failed_task: "{{ ansible_failed_result }}"
   always:
-    - name: Roll back the fault of the part
+    - name: Roll back this part's fault
       ansible.builtin.include_tasks: fault.yml
       vars:
         __dr_drill_state: rolled_back
@@ -67,7 +67,7 @@
         __vault_recovery_keeps_lock: false
       when: dr_drill_part == 'vault' and __vault_recovery_lock is defined
 
-    - name: Record the verdict of the part
+    - name: Record this part's verdict
       custodes.security_dr.drill_part:
         state: finished
         result:
@@ -76,6 +76,6 @@
         stop_on_failure: "{{ dr_drill_stop_on_failure }}"
       register: __dr_drill_part_finish
 
-    - name: Show the verdict of the part
+    - name: Show this part's verdict
       ansible.builtin.debug:
         msg: "{{ __dr_drill_part_finish.summary }}"

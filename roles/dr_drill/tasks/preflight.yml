@@ -1,5 +1,5 @@
 ---
-- name: Check the settings of the drill
+- name: Check the drill settings
   ansible.builtin.assert:
     that: item.valid
     fail_msg: "{{ item.msg }} The drill was not started."
@@ -23,7 +23,7 @@
     - setting: confirmation
       valid: "{{ not __dr_drill_affects_production or (dr_drill_environment | length > 0 and dr_drill_confirm == dr_drill_environment) }}"
       msg: >-
-        This drill stops services of '{{ dr_drill_environment }}' ({{ __dr_drill_scope | join(', ') }}). Set dr_drill_environment, and set dr_drill_confirm
+        This drill stops services in '{{ dr_drill_environment }}' ({{ __dr_drill_scope | join(', ') }}). Set dr_drill_environment, and set dr_drill_confirm
         to the same name. To stop nothing, use dr_drill_mode=rehearsal.
     - setting: maintenance window
       valid: "{{ not __dr_drill_affects_production or (__dr_drill_window | first <= __dr_drill_now and __dr_drill_now < __dr_drill_window | last) }}"
@@ -36,11 +36,11 @@
     - setting: DR cluster
       valid: "{{ 'vault' not in __dr_drill_scope or dr_drill_vault_hosts | intersect(groups['vault'] | default([])) | length == 0 }}"
       msg: >-
-        dr_drill_vault_hosts contains hosts of the group vault, the production cluster. The drill would replace and delete its data. Remove these hosts.
+        dr_drill_vault_hosts contains hosts from the production cluster (inventory group vault). The drill would destroy their data. Remove these hosts.
     - setting: addresses of the DR cluster
       valid: "{{ 'vault' not in __dr_drill_scope or __dr_drill_vault_nodes | intersect(__dr_drill_vault_addresses) | length == 0 }}"
       msg: >-
-        The hosts of dr_drill_vault_hosts have addresses of the group vault, the production cluster. The drill would replace and delete its data. Correct
+        Hosts in dr_drill_vault_hosts share addresses with the production cluster (inventory group vault). The drill would destroy its data. Correct
         vault_api_addr.
     - setting: format of the maintenance window
       valid: "{{ not __dr_drill_affects_production or dr_drill_window.values() | reject('match', __dr_drill_time_format) | length == 0 }}"
@@ -50,7 +50,7 @@
   ansible.builtin.assert:
     that: __dr_drill_missing_vars | length == 0
     fail_msg: >-
-      The part {{ item }} needs {{ __dr_drill_missing_vars | join(', ') }}. Set these variables (docs/guides/dr-drill.md), or skip the part with
+      The {{ item }} part needs {{ __dr_drill_missing_vars | join(', ') }}. Set these variables (docs/guides/dr-drill.md), or skip the part with
       --skip-tags {{ item }}. The drill was not started.
     quiet: true
   vars:
@@ -63,8 +63,8 @@
   ansible.builtin.assert:
     that: __dr_drill_options.host | default('') | length > 0 and __dr_drill_types | length == 1
     fail_msg: >-
-      dr_drill_{{ item }}_fault needs a host, and one of systemd_unit, kubernetes and commands. It has {{ __dr_drill_options.keys() | join(', ') }}.
-      The drill was not started.
+      dr_drill_{{ item }}_fault needs a host and exactly one of systemd_unit, kubernetes or commands.
+      Found: {{ __dr_drill_options.keys() | join(', ') }}. The drill was not started.
     quiet: true
   vars:
     __dr_drill_options: "{{ __dr_drill_faults[item] }}"

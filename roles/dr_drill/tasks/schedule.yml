@@ -8,7 +8,7 @@
       /opt/dr/inventory, custodes.security_dr.dr_drill, -e, "@/opt/dr/drill.yml", --vault-password-file, /etc/dr/vault-password].
     quiet: true
 
-- name: Create the systemd service and timer of the rehearsal
+- name: Create the systemd service and timer for the rehearsal
   ansible.builtin.template:
     src: "{{ item }}"
     dest: "/etc/systemd/system/{{ item }}"

@@ -1,7 +1,7 @@
 ---
 # The production Vault must be unreachable too. The nodes of a restored copy contact the leader recorded in the snapshot, and
 # leave the cluster if that leader does not know them.
-- name: Check whether the DR cluster reaches production
+- name: Check whether the DR cluster can reach production
   ansible.builtin.wait_for:
     host: "{{ item.1.address }}"
     port: "{{ item.1.port }}"
@@ -49,7 +49,7 @@
   vars:
     vault_recovery_nodes: "{{ __dr_drill_vault_nodes }}"
 
-- name: Check the conditions for a restore in a rehearsal
+- name: Check the restore prerequisites (rehearsal only)
   when: __dr_drill_rehearsal
   check_mode: true
   vars:
@@ -69,13 +69,13 @@
       register: __dr_drill_health
       failed_when: __dr_drill_health.msg is defined or __dr_drill_health.initialized
 
-    - name: Check the version, the seal and the login of the DR cluster
+    - name: Check the DR cluster's version, seal and authentication
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: plan
         rolespec_validate: false
 
-- name: Check whether a killed drill has left restored data
+- name: Check whether a killed drill left restored data behind
   ansible.builtin.stat:
     path: "{{ __dr_drill_state_file }}"
   register: __dr_drill_state_file_stat
@@ -83,7 +83,7 @@
 - name: Fail if the killed drill used another DR cluster
   ansible.builtin.fail:
     msg: >-
-      A killed drill has left production's secrets on {{ __dr_drill_saved_state.hosts }}, and the DR cluster is now {{ dr_drill_vault_hosts | join(' ') }}.
+      A killed drill left production secrets on {{ __dr_drill_saved_state.hosts }}, and the DR cluster is now {{ dr_drill_vault_hosts | join(' ') }}.
       Nothing was restored or deleted. Run 'vault status' on the previous hosts. If the cluster ID is
       {{ __dr_drill_saved_state.cluster_id or 'that of the production cluster' }}, the host has a copy of the production data:
       delete it. When no host has a copy, remove the file {{ __dr_drill_state_file }}.
@@ -95,12 +95,12 @@
     vault_recovery_directory: "{{ __dr_drill_folder }}/recovery-{{ __dr_drill_start_result.drill.id }}"
     vault_recovery_rto: "{{ dr_drill_vault_objective }}"
     vault_recovery_confirm: ""
-    # Production is running. The tasks above have checked that the DR cluster does not reach it.
+    # Production is running. The tasks above have checked that the DR cluster cannot reach it.
     vault_recovery_origin_isolated: true
     # The copy is deleted after the drill, so it does not have to tolerate the loss of a node.
     vault_recovery_redundancy_timeout: 1
     __vault_recovery_hosts: "{{ dr_drill_vault_hosts }}"
-    # The drill deletes the restored data at its end, so it does not keep the lock.
+    # The drill deletes the restored data when it finishes, so it does not keep the lock.
     __vault_recovery_keeps_lock: false
     # Each drill uses a new recovery folder. All drills share one lock ID, so a killed drill's lock does not block the next drill.
     __vault_recovery_lock_id: "{{ lookup('ansible.builtin.password', __dr_drill_folder ~ '/lock-id', length=8, chars=['digits']) }}"
@@ -117,16 +117,16 @@
         name: custodes.security_dr.vault_recovery
         tasks_from: lock
 
-    - name: Fail if another controller uses the DR cluster
+    - name: Fail if another controller is using the DR cluster
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: check_locks
 
-    - name: Delete the data that a killed drill has left
+    - name: Delete the data left by a killed drill
       ansible.builtin.include_tasks: cleanup_vault.yml
       when: __dr_drill_state_file_stat.stat.exists
 
-    - name: Fail if the data of the killed drill was not deleted
+    - name: Fail if the killed drill's data was not deleted
       ansible.builtin.fail:
         msg: "{{ __dr_drill_cleanup_failure.result.failure_reason }}"
       when: __dr_drill_cleanup_failure.result is defined
@@ -182,29 +182,29 @@
         name: custodes.security_dr.vault_recovery
         tasks_from: unseal
 
-    - name: Read the canaries at every node
+    - name: Read the canaries on every node
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: verify
 
-    - name: Write the record of the recovery
+    - name: Write the recovery record
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: finish
 
   rescue:
-    - name: Record the failure of the recovery
+    - name: Record the failed recovery
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: fail
 
   always:
-    - name: Revoke the root tokens of the recovery
+    - name: Revoke the root tokens that the recovery generated
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: revoke
 
-    # This includes the copies of killed drills.
+    # This includes copies left by killed drills.
     - name: Find the snapshots on the controller
       ansible.builtin.find:
         paths: "{{ __dr_drill_folder }}"

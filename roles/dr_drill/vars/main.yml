@@ -62,7 +62,7 @@ __dr_drill_required_vars:
 __dr_drill_part_details:
   vault:
     title: Vault is restored from the newest snapshot
-    description: time until the canaries are readable at every node of the DR cluster
+    description: time until the canaries are readable on every node of the DR cluster
     maximum: "{{ dr_drill_vault_objective }}"
   logs:
     title: Logs tolerate the loss of the primary backend
@@ -74,13 +74,13 @@ __dr_drill_part_details:
     maximum: "{{ dr_drill_certificates_objective }}"
   alerting:
     title: Alerts reach the receiver
-    description: time until DR_DRILL_TEST is at the receiver
+    description: time until DR_DRILL_TEST reaches the receiver
     maximum: "{{ dr_drill_alerting_objective }}"
   host_detection:
     title: Host detection works without the log store
-    description: time until the alert about a simulated miner is at the emergency receiver
+    description: time until the alert about a simulated miner reaches the emergency receiver
     maximum: "{{ dr_drill_host_detection_objective }}"
   monitoring:
     title: Monitoring detects the loss of the primary Prometheus server
-    description: time until the alert of the secondary server is at the receiver
+    description: time until the alert from the secondary server reaches the receiver
     maximum: "{{ dr_drill_monitoring_objective }}"

@@ -5,7 +5,7 @@
   loop: "{{ __monitoring_rules_paths + __monitoring_rules_other_files }}"
   register: __monitoring_rules_existing
 
-- name: Read the existing files for a rollback
+- name: Save the existing files in case of a rollback
   ansible.builtin.slurp:
     src: "{{ item.path }}"
   loop: "{{ __monitoring_rules_existing.results | map(attribute='stat') | selectattr('exists') }}"
@@ -29,7 +29,7 @@
   loop: "{{ __monitoring_rules_enabled_groups }}"
   register: __monitoring_rules_written
 
-- name: Remove the rules of other components
+- name: Remove the rules for unselected components
   ansible.builtin.file:
     path: "{{ item }}"
     state: absent
@@ -52,7 +52,7 @@
   when: not __monitoring_rules_present and monitoring_rules_scrape_file | length > 0
   register: __monitoring_rules_scrape_removed
 
-- name: Keep a copy of a configuration that the role did not write
+- name: Back up the configuration if this role did not write it
   ansible.builtin.copy:
     src: "{{ __monitoring_rules_config_file }}"
     dest: "{{ __monitoring_rules_config_file }}.orig"

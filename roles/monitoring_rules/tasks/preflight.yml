@@ -21,18 +21,18 @@
       met: "{{ monitoring_rules_install | bool or (__monitoring_rules_promtool_version.rc | default(1)) == 0 or not __monitoring_rules_present }}"
       message: >-
         Cannot run {{ monitoring_rules_promtool }}, which checks the rules before they are installed. It is part of
-        Prometheus. Set its path as monitoring_rules_promtool.
+        Prometheus. Set monitoring_rules_promtool to its path.
     - name: targets
       met: "{{ not monitoring_rules_install | bool or monitoring_rules_targets.prometheus | default([]) | length > 0 }}"
-      message: monitoring_rules_targets has no target for the job prometheus. List this Prometheus and the other one.
+      message: monitoring_rules_targets has no target for the job prometheus. List both Prometheus servers.
     - name: Alertmanagers
       met: "{{ not monitoring_rules_install | bool or monitoring_rules_alertmanagers | length > 0 }}"
-      message: monitoring_rules_alertmanagers is empty, so Prometheus could not send any alert. List the Alertmanagers.
+      message: monitoring_rules_alertmanagers is empty, so Prometheus would not be able to send alerts. List the Alertmanagers.
     - name: blackbox_exporter
       met: >-
         {{ monitoring_rules_blackbox | length > 0
         or __monitoring_rules_scrape_jobs | intersect(__monitoring_rules_blackbox_jobs) | length == 0 }}
-      message: The jobs vault-health and loki-ready need a blackbox_exporter. Set its address as monitoring_rules_blackbox.
+      message: The jobs vault-health and loki-ready need a blackbox_exporter. Set monitoring_rules_blackbox to its address.
     - name: secrets
       met: >-
         {{ (monitoring_rules_scrape_options | to_json ~ monitoring_rules_config | to_json)

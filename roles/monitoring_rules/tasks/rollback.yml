@@ -17,7 +17,7 @@
   loop_control:
     label: "{{ item.item }}"
 
-- name: Remove the new copy of the previous configuration
+- name: Remove the configuration backup that this run created
   ansible.builtin.file:
     path: "{{ __monitoring_rules_config_file }}.orig"
     state: absent
@@ -29,7 +29,7 @@
   failed_when: false
   when: __monitoring_rules_changed_paths | length > 0 and not ansible_check_mode
 
-- name: Fail with the cause
+- name: Fail with the original error
   ansible.builtin.fail:
     msg: "{{ __monitoring_rules_messages | select | join(' ') }} The previous files were restored."
   vars:

@@ -9,7 +9,7 @@
     - monitoring_rules_install | bool and __monitoring_rules_present
     - not (ansible_check_mode and __monitoring_rules_configured is changed)
 
-# A reload does not interrupt the monitoring, unlike a restart. The module fails if Prometheus has not loaded the alerts
+# Unlike a restart, a reload does not interrupt monitoring. The module fails if Prometheus has not loaded the alerts
 # afterwards. In check mode, the package may not be installed yet.
 - name: Reload Prometheus and verify its alerts
   custodes.security_dr.prometheus_reload: "{{ __monitoring_rules_reload | combine({'force': __monitoring_rules_files_changed}) }}"

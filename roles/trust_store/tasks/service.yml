@@ -6,7 +6,7 @@
   loop: "{{ trust_store_reload_services }}"
   changed_when: true
 
-- name: Remove the marker of the pending reload
+- name: Remove the pending-reload marker
   ansible.builtin.file:
     path: "{{ __trust_store_marker }}"
     state: absent

@@ -1,7 +1,7 @@
 ---
 # The module rejects certificates that are not roots. It also refuses to remove unlisted certificates, or roots that servers
 # still need.
-- name: Add the present roots, and remove the absent ones
+- name: Add or remove each root according to its state
   custodes.security_dr.trust_store:
     roots: "{{ trust_store_roots }}"
     system: "{{ trust_store_system }}"

@@ -4,7 +4,7 @@
   become: true
   changed_when: true
 
-- name: Move the data of the lost node aside
+- name: Move the lost node's data aside
   custodes.security_dr.vault_raft_data_backup:
     path: "{{ vault_quorum_data_path }}"
     timestamp: "{{ __vault_quorum_timestamp }}"

@@ -27,7 +27,7 @@
     __vault_quorum_no_steps: [Every node is serving requests. There is nothing to recover.]
     __vault_quorum_rejoin_steps: >-
       {{ __vault_quorum_plan.follow_ups
-      + ['Let these lost nodes join: ' ~ (__vault_quorum_plan.to_rejoin | join(', ') or 'none, their hosts are unreachable')] }}
+      + ['Rejoin these lost nodes: ' ~ (__vault_quorum_plan.to_rejoin | join(', ') or 'none, their hosts are unreachable')] }}
     __vault_quorum_recover_steps: >-
       {{ ['Move the data aside on these lost nodes: ' ~ (__vault_quorum_plan.to_reset | join(', ') or 'none, their hosts are unreachable'),
       'Create a cluster of these survivors: ' ~ (__vault_quorum_plan.survivors | join(', '))] + __vault_quorum_rejoin_steps }}
@@ -45,11 +45,11 @@
     - vault_recovery_key_shares | default([]) | length == 0
     - __vault_quorum_plan.seal_type == 'shamir' or vault_recovery_auth | default({}) | length == 0
 
-- name: Fail if there are neither key shares nor a login
+- name: Fail if the required key shares are missing
   ansible.builtin.fail:
     msg: >-
       No key shares: vault_recovery_key_shares is not set, and none were entered at the prompt. A Shamir seal needs them to unseal
-      the nodes. With an auto-unseal they are needed to read the canaries, unless vault_recovery_auth is set. Nothing was changed.
+      the nodes. With auto-unseal, they are needed to read the canaries, unless vault_recovery_auth is set. Nothing was changed.
   when:
     - __vault_recovery_prompt is not skipped
     - __vault_recovery_prompt.user_input | default('') | length == 0
@@ -69,7 +69,7 @@
     __vault_quorum_plan_values: "{{ ['survivors', 'lost', 'peers', 'seal_type'] | map('extract', __vault_quorum_plan) }}"
   when: __vault_quorum_plan.action != 'nothing'
 
-- name: Add the hosts to the groups of the next plays
+- name: Group the hosts for the next plays
   ansible.builtin.add_host:
     name: "{{ item.1 }}"
     groups: "vault_quorum_{{ item.0.group }}"

@@ -2,14 +2,14 @@
 - name: Read the Raft configuration from Vault's data folder
   custodes.security_dr.vault_raft_peers_info:
     path: "{{ vault_quorum_data_path }}"
-    # A node can be alive although the controller does not reach it, so the other hosts try to connect too.
+    # A node may be running even if the controller cannot reach it, so the other hosts try to connect too.
     urls: "{{ groups['vault'] | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
   become: true
   register: __vault_quorum_data
-  # The preflight evaluates errors of this task.
+  # The preflight check handles errors from this task.
   failed_when: false
 
-- name: Collect the facts of this node for the preflight
+- name: Collect this node's facts for the preflight check
   ansible.builtin.set_fact:
     __vault_quorum_node:
       name: "{{ inventory_hostname }}"

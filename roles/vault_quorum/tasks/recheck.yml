@@ -27,5 +27,5 @@
     - name: Fail because the state of the cluster has changed
       ansible.builtin.fail:
         msg: >-
-          Cannot recover the quorum: the state of the cluster has changed since the preflight. This run has changed no node.
+          Cannot recover the quorum: the state of the cluster has changed since the preflight. This run did not change any node.
           {{ __vault_quorum_current_plan.msg | default('The cluster has a leader again. Run the playbook again to check all nodes.') }}

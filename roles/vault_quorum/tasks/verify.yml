@@ -1,5 +1,5 @@
 ---
-# The role vault_recovery verifies the cluster and writes the record.
+# The vault_recovery role verifies the cluster and writes the record.
 - name: Verify the recovered cluster and write the record
   vars:
     vault_recovery_nodes: "{{ __vault_quorum_survivor_urls + __vault_quorum_rejoin_urls }}"
@@ -9,7 +9,7 @@
       action: verify
       seal_type: "{{ __vault_quorum_plan.seal_type }}"
   block:
-    - name: Unseal the joining nodes if the seal is Shamir, and wait until they serve
+    - name: Unseal the joining nodes if the seal is Shamir, and wait until they serve requests
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: unseal
@@ -36,13 +36,13 @@
         tasks_from: finish
 
   rescue:
-    - name: Record the failure and fail
+    - name: Record the failed recovery and report the error
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: fail
 
   always:
-    - name: Revoke the root token of the recovery
+    - name: Revoke the root token that the recovery generated
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: revoke

@@ -13,13 +13,13 @@
   # Vault has just started, and its API may not respond yet.
   until: __vault_quorum_unsealed.error_type | default('') != 'VaultUnreachableError'
 
-- name: Wait until the survivors serve with one leader
+- name: Wait until the survivors have elected a leader and serve requests
   custodes.security_dr.vault_cluster_info:
     nodes: "{{ __vault_quorum_survivor_urls }}"
     wait_for: serving
     wait_timeout: "{{ vault_quorum_wait_timeout }}"
 
-- name: Record that the survivors serve
+- name: Record that the survivors serve requests
   custodes.security_dr.vault_recovery_record:
     state: step
     step: The survivors serve

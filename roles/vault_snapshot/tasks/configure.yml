@@ -20,7 +20,7 @@
     label: "{{ item.key }}"
   no_log: true
   diff: false
-  register: __vault_snapshot_kept
+  register: __vault_snapshot_credentials_written
 
 - name: Configure the agent
   ansible.builtin.copy:
@@ -41,4 +41,4 @@
   # In check mode, the user and its group may not exist yet.
   when:
     - vault_snapshot_metrics_directory | length > 0
-    - not (ansible_check_mode and __vault_snapshot_made_user is changed)
+    - not (ansible_check_mode and __vault_snapshot_user_created is changed)

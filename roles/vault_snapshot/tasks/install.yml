@@ -11,7 +11,7 @@
     home: "{{ vault_snapshot_state_directory }}"
     create_home: false
     shell: /usr/sbin/nologin
-  register: __vault_snapshot_made_user
+  register: __vault_snapshot_user_created
 
 - name: Create the folders for the agent and its configuration
   ansible.builtin.file:
@@ -49,7 +49,7 @@
     extra_args: "{{ ('--no-index --find-links ' ~ __vault_snapshot_home ~ '/wheels') if vault_snapshot_wheels | length > 0 else omit }}"
   when: not ansible_check_mode or __vault_snapshot_venv.stat.exists
 
-- name: Install the snapshot program
+- name: Install the snapshot agent
   custodes.security_dr.agent_install:
     path: "{{ __vault_snapshot_agent }}"
     interpreter: "{{ __vault_snapshot_interpreter }}"

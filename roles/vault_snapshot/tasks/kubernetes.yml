@@ -11,7 +11,7 @@
   ansible.builtin.tempfile:
     state: directory
     prefix: custodes-
-  register: __vault_snapshot_built
+  register: __vault_snapshot_build_folder
   changed_when: false
   check_mode: false
 
@@ -19,7 +19,7 @@
   block:
     - name: Build the agent
       custodes.security_dr.agent_install:
-        path: "{{ __vault_snapshot_built.path }}/custodes"
+        path: "{{ __vault_snapshot_build_folder.path }}/custodes"
         interpreter: /usr/bin/python3
         # The image may have a different Python version, and a ConfigMap is limited to 1 MiB.
         compiled: false
@@ -29,7 +29,7 @@
 
     - name: Read the built agent
       ansible.builtin.slurp:
-        src: "{{ __vault_snapshot_built.path }}/custodes"
+        src: "{{ __vault_snapshot_build_folder.path }}/custodes"
       register: __vault_snapshot_archive
 
     - name: Write the CronJob and its resources
@@ -40,7 +40,7 @@
   always:
     - name: Remove the temporary folder
       ansible.builtin.file:
-        path: "{{ __vault_snapshot_built.path }}"
+        path: "{{ __vault_snapshot_build_folder.path }}"
         state: absent
       changed_when: false
       check_mode: false

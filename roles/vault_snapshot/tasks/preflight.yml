@@ -4,7 +4,7 @@
     gather_subset: [min]
   when: ansible_facts['service_mgr'] is not defined
 
-- name: Check the version of Python
+- name: Check the Python version
   ansible.builtin.command:
     argv: ["{{ vault_snapshot_python }}", -c, "import sys; sys.exit(sys.version_info < (3, 9))"]
   changed_when: false
@@ -27,10 +27,10 @@
         vault_snapshot_python.
     - name: Vault's address
       met: "{{ vault_snapshot_vault.url | default('') | length > 0 }}"
-      message: The address of Vault is not set. Set url in vault_snapshot_vault, or vault_api_addr for each host.
+      message: The Vault address is not set. Set url in vault_snapshot_vault, or vault_api_addr for each host.
     - name: a login
       met: "{{ not __vault_snapshot_uses_approle or vault_snapshot_vault.role_id is defined or vault_snapshot_admin | length > 0 }}"
-      message: The agent has no login. Set role_id in vault_snapshot_vault, or set vault_snapshot_admin to a login that
+      message: The agent has no Vault credentials. Set role_id in vault_snapshot_vault, or set vault_snapshot_admin to credentials that
         can create an AppRole.
     - name: a destination
       met: "{{ vault_snapshot_destinations | length > 0 }}"

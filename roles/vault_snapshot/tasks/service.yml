@@ -1,5 +1,5 @@
 ---
-- name: Write the systemd units of the agent
+- name: Write the agent's systemd units
   ansible.builtin.template:
     src: "{{ item }}"
     dest: "/etc/systemd/system/{{ item }}"

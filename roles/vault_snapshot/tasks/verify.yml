@@ -2,15 +2,15 @@
 - name: Read the result of the last run
   ansible.builtin.systemd_service:
     name: custodes-snapshot.service
-  register: __vault_snapshot_last
+  register: __vault_snapshot_last_run
   when: not (ansible_check_mode and __vault_snapshot_units is changed)
 
 - name: Verify the change with a snapshot
   when:
     - not ansible_check_mode
     - >-
-      __vault_snapshot_installed is changed or __vault_snapshot_configured is changed or __vault_snapshot_kept is changed
-      or __vault_snapshot_units is changed or __vault_snapshot_last.status.Result != 'success'
+      __vault_snapshot_installed is changed or __vault_snapshot_configured is changed or __vault_snapshot_credentials_written is changed
+      or __vault_snapshot_units is changed or __vault_snapshot_last_run.status.Result != 'success'
   block:
     - name: Take a snapshot
       ansible.builtin.systemd_service:
@@ -23,6 +23,6 @@
       changed_when: false
       register: __vault_snapshot_journal
 
-    - name: Fail because the snapshot failed
+    - name: Report the failed snapshot
       ansible.builtin.fail:
         msg: "{{ __vault_snapshot_journal.stdout_lines }}"

@@ -1,14 +1,13 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A task that sets how the lab's webhooks answer, and switches the lab's servers.
+"""A task that sets the responses of the lab's webhooks and takes lab servers up or down.
 
     lab_control:
       first: {status: 500}          # passed to Receiver.answer
       switch/loki: {state: down}
 
-It is an action plugin, which runs in the process of the controller: the module uri would start Python for each
-request.
+This action plugin runs in the controller process. The uri module would start Python for every request.
 """
 
 from __future__ import annotations

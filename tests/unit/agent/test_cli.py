@@ -163,7 +163,7 @@ def test_recovery_kit_has_the_bucket_and_the_certificates(agent: Agent, tmp_path
     assert "backup-token" not in text
     assert (kit / "vault-ca.pem").read_text() == "certificate"
     assert {file.stat().st_mode & 0o777 for file in kit.iterdir()} == {0o600}
-    assert "it exists. Nothing was changed" in agent("--recovery-kit", str(kit))[2]
+    assert "it already exists. Nothing was changed" in agent("--recovery-kit", str(kit))[2]
 
 
 def test_recovery_kit_warns_if_all_snapshots_are_on_the_backup_host(agent: Agent, tmp_path: Path) -> None:

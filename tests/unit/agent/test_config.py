@@ -72,7 +72,7 @@ def test_file_with_a_secret_must_not_be_world_readable(tmp_path: Path, name: str
 @pytest.mark.parametrize(
     ("content", "message"),
     [
-        (None, "snapshot.json does not exist. Set the path of the configuration with --config"),
+        (None, "snapshot.json does not exist. Specify the configuration file with --config"),
         ("{", "is damaged"),
         ("[]", "does not contain a JSON object"),
         ('{"vault": {"token_credential": "missing"}}', r"missing \(set by token_credential\): No such file"),

@@ -139,7 +139,7 @@ def test_runs_isolated_from_an_empty_folder(content: bytes, tmp_path: Path) -> N
     assert missing_config_result.returncode == 2
     assert (
         missing_config_result.stderr
-        == "custodes snapshot: missing.json does not exist. Set the path of the configuration with --config.\n"
+        == "custodes snapshot: missing.json does not exist. Specify the configuration file with --config.\n"
     )
     assert run("snapshot").returncode == 2
     assert list((tmp_path / "empty").iterdir()) == []

@@ -83,7 +83,7 @@ def test_a_rejected_configuration_is_reported_immediately() -> None:
 
 
 def test_a_reload_without_effect_is_reported() -> None:
-    with pytest.raises(AlertingError, match="has not reloaded within 5 s"):
+    with pytest.raises(AlertingError, match="did not reload within 5 s"):
         wait_for_reload(Server(ConfigStatus(900, True)), {})
 
 

@@ -101,7 +101,10 @@ def test_pagination_ends_even_if_a_cursor_repeats() -> None:
         ({"1.0/sign": (201, {"certChain": [1]})}, "returned no certificate"),
         ({"1.0/sign": (201, None)}, "not JSON"),
         ({"1.0/sign": requests.ConnectionError("refused")}, "Check that step-ca is running"),
-        ({"1.0/sign": requests.exceptions.SSLError("CERTIFICATE_VERIFY_FAILED")}, "Check that ca_cert is its root"),
+        (
+            {"1.0/sign": requests.exceptions.SSLError("CERTIFICATE_VERIFY_FAILED")},
+            "Check that ca_cert is the step-ca root certificate",
+        ),
         ({"provisioners?limit=100": make_provisioner_page()}, "Available provisioners: none"),
         (
             {"provisioners?limit=100": make_provisioner_page({**DRILL_PROVISIONER, "type": "ACME"})},

@@ -158,7 +158,7 @@ class TestRefusals:
         os.chown(path.parent, 0, 0)
         path.touch()
         os.chown(path, 12345, 0)
-        with pytest.raises(DetectionError, match="not a regular file of this user"):
+        with pytest.raises(DetectionError, match="not a regular file owned by this user"):
             append(path, 1)
 
     def test_folder_that_is_a_link(self, path: Path) -> None:

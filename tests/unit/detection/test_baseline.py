@@ -135,7 +135,7 @@ def test_baseline_that_others_could_have_written_is_rejected(path: Path, monkeyp
     write(path, ITEMS, NOW)
     for mode in (0o620, 0o602):
         path.chmod(mode)
-        with pytest.raises(BaselineDamaged, match=f"can be written by others \\(mode {mode:04o}\\)"):
+        with pytest.raises(BaselineDamaged, match=f"is writable by others \\(mode {mode:04o}\\)"):
             load(path)
     path.chmod(0o640)
     load(path)
@@ -350,7 +350,7 @@ def test_second_account_with_uid_0_is_reported_in_the_first_run(tree: Tree) -> N
     (finding,) = compare(None, tree.scan_all(), tree.reader())
     assert (finding.rule, finding.summary) == (
         "persistence.uid0",
-        "An account besides root has the user ID 0: to\\x1bor",
+        "An account other than root has user ID 0: to\\x1bor",
     )
 
 

@@ -301,7 +301,7 @@ def test_command_validates_a_configuration(host: Host) -> None:
     host.config["listeners"] = {"alowed": []}
     code, _out, err = run_command(host, "--check-config")
     assert code == 2
-    assert "has no option alowed" in err
+    assert "Unknown option 'alowed'" in err
 
 
 def test_empty_string_disables_the_metrics(host: Host) -> None:

@@ -38,7 +38,7 @@ def test_report_of_a_clean_host_has_three_lines() -> None:
     assert format_report(make_report(**state)) == (
         "web1: nothing found. Scanned 2026-01-01 00:00 UTC in 0.05 s.\n"
         "\n"
-        "Baseline of 2025-12-01 10:00 UTC, 412 items: compared.\n"
+        "Baseline from 2025-12-01 10:00 UTC, 412 items: compared.\n"
         "Log store: ready.\n"
         "Webhooks in that run: nothing sent, nothing waiting.\n"
     )
@@ -62,7 +62,7 @@ def test_most_severe_finding_is_first_with_next_steps_and_blind_spots() -> None:
         "    A program listens.\n"
         f"  Next step: {RULES['listener.unexpected_loopback'].advice}\n"
         "\n"
-        "NOT SCANNED, an intruder may hide there:\n"
+        "NOT SCANNED (an intruder could be hiding here):\n"
         "  /x: Permission denied\n"
         "\n"
         "Webhooks in that run: 2 waiting.\n"

@@ -223,14 +223,14 @@ def test_entries_are_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> Non
     monkeypatch.setattr(inventory, "MAX_ENTRIES", 3)
     result = scan_folder(tree, "/etc/cron.d")
     assert len(result.items) == 1 + 3
-    assert result.blind_spots == ["/etc/cron.d contains more than 3 entries; the rest was not scanned."]
+    assert result.blind_spots == ["/etc/cron.d contains more than 3 entries; the rest were not scanned."]
     assert result.is_unscanned("/etc/cron.d/4")
     monkeypatch.setattr(inventory, "MAX_ENTRIES_PER_RUN", 3)
     monkeypatch.setattr(inventory, "ROOT_UID", -1)
     reader, combined = tree.reader(), empty_inventory()
     reader.add_folder(combined, "/etc/cron.d", RULE)
     reader.add_folder(combined, "/etc", RULE)
-    assert "There are more than 3 entries; the rest was not scanned." in combined.blind_spots
+    assert "There are more than 3 entries; the rest were not scanned." in combined.blind_spots
     assert combined.is_unscanned("/etc/passwd")
 
 
@@ -247,7 +247,7 @@ def test_user_cannot_prevent_the_scan_of_root_owned_files(
     for path in ("/etc/ld.so.preload", "/etc/sudoers.d/x", "/root/.ssh/authorized_keys", "/usr/bin/su"):
         tree.file(path, b"x", 0o4755)
     result = tree.scan_all()
-    assert "the rest was not scanned" in result.blind_spots[0]
+    assert result.blind_spots[0].endswith(("the rest was not scanned.", "the rest were not scanned."))
     assert {"/etc/ld.so.preload", "/etc/sudoers.d/x", "/root/.ssh/authorized_keys", "/usr/bin/su"} <= set(result.items)
 
 

@@ -28,7 +28,7 @@ def test_blocked_child_does_not_block_this_process(monkeypatch: pytest.MonkeyPat
         scans = running.finish()
     assert {name: scan.findings for name, scan in scans.items()} == {"processes": [], "listeners": []}
     assert scans["processes"].blind_spots == [
-        "The scan of processes did not finish within 0 seconds: reading a process may block."
+        "The scan of processes did not finish within 0 seconds: a read from /proc may be hanging."
     ]
 
 

@@ -211,7 +211,7 @@ def test_desired_replicas() -> None:
     assert result == 3
     state = {"rollback": ["kubectl", "scale", "statefulset/loki", "--replicas=5"]}
     assert faults.desired_replicas(lambda _argv: (0, "0"), "statefulset/loki", "logging", ["kubectl"], state) == 5
-    with pytest.raises(DrillError, match=r"Cannot read the replicas of statefulset/loki in logging: .*NotFound"):
+    with pytest.raises(DrillError, match=r"Cannot read the replica count of statefulset/loki in logging: .*NotFound"):
         faults.desired_replicas(lambda _argv: (1, "NotFound"), "statefulset/loki", "logging", ["kubectl"])
 
 

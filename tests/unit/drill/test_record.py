@@ -152,7 +152,7 @@ class TestKilled:
         before = (folder / JOURNAL).read_bytes()
         monkeypatch.setattr(playbook_lock, "current_holder", lambda: Holder(os.getpid(), "now", "controller", "bob"))
         with pytest.raises(
-            LockHeldError, match=r"Another drill is running: ansible-playbook with process id \d+ of alice"
+            LockHeldError, match=r"Another drill is running: ansible-playbook with process id \d+ was started by alice"
         ):
             Drill(folder).start(make_details(), [], time_at(1))
         assert (folder / JOURNAL).read_bytes() == before

@@ -195,7 +195,7 @@ class TestReserved:
             os.mkfifo(dest, 0o600)
         else:
             dest.mkdir()
-        with pytest.raises(FileError, match=f"Cannot write keys to {dest}: it exists"), reserved_json(dest):
+        with pytest.raises(FileError, match=f"Cannot write keys to {dest}: it already exists"), reserved_json(dest):
             pytest.fail("the block ran")
         assert elsewhere.exists() is (planted != "dangling link")
         assert not elsewhere.exists() or elsewhere.read_bytes() == b""
@@ -205,7 +205,7 @@ class TestReserved:
     ) -> None:
         dest.touch(0o600)
         monkeypatch.setattr(os, "geteuid", lambda: dest.stat().st_uid + 1)
-        with pytest.raises(FileError, match=f"Cannot write keys to {dest}: it exists"), reserved_json(dest):
+        with pytest.raises(FileError, match=f"Cannot write keys to {dest}: it already exists"), reserved_json(dest):
             pytest.fail("the block ran")
 
     @pytest.mark.parametrize("failing", ["fsync", "fchmod"])

@@ -98,7 +98,7 @@ class TestAcquire:
 
     def test_lock_of_a_running_playbook(self, other: Run, this_run: Holder, tmp_path: Path) -> None:
         assert other.said == "held"
-        with pytest.raises(LockHeldError, match=f"process id {other.process.pid} of alice on h, since 20"):
+        with pytest.raises(LockHeldError, match=f"process id {other.process.pid} was started by alice on h at 20"):
             acquire(tmp_path, this_run, "recovery")
 
     def test_lock_of_a_killed_playbook(self, other: Run, this_run: Holder, tmp_path: Path) -> None:
@@ -157,7 +157,7 @@ class TestAcquire:
     def test_exited_process_holds_no_lock(self, tmp_path: Path) -> None:
         process = subprocess.Popen(["true"])
         process.wait()
-        with pytest.raises(FileError, match="Cannot keep the lock"):
+        with pytest.raises(FileError, match="Cannot hold the lock"):
             acquire(tmp_path, Holder(process.pid, "x", "h", "u"), "recovery")
 
 

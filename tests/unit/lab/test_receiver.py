@@ -35,7 +35,7 @@ def make_alert(name: str, status: str = "firing") -> dict[str, Any]:
 
 
 def wait(receiver: Receiver, *patterns: Any, **options: Any) -> Any:
-    return control(f"{receiver.http}/control", "POST", "hook", {"holds": list(patterns), "seconds": 0, **options})
+    return control(f"{receiver.http}/control", "POST", "hook", {"patterns": list(patterns), "seconds": 0, **options})
 
 
 def test_matches_part_of_an_object(receiver: Receiver) -> None:
@@ -47,7 +47,7 @@ def test_matches_part_of_an_object(receiver: Receiver) -> None:
 
 
 @pytest.mark.parametrize(
-    "holds",
+    "pattern",
     [
         {"status": "resolved", "labels": {"alertname": "PrometheusDown"}},
         {"status": "firing", "labels": {"alertname": "AlertmanagerDown"}},
@@ -59,9 +59,9 @@ def test_matches_part_of_an_object(receiver: Receiver) -> None:
         "alertname",
     ],
 )
-def test_reports_content_that_did_not_arrive(receiver: Receiver, holds: Any) -> None:
+def test_reports_content_that_did_not_arrive(receiver: Receiver, pattern: Any) -> None:
     send(receiver, make_alert("PrometheusDown"))
-    assert wait(receiver, holds, DOWN)["missing"] == [holds]
+    assert wait(receiver, pattern, DOWN)["missing"] == [pattern]
 
 
 def test_ignores_earlier_and_refused_requests(receiver: Receiver) -> None:

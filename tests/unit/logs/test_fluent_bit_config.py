@@ -245,11 +245,11 @@ def test_an_unset_token_and_two_hostnames_with_the_same_address() -> None:
     ("given", "message"),
     [
         (with_output("secondary", host="LOKI.example.com."), "Both outputs send to loki.example.com"),
-        (with_output("secondary", host="https://logs.example.net/x"), "without scheme, port and path"),
+        (with_output("secondary", host="https://logs.example.net/x"), "without a scheme, port or path"),
         (with_output("secondary", port=70000), "a port from 1 to 65535"),
         (with_output("secondary", queue_max_bytes=9_000_000), "A queue holds 9000000 bytes"),
         (make_options(queue_max_bytes=100, outage_seconds=0), "needs 8000000"),
-        (make_options(outage_seconds=24 * 3600, bytes_per_second=1), "would then send nothing to any output"),
+        (make_options(outage_seconds=24 * 3600, bytes_per_second=1), "stops sending to every output"),
         (with_output("primary", labels={"team": "${TEAM}"}), "TEAM, which is not set"),
         (with_output("secondary", host="logs.example.net", tls=False), "does not resolve here"),
     ],

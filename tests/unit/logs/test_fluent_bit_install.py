@@ -305,7 +305,7 @@ def test_read_from_tail_can_be_a_string(host: Host) -> None:
 def test_warnings_about_accepted_options(host: Host) -> None:
     assert host.configure(check_mode=True)["warnings"] == []
     (warning,) = host.configure(check_mode=True, secondary={"type": "es", "host": "10.0.0.2", "port": 9200})["warnings"]
-    assert "which drops individual lines" in warning
+    assert "which silently drops lines" in warning
     assert host.configure(state="absent", primary=None, secondary=None, inputs=[])["warnings"] == []
 
 
@@ -332,18 +332,21 @@ def test_only_the_manifest_is_written(host: Host, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("changed", "message"),
     [
-        ({"inputs": [{"type": "journal", "tag": "x"}]}, "Input 0 has no option tag. Valid options: exclude, path"),
+        (
+            {"inputs": [{"type": "journal", "tag": "x"}]},
+            "Input 0 has unknown options: tag. Valid options: exclude, path",
+        ),
         ({"inputs": [{"type": "journal", "read_from_tail": "perhaps"}]}, "read_from_tail is not a boolean"),
         ({"inputs": [{"type": "files", "path": "/x", "read_from_tail": True}]}, "which only the journal type supports"),
-        ({"primary": {"type": "loki", "token": SECRET}}, "The primary output has no option token."),
+        ({"primary": {"type": "loki", "token": SECRET}}, "The primary output has unknown options: token."),
         ({"secondary": {"type": "http", "host": "x", "port": "https"}}, "port is not a number: 'https'"),
         ({"secondary": {"type": "http", "host": "x", "port": 1, "tls": "maybe"}}, "tls is not a boolean"),
-        ({"primary": {"type": "loki", "token_env": "eyJ-x.y"}}, "has to be the name of an environment variable"),
+        ({"primary": {"type": "loki", "token_env": "eyJ-x.y"}}, "must be the name of an environment variable"),
         ({"primary": {"type": "loki", "labels": ["a"]}}, "labels are not a dictionary"),
         ({"secrets": {"LOKI TOKEN": SECRET}}, "The secret name 'LOKI TOKEN' is not a valid variable name"),
         ({"secrets": {}}, "LOKI_TOKEN, which is not set"),
         ({"secondary": {"type": "kafka", "host": "x", "port": 1}}, "has the unknown type 'kafka'"),
-        ({"local_file": {"size": 1}}, "local_file has no option size"),
+        ({"local_file": {"size": 1}}, "local_file has unknown options: size"),
     ],
 )
 def test_invalid_options_change_nothing(host: Host, changed: dict[str, Any], message: str) -> None:

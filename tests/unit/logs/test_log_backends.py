@@ -139,13 +139,13 @@ def test_valid_options_are_accepted(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("changed", "message"),
     [
-        ({"url": "loki.example.com:3100"}, "one: url is not of the form https://HOST:PORT"),
-        ({"url": "ftp://loki.example.com"}, "not of the form"),
-        ({"url": "https://loki.example.com:x"}, "not of the form"),
-        ({"url": "https://user:pass@loki.example.com"}, "not of the form"),
-        ({"url": "https://loki example.com"}, "not of the form"),
-        ({"url": "https://löki.example.com"}, "not of the form"),
-        ({"url": "https://["}, "not of the form"),
+        ({"url": "loki.example.com:3100"}, "one: url must have the form https://HOST:PORT"),
+        ({"url": "ftp://loki.example.com"}, "must have the form"),
+        ({"url": "https://loki.example.com:x"}, "must have the form"),
+        ({"url": "https://user:pass@loki.example.com"}, "must have the form"),
+        ({"url": "https://loki example.com"}, "must have the form"),
+        ({"url": "https://löki.example.com"}, "must have the form"),
+        ({"url": "https://["}, "must have the form"),
         ({"token": "s3cret-value\n"}, "token has a line break"),
         ({"token": "s3cret-välue"}, "token has a line break or another character"),
         ({"tenant": "a\r\nX-Other: b"}, "tenant has a line break"),
@@ -168,7 +168,7 @@ def test_ca_file_without_a_certificate_is_rejected(tmp_path: Path) -> None:
 
 
 def test_duplicate_names_missing_backends_and_invalid_markers() -> None:
-    assert "Two backends have the name one" in get_check_error(LOKI, LOKI)
+    assert "Two backends are named one" in get_check_error(LOKI, LOKI)
     assert "backends is empty" in get_check_error()
     assert "is not a valid marker" in get_check_error(LOKI, marker="a` or `b")
 

@@ -33,7 +33,7 @@ def test_the_search_logs_no_line_with_the_marker(
     assert logged
     assert not any(MARKER in line for line in logged)
     # The operator needs the marker to search manually.
-    expected = f"f did not return the line {MARKER} within 0 seconds. f responds but does not have the line."
+    expected = f"f did not return the line {MARKER} within 0 seconds. f responded but did not return the line."
     assert result["msg"].startswith(expected)
 
 
@@ -70,7 +70,7 @@ def test_the_default_is_the_journal(capsys: pytest.CaptureFixture[str], monkeypa
     [
         ({"marker": "x` or `"}, "is not a valid marker"),
         ({"backends": []}, "backends is empty"),
-        ({"backends": [{"name": "x", "type": "loki", "url": "loki"}]}, "url is not of the form"),
+        ({"backends": [{"name": "x", "type": "loki", "url": "loki"}]}, "url must have the form"),
     ],
 )
 def test_invalid_options_are_refused_before_the_first_request(

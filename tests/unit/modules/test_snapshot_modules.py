@@ -203,7 +203,7 @@ class TestRestore:
         [
             (429, {}, None, False),
             (503, {}, "is sealed", False),
-            (429, {"cluster_id": "old"}, "missed the restored keys", True),
+            (429, {"cluster_id": "old"}, "failed to load the restored keys", True),
         ],
     )
     def test_reports_the_state_of_the_nodes_after_the_restore(

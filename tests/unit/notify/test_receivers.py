@@ -224,9 +224,9 @@ def test_repr_contains_neither_url_nor_token() -> None:
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ({"type": "teams"}, "type is 'teams'"),
-        ({"type": "slack", "url": None}, "is missing url"),
-        ({"type": "pagerduty", "url": None, "token": None}, "is missing token"),
+        ({"type": "teams"}, "type' is 'teams'"),
+        ({"type": "slack", "url": None}, "is missing 'url'"),
+        ({"type": "pagerduty", "url": None, "token": None}, "is missing 'token'"),
         ({"url": "http://hook/secret"}, "https://"),
         ({"url": "https://me:secret@hook/"}, r"destinations\[0\].url"),
         ({"token": "sec ret"}, "token"),
@@ -235,15 +235,15 @@ def test_repr_contains_neither_url_nor_token() -> None:
         ({"proxy": "https://secret:1"}, "proxy"),
         ({"url": "http://localhost/", "proxy": "http://proxy:1"}, "proxy"),
         ({"timeout": 0}, "timeout"),
-        ({"secret": 1}, "no option secret"),
-        ({"name": None}, "is missing name"),
+        ({"secret": 1}, "Unknown option 'secret'"),
+        ({"name": None}, "is missing 'name'"),
     ],
 )
 def test_invalid_destination_is_rejected_without_its_secrets(options: dict[str, Any], message: str) -> None:
     config = {"name": "one", "type": "webhook", "url": "https://hook/secret", "token": "secret", **options}
     with pytest.raises(ConfigError, match=message) as caught:
         receivers.read_destination(config, "delivery.destinations[0]")
-    assert "secret" not in str(caught.value).replace("no option secret", "")
+    assert "secret" not in str(caught.value).replace("Unknown option 'secret'", "")
 
 
 def test_plain_http_is_only_allowed_for_localhost() -> None:

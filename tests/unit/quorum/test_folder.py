@@ -160,7 +160,7 @@ def test_does_not_follow_a_link_that_replaces_the_backup_folder(data: Path, tmp_
     elsewhere.mkdir(mode=0o711)
     (data / "custodes-backup-s").symlink_to(elsewhere)
     with pytest.raises(
-        FileError, match=f"Cannot save the data of {data} in {data}/custodes-backup-s: .* is a link, which is not"
+        FileError, match=f"Cannot back up the data in {data} to {data}/custodes-backup-s: .* is a link, which is not"
     ):
         folder.back_up_data(data, "s", move=True)
     (data / "custodes-backup-t.partial").symlink_to(elsewhere)
@@ -183,7 +183,7 @@ def test_the_copy_does_not_write_through_a_planted_link(
             (data / name / planted).symlink_to(elsewhere / "file" if planted == "vault.db" else elsewhere)
 
     monkeypatch.setattr(os, "mkdir", mkdir_and_plant)
-    with pytest.raises(FileError, match=r"Cannot save the data of .* in .*: File exists"):
+    with pytest.raises(FileError, match=r"Cannot back up the data in .* to .*: File exists"):
         folder.back_up_data(data, "s", move=False)
     assert read_files(elsewhere) == {"file": b"of root"}
     assert read_files(data) == before

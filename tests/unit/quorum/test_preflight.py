@@ -96,15 +96,19 @@ def test_an_unreachable_lost_host_causes_a_warning() -> None:
         (cluster("dead", "dead", "dead"), LOST, "Either no node survived, or the network"),
         (cluster("standby", "dead", "dead"), [], "In vault_quorum_lost: nothing"),
         (cluster("standby", "dead", "dead"), ["vault-2"], "In vault_quorum_lost: vault-2"),
-        (cluster("standby", "dead", "dead"), [*LOST, "vault-1"], "Nodes that do not answer: vault-2, vault-3"),
+        (cluster("standby", "dead", "dead"), [*LOST, "vault-1"], "Unresponsive nodes: vault-2, vault-3"),
         (
             cluster("standby", "sealed", "dead"),
             ["vault-3"],
             "A majority of the 3 voters is alive (vault-1 is standby, ",
         ),
         (cluster("active", "serving", "dead"), ["vault-3"], "vault-1 is the leader"),
-        (cluster("standby", "dead"), ["vault-2"], "Vault's data also has vault-3 at 10.0.0.3:8201, and the inventory "),
-        ([*cluster("standby", "dead"), node(3, "dead", in_use=True)], LOST, "Vault runs there"),
+        (
+            cluster("standby", "dead"),
+            ["vault-2"],
+            "Vault's Raft configuration also lists vault-3 at 10.0.0.3:8201, but the inventory ",
+        ),
+        ([*cluster("standby", "dead"), node(3, "dead", in_use=True)], LOST, "Vault is running there"),
         (
             [node(1, "standby", peers=[]), node(2, "dead"), node(3, "dead")],
             LOST,
@@ -181,7 +185,7 @@ def test_a_lost_node_without_a_host_is_named_by_its_node_id() -> None:
         (
             [*cluster("standby", "dead", "dead"), Node("db", "https://db:8200", False, {}, {"reachable": False})],
             [*LOST, "db"],
-            f"the host db to one of Vault's nodes: {NODES}. Set vault_quorum_node_id of that host to the node_id in ",
+            f"the host db to one of Vault's nodes: {NODES}. Set vault_quorum_node_id for that host to the node_id in ",
         ),
         (
             [node(1, "standby"), node(2, "dead"), node(3, "dead", node_id="vault-2")],
@@ -227,7 +231,7 @@ def test_lost_nodes_only_rejoin_once_the_survivors_have_a_leader() -> None:
         (
             [node(1, "active"), node(2, "dead", in_use=True), node(3, "dead")],
             LOST,
-            "vault-2 does not answer this contr",
+            "vault-2 is not responding to this contr",
         ),
         (
             [node(1, "dead", connected=False), *cluster("dead", "dead", "dead")[1:]],
@@ -246,7 +250,7 @@ def test_does_not_rewrite_peers_json_if_lost_nodes_may_be_back() -> None:
     decision = plan(cluster("sealed", "sealed", "sealed"), LOST, EARLIER_PLAN, survivors_served=True)
     assert "Another peers.json could create a second cluster" in " ".join(decision.problems)
     decision = plan(cluster("sealed", "standby", "dead"), LOST, EARLIER_PLAN)
-    assert "vault-2, which an earlier run declared lost, answers again" in " ".join(decision.problems)
+    assert "vault-2, which an earlier run declared lost, is responding again" in " ".join(decision.problems)
 
 
 @pytest.mark.parametrize("earlier_plan", [None, EARLIER_PLAN])
@@ -272,7 +276,7 @@ def test_node_declared_lost_is_alive_if_a_survivor_reaches_it(seen: str) -> None
         if len(nodes) == 2 and seen.startswith("https"):
             continue  # The API address of a node without a host is not known.
         [problem] = plan(nodes, LOST, None).problems
-        assert f"vault-3 does not answer this controller, but may be alive: vault-1 reaches {seen}." in problem
+        assert f"vault-3 is not responding to this controller, but may be alive: vault-1 can reach {seen}." in problem
 
 
 @pytest.mark.parametrize(
@@ -284,7 +288,7 @@ def test_node_declared_lost_is_alive_if_a_survivor_reaches_it(seen: str) -> None
         # The earlier run has only stopped the survivor.
         (
             ("dead", "active", "serving"),
-            "was killed before it changed the data of vault-1. These nodes answer: vault-2, vault-3.",
+            "was killed before it changed the data on vault-1. These nodes are responding: vault-2, vault-3.",
         ),
         (("dead", "standby", "dead"), "Start Vault on vault-1, unseal every node, wait for a leader"),
     ],

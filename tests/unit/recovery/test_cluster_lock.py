@@ -60,10 +60,10 @@ def test_warns_if_the_nodes_or_the_store_cannot_be_locked() -> None:
     (warning,) = lock(make_holder("1"), unreachable)["warnings"]
     assert warning == (
         "Cannot lock the cluster against a recovery from another controller: vault-2: Failed to connect to the host "
-        "via ssh. The recovery continues. Make sure that no colleague starts a second one."
+        "via ssh. The recovery continues. Make sure that no other operator starts a second one."
     )
     (warning,) = lock(make_holder("1"), store={"type": "filesystem", "path": "/nowhere/store"})["warnings"]
-    assert "no node is a host of the inventory group 'vault'; " in warning
+    assert "none of the nodes is in the inventory group 'vault'; " in warning
     assert "/nowhere" in warning
 
 
@@ -101,7 +101,9 @@ def test_lock_in_the_store_expires(tmp_path: Path, monkeypatch: pytest.MonkeyPat
     assert json.loads((tmp_path / "recovery-lock-2.snap.json").read_text()) == {}
     assert lock(make_holder("3"), store=store) == {"store": True}
     monkeypatch.setattr(FilesystemStore, "write_manifest", refuse)
-    assert "expires after 24 hours: AccessDenied" in unlock_cluster(make_holder("3"), store, writes=True)["warnings"][0]
+    assert (
+        "expires after 24 hours): AccessDenied" in unlock_cluster(make_holder("3"), store, writes=True)["warnings"][0]
+    )
 
 
 def test_controllers_with_and_without_ssh_lock_each_other_out(tmp_path: Path) -> None:

@@ -176,7 +176,7 @@ class TestStart:
         result = recovery.start(NODES[1:], time_at(60))
         assert (result["resumed"], result["journal"]["nodes"]) == (True, NODES[1:])
         # The node cannot return to this recovery. It joins the recovered cluster later.
-        with pytest.raises(RecoveryError, match="You may leave out nodes that failed since"):
+        with pytest.raises(RecoveryError, match="You may leave out nodes that have failed since"):
             recovery.start(NODES, time_at(120))
 
     def test_initialization_counts_as_a_change(self, recovery: Recovery, folder: Path) -> None:

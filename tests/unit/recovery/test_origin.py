@@ -118,7 +118,7 @@ def make_response(**facts: Any) -> dict[str, Any]:
         ([make_response(cluster_id=ID)], {}, "failed", f"{URL} (queried from vault-9) reports its cluster ID {ID}"),
         ([make_response(reachable=False), make_response(cluster_id=ID)], {}, "failed", "is still running"),
         ([make_response(cluster_id=ID)], {"isolated": True}, "passed", "vault_recovery_origin_isolated is set"),
-        ([make_response(cluster_id="another")], {}, "passed", "No node of the origin cluster answers"),
+        ([make_response(cluster_id="another")], {}, "passed", "No node of the origin cluster responds"),
         ([make_response(reachable=False)], {}, "passed", "(queried from vault-9)"),
         ([make_response(sealed=True)], {}, "not checked", f"{URL} is sealed"),
         ([make_response(problem="its certificate does not verify: x")], {}, "not checked", "does not verify: x"),
@@ -138,8 +138,8 @@ def make_response(**facts: Any) -> dict[str, Any]:
         ([make_response()], {}, "not checked", "reports no ID"),
         ([make_response(cluster_id=ID)], {"cluster_id": None}, "not checked", "the manifest has no cluster ID"),
         ([], {}, "not checked", "could not be queried"),
-        ([], {"origin_urls": [], "cluster_id": None}, "not checked", "the snapshot has no manifest"),
-        ([], {"origin_urls": []}, "passed", "no known address except those of the nodes to recover"),
+        ([], {"origin_urls": [], "cluster_id": None}, "not checked", "no manifest records its cluster ID"),
+        ([], {"origin_urls": []}, "passed", "no known address other than the nodes being recovered"),
     ],
 )
 def test_verdict(responses: list[dict[str, Any]], facts: dict[str, Any], result: str, expected: str) -> None:

@@ -77,7 +77,7 @@ DATA: dict[str, Any] = {
         "manifest": {"cluster_name": "prod", "vault_version": "1.21.0", "taken_by": {"user": "ops", "host": "vault-2"}},
         "rejected": [],
     },
-    "checks": [{"name": "every node answers", "result": "passed", "detail": "3 nodes"}],
+    "checks": [{"name": "every node responds", "result": "passed", "detail": "3 nodes"}],
     "secrets": [*(make_canary("secret/dr/canary", node) for node in NODES), DYNAMIC_CANARY],
     "dynamic_canaries": ["database/creds/readonly"],
     "redundant": True,
@@ -130,7 +130,7 @@ def test_successful_recovery() -> None:
         f"Verified SHA-256 {SHA256}",
         "Not done Every check was done.",
         "created after 2026-11-24 02:00:00 UTC",
-        "every node answers ✓ passed 3 nodes",
+        "every node responds ✓ passed 3 nodes",
         "ansible 2.19.0, server 1.21.0",
     ):
         assert expected in text
@@ -377,7 +377,7 @@ class TestUnwritablePage:
         assert [Path(name).suffix for name in result["record_files"]] == [".json", ".md"]
         assert read_json(Path(result["record_files"][0]))["status"] == status
         (warning,) = result["warnings"]
-        assert "Cannot write the HTML page of the recovery" in warning
+        assert "Cannot write the HTML recovery report" in warning
         assert "Is a directory" in warning
         assert (tmp_path / JOURNAL_FILE).exists() is (status == FAILED)
         monkeypatch.setattr(lock, "current_holder", lambda: lock.Holder(os.getpid(), "now", "controller", "alice"))

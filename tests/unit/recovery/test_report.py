@@ -42,7 +42,7 @@ DATA: dict[str, Any] = {
         "manifest": {"cluster_name": "prod"},
         "rejected": [{"name": "newer.snap", "store": "/backups", "problem": "it is cut | short"}],
     },
-    "checks": [{"name": "every node answers", "result": "passed", "detail": "1 nodes"}],
+    "checks": [{"name": "every node responds", "result": "passed", "detail": "1 nodes"}],
     "secrets": [
         {"path": "secret/a", "node": "https://vault-1:8200", "readable": True, "problem": None, "fields": ["a", "b"]}
     ],
@@ -209,7 +209,7 @@ class TestMarkdown:
         assert "| Recovery time (RTO) | 14.2 s (objective 15 min 0 s, met) |" in page
         assert "| Restore | 2026-11-24T03:00:00.000+00:00 | 1.2 | leader: https://vault-1:8200 |" in page
         assert "| secret/a | https://vault-1:8200 | NO | a, b | There is nothing. |" in page
-        assert "| every node answers | passed | 1 nodes |" in page
+        assert "| every node responds | passed | 1 nodes |" in page
         assert page.endswith("|\n")
 
     def test_recovery_without_steps(self) -> None:

@@ -210,7 +210,7 @@ DAMAGED_ARCHIVES: dict[str, tuple[Callable[[], bytes], str]] = {
         lambda: VALID_ARCHIVE[:1],
         r"header of meta\.json after 0 of 512 bytes: it was truncated at 1 bytes",
     ),
-    "gzip of nothing": (lambda: archives.gzip(b""), r"tar in it ends in the middle of the header of meta\.json"),
+    "gzip of nothing": (lambda: archives.gzip(b""), r"tar archive ends in the middle of the header of meta\.json"),
     "no gzip trailer": (
         lambda: VALID_ARCHIVE[:-8],
         r"in the middle of the checksum of the gzip stream: it was truncated",
@@ -233,11 +233,11 @@ DAMAGED_ARCHIVES: dict[str, tuple[Callable[[], bytes], str]] = {
     # The tar
     "no end of tar": (
         lambda: repack(list, end=b""),
-        r"tar in it ends in the middle of the header of the end of the tar",
+        r"tar archive ends in the middle of the first closing block",
     ),
     "half the end of tar": (
         lambda: repack(list, end=bytes(512)),
-        r"tar in it ends in the middle of the second closing",
+        r"tar archive ends in the middle of the second closing",
     ),
     "byte after tar": (lambda: repack(list, end=bytes(1025)), r"there is data after the end of the tar"),
     "padded as GNU tar does": (lambda: repack(list, end=bytes(10240)), r"there is data after the end of the tar"),
@@ -577,7 +577,7 @@ class TestMemory:
         reader = SnapshotReader()
         assert peak_memory(lambda: reader.feed(data)) < self.MEMORY_LIMIT
         with pytest.raises(
-            SnapshotCorruptError, match=r"the tar in it ends in the middle of the padding of state\.bin"
+            SnapshotCorruptError, match=r"the tar archive ends in the middle of the padding of state\.bin"
         ):
             reader.finish()
 

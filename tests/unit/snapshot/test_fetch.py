@@ -145,9 +145,7 @@ class TestLatest:
         old = add(store, NOW - 2 * DAY)
         for day in range(2):
             store.data[add(store, NOW - day * DAY)] = b""
-        with pytest.raises(
-            SnapshotError, match=f"it is empty.*Not tried: {old}; you can request each of them by its name"
-        ):
+        with pytest.raises(SnapshotError, match=f"it is empty.*Not tried: {old}; you can request any of them by name"):
             run_fetch(tmp_path, store, candidates=2)
         assert list(tmp_path.iterdir()) == []
         assert run_fetch(tmp_path, store).copy.entry.name == old

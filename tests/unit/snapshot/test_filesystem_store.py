@@ -163,7 +163,7 @@ def test_reports_a_missing_snapshot(store: filesystem.FilesystemStore) -> None:
     put(store, OLD_NAME)
 
     assert store.read_manifest(NEW_NAME) is None
-    with pytest.raises(FileError, match=f"There is no .*{NEW_NAME}"), store.reader(NEW_NAME):
+    with pytest.raises(FileError, match=f"{NEW_NAME} does not exist"), store.reader(NEW_NAME):
         pass
 
 
@@ -200,11 +200,11 @@ def test_opens_a_store_from_its_options() -> None:
     [
         ({"path": "/backup"}, "type must be filesystem"),
         ({"type": "ftp", "path": "/backup"}, "not 'ftp'"),
-        ({"type": "filesystem"}, "needs path"),
-        ({"type": "filesystem", "path": ""}, "needs path"),
-        ({"type": "filesystem", "path": "/backup", "pth": 1, "bucket": "x"}, "no option bucket, pth"),
+        ({"type": "filesystem"}, "is missing path"),
+        ({"type": "filesystem", "path": ""}, "is missing path"),
+        ({"type": "filesystem", "path": "/backup", "pth": 1, "bucket": "x"}, "Unknown option 'bucket', 'pth'"),
         ({"type": "filesystem", "path": "backup"}, "is not an absolute path"),
-        ({"type": "filesystem", "path": 5}, "path of a filesystem destination must be of type str, not int"),
+        ({"type": "filesystem", "path": 5}, "path of the filesystem destination must be of type str, not int"),
     ],
 )
 def test_error_names_invalid_options(options: dict[str, object], message: str) -> None:

@@ -56,7 +56,7 @@ class TestFile:
     def test_refuses_a_missing_file(self, tmp_path: Path) -> None:
         assert (
             get_error(tmp_path / "x.snap")
-            == f"{tmp_path}/x.snap does not exist. Set the path of a snapshot or of its folder."
+            == f"{tmp_path}/x.snap does not exist. Specify a snapshot file or its folder."
         )
 
 
@@ -105,7 +105,7 @@ class TestFolder:
         error = get_error(tmp_path, 2)
         assert "3.snap in" in error
         assert "2.snap in" in error
-        assert error.endswith("Not tried: 1.snap; you can request each of them by its name.")
+        assert error.endswith("Not tried: 1.snap; you can request any of them by name.")
 
     def test_does_not_verify_older_snapshots(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         write_snapshot(tmp_path, "1.snap", MTIME + 1)

@@ -300,7 +300,7 @@ class TestFlagged:
         ("last", "expected"),
         [
             ({"index": 9000}, "its Raft index is lower than before (4711, was 9000)"),
-            ({"key_counts": {"core": 3, "logical": 900}}, "keys, the last one had 903"),
+            ({"key_counts": {"core": 3, "logical": 900}}, "keys, down from 903"),
         ],
     )
     def test_stores_the_snapshot_and_deletes_nothing(self, world: World, last: dict[str, Any], expected: str) -> None:
@@ -388,7 +388,7 @@ class TestClock:
         world.now = NOW - 100 * DAY
         report = world.run(destinations=PRUNED_STORES)
         assert report.ok
-        assert "40 snapshots in a have a time in the future" in report.warnings[0]
+        assert "40 snapshots in a are dated in the future" in report.warnings[0]
         assert len(world.store("a").data) == 41
 
     def test_does_not_compare_with_a_future_snapshot_with_a_lower_index(self, world: World) -> None:
@@ -464,12 +464,15 @@ class TestConfig:
             ({"destinations": []}, "has no destination"),
             ({"destinations": [PRUNED_STORES[0], PRUNED_STORES[0]]}, "the destination a twice"),
             ({"state_directory": None}, "needs state_directory"),
-            ({"retain": 3}, "has no option retain"),
-            ({"only_on_leader": "false"}, "only_on_leader is 'false' but must be true or false"),
-            ({"read_back_every": -1}, "read_back_every is -1"),
-            ({"max_key_loss_percent": "50"}, "max_key_loss_percent is '50'"),
+            ({"retain": 3}, "Unknown configuration option 'retain'"),
+            ({"only_on_leader": "false"}, "'only_on_leader' is 'false' but must be true or false"),
+            ({"read_back_every": -1}, "'read_back_every' is -1"),
+            ({"max_key_loss_percent": "50"}, "'max_key_loss_percent' is '50'"),
             ({"vault": {"url": "vault-1"}}, "not the address of a Vault server"),
-            ({"destinations": [{**PRUNED_STORES[0], "retention": {"max_age_days": 3}}]}, "needs min_count"),
+            (
+                {"destinations": [{**PRUNED_STORES[0], "retention": {"max_age_days": 3}}]},
+                "Missing retention option 'min_count'",
+            ),
         ],
     )
     def test_invalid_configuration_fails_the_run(self, world: World, changed: dict[str, Any], expected: str) -> None:

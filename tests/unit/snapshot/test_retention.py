@@ -194,15 +194,15 @@ class TestExamples:
 @pytest.mark.parametrize(
     ("options", "expected"),
     [
-        ({"max_age_days": 30}, "needs min_count"),
-        ({"min_count": 7}, "needs max_age_days"),
+        ({"max_age_days": 30}, "Missing retention option 'min_count'"),
+        ({"min_count": 7}, "Missing retention option 'max_age_days'"),
         ({"max_age_days": 30, "min_count": 0}, "min_count is 0"),
         ({"max_age_days": -1, "min_count": 1}, "max_age_days is -1"),
         ({"max_age_days": float("nan"), "min_count": 1}, "max_age_days is nan"),
         ({"max_age_days": 30, "min_count": 1.5}, "min_count is 1.5"),
         ({"max_age_days": 30, "min_count": True}, "min_count is True"),
         ({"max_age_days": "30", "min_count": 1}, "max_age_days is '30'"),
-        ({"max_age_days": 30, "min_count": 1, "yearly": 1}, "has no option yearly"),
+        ({"max_age_days": 30, "min_count": 1, "yearly": 1}, "Unknown retention option 'yearly'"),
     ],
 )
 def test_refuses_invalid_rules(options: dict[str, Any], expected: str) -> None:

@@ -310,8 +310,8 @@ def test_deletes_the_manifest_first(client: Any, stub: Stubber) -> None:
 @pytest.mark.parametrize(
     ("code", "status", "advice"),
     [
-        ("InvalidAccessKeyId", 403, "Check the credentials"),
-        ("RequestTimeTooSkewed", 403, "Set this host's clock"),
+        ("InvalidAccessKeyId", 403, "Check that the credentials"),
+        ("RequestTimeTooSkewed", 403, "Correct this host's clock"),
         ("KMS.DisabledException", 400, "KMS key is enabled"),
         ("InvalidObjectState", 403, "restore it there first"),
         ("NotImplemented", 501, "Remove options that this service does not support"),
@@ -338,24 +338,27 @@ def test_label_and_keys_have_the_prefix(client: Any, stub: Stubber) -> None:
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ({"bucket": None}, "A s3 destination needs bucket"),
-        ({"path": "/backup", "buckets": "b"}, "has no option buckets, path. Valid options: bucket, prefix, "),
+        ({"bucket": None}, "The s3 destination is missing bucket"),
+        (
+            {"path": "/backup", "buckets": "b"},
+            "Unknown option 'buckets', 'path' for destination type 's3'. Valid options: bucket, prefix, ",
+        ),
         (
             {"server_side_encryption": "kms"},
-            "s3://backups/eu has server_side_encryption 'kms'. Valid: aws:kms, AES256 or",
+            "s3://backups/eu sets server_side_encryption to 'kms'. Valid values: aws:kms, AES256 or",
         ),
         ({"addressing_style": "dns"}, "auto, path or virtual"),
         ({"object_lock_mode": "governance", "object_lock_days": 1}, "GOVERNANCE or COMPLIANCE"),
         ({"object_lock_mode": "GOVERNANCE"}, "needs object_lock_mode and object_lock_days together"),
-        ({"object_lock_mode": "GOVERNANCE", "object_lock_days": 0}, "object_lock_days 0. The minimum is 1"),
+        ({"object_lock_mode": "GOVERNANCE", "object_lock_days": 0}, "object_lock_days to 0. The minimum is 1"),
         ({"secret_key": None}, "needs access_key and secret_key together"),
         (
             {"server_side_encryption": "AES256", "kms_key_id": "k"},
-            "kms_key_id, which only server_side_encryption aws:kms",
+            "kms_key_id, which requires server_side_encryption aws:kms",
         ),
-        ({"tags": "a=b"}, "tags of a s3 destination must be of type dict, not str"),
-        ({"timeout": True}, "timeout of a s3 destination must be of type int, not bool"),
-        ({"retries": -1}, "retries -1. The minimum is 0"),
+        ({"tags": "a=b"}, "tags of the s3 destination must be of type dict, not str"),
+        ({"timeout": True}, "timeout of the s3 destination must be of type int, not bool"),
+        ({"retries": -1}, "retries to -1. The minimum is 0"),
         ({"ca_cert": "/there/is/none.pem"}, "its ca_cert /there/is/none.pem cannot be read"),
         ({"profile": "there-is-none"}, r"could not be found"),
         ({"endpoint_url": "minio:9000"}, "Invalid endpoint"),
@@ -378,5 +381,5 @@ def test_only_buckets_require_boto3(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "botocore", None)
 
     open_store({"type": "filesystem", "path": "/backup"})
-    with pytest.raises(FileError, match=r"has no boto3 .*Install it: .* -m pip install boto3"):
+    with pytest.raises(FileError, match=r"cannot import boto3 .*Install it: .* -m pip install boto3"):
         open_store({"type": "s3", **OPTIONS})

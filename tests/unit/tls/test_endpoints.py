@@ -39,11 +39,11 @@ def fake_fetch_chain(endpoint: Endpoint, timeout: float) -> Sequence[x509.Certif
     [
         ("gone", "gone:443 cannot be reached: Connection refused."),
         ("slow", "slow:443 did not respond within 3 s."),
-        ("plain", "plain:443 does not complete a TLS handshake: wrong version number."),
-        ("cut", "cut:443 does not complete a TLS handshake: Unexpected EOF."),
+        ("plain", "plain:443 did not complete a TLS handshake: wrong version number."),
+        ("cut", "cut:443 did not complete a TLS handshake: Unexpected EOF."),
         ("no-name", "no-name:443 cannot be reached: Name or service not known."),
-        ("empty", "empty:443 presents no certificate."),
-        ("fd00::1", "It is valid for www.example.com, not for fd00::1."),
+        ("empty", "empty:443 presented no certificate."),
+        ("fd00::1", "The certificate is valid for www.example.com, not for fd00::1."),
         ("www.example.com", ""),
     ],
 )

@@ -289,9 +289,9 @@ class TestSystem:
     def test_root_in_another_file_fails_and_names_the_file(self, host: Host) -> None:
         (host.anchors / "theirs.crt").write_bytes(OLD.pem)
         host.update()
-        with pytest.raises(TlsError, match=r"still has old: .*theirs\.crt also contains it"):
+        with pytest.raises(TlsError, match=r"still trusts old: .*theirs\.crt also contains it"):
             host.apply(make_root("old", OLD, "absent"))
-        with pytest.raises(TlsError, match="still has x: the distribution ships it"):
+        with pytest.raises(TlsError, match="still trusts x: the distribution ships it"):
             host.apply(make_root("x", DISTRIBUTION, "absent"))
 
     def test_missing_update_program_fails(self, host: Host) -> None:
@@ -535,7 +535,7 @@ class TestKeystores:
         absent_root = make_root("old", OLD, "absent")
         assert [root.name for root in self.store(absent_root).plan((), [keystore]).roots_to_remove] == ["old"]
         before = Path(keystore.path).read_bytes()
-        with pytest.raises(TlsError, match=r"still has old: alias theirs also contains it\. Remove that"):
+        with pytest.raises(TlsError, match=r"still trusts old: alias theirs also contains it\. Remove that"):
             self.apply(keystore, absent_root)
         assert Path(keystore.path).read_bytes() == before
         # The root is also stored under its own alias.
@@ -564,7 +564,7 @@ class TestKeystores:
             self.apply(keystore, make_root("old", OLD))
 
     def test_missing_password_file_fails(self, keytool: Keytool, tmp_path: Path) -> None:
-        with pytest.raises(TlsError, match="no password_file"):
+        with pytest.raises(TlsError, match=r"password_file .* does not exist"):
             Keystore(str(tmp_path / "x"), str(tmp_path / "none"), keytool.run)
 
     def test_listing_with_private_keys(self) -> None:

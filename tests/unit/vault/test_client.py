@@ -229,7 +229,7 @@ class TestResponses:
     @pytest.mark.parametrize("body", [b"<html>Welcome</html>", [1, 2]])
     def test_refuses_responses_that_are_not_from_vault(self, vault: FakeVault, body: Any) -> None:
         vault.on("GET", "x", body)
-        with pytest.raises(VaultUnreachableError, match="without Vault's JSON"):
+        with pytest.raises(VaultUnreachableError, match="without a Vault JSON body"):
             vault.client().request("GET", "x")
 
     @pytest.mark.parametrize("code", [200, 429, 472, 473, 474, 501, 503, 530, 404])

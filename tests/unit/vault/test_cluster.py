@@ -85,12 +85,12 @@ def test_no_goal_is_met_with_an_unreachable_node(goal: str) -> None:
         (
             "serving",
             {"nodes": [replace(ACTIVE, cluster_id="new"), STANDBY]},
-            f"{OTHER} missed the restored keys and cannot decrypt its data: restart Vault on all nodes",
+            f"{OTHER} failed to load the restored keys and cannot decrypt its data: restart Vault on all nodes",
         ),
         (
             "serving",
             {"nodes": [replace(ACTIVE, cluster_id="new"), replace(STANDBY, cluster_id="old", leader_address=None)]},
-            f"{OTHER} missed the restored keys and cannot decrypt its data: restart Vault on all nodes",
+            f"{OTHER} failed to load the restored keys and cannot decrypt its data: restart Vault on all nodes",
         ),
         ("redundant", {"nodes": [ACTIVE, STANDBY, SEALED]}, f"{THIRD} is sealed"),
         ("redundant", {"autopilot": None}, "the autopilot state cannot be read"),
@@ -203,7 +203,7 @@ class TestWait:
     def test_fails_early_if_a_node_missed_a_restore(self, vault: FakeVault, clock: Clock) -> None:
         node(vault, URL, 200)
         node(vault, OTHER, 429, cluster_id="old")
-        with pytest.raises(VaultMissedRestoreError, match=f"{OTHER} missed the restored keys"):
+        with pytest.raises(VaultMissedRestoreError, match=f"{OTHER} failed to load the restored keys"):
             self.wait(vault, clock, "serving", 60, URL, OTHER)
         assert sum(clock.slept) == KEY_RELOAD_TIMEOUT
 

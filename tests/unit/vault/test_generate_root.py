@@ -28,7 +28,7 @@ class TestGenerateRoot:
 
     def test_cancels_the_attempt_if_key_shares_are_missing(self, vault: FakeVault) -> None:
         generating(vault, required=5)
-        with pytest.raises(VaultConfigError, match=r"5 key shares are required, but there are only 3") as caught:
+        with pytest.raises(VaultConfigError, match=r"5 key shares are required, but you supplied only 3") as caught:
             generate_root(vault.client(), SHARES)
         assert vault.seen[-1].method == "DELETE"
         assert holds_no_share(caught.value)
@@ -46,7 +46,7 @@ class TestGenerateRoot:
         generating(vault, required=5)
         vault.clear("DELETE", "sys/generate-root/attempt")
         vault.on("DELETE", "sys/generate-root/attempt", raises=refused())
-        with pytest.raises(VaultConfigError, match="key shares are required, but there are only"):
+        with pytest.raises(VaultConfigError, match="key shares are required, but you supplied only"):
             generate_root(vault.client(), SHARES)
 
     def test_does_not_cancel_an_existing_attempt_by_default(self, vault: FakeVault) -> None:

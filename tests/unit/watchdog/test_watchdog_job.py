@@ -150,7 +150,7 @@ def test_prometheus_that_sends_no_alert_is_reported_while_the_other_one_works(wo
     world.other_servers = ["two"]
     assert 180 <= world.run_until_notified() <= 210
     (received,) = world.received
-    assert "has no Watchdog alert from Prometheus one: " in received["summary"]
+    assert "has no Watchdog alert from Prometheus one, only from " in received["summary"]
     assert "two" in received["summary"]
     world.other_servers = ["one"]
     world.run_until_notified()
@@ -162,7 +162,7 @@ def test_one_outdated_or_silenced_alert_is_reported_while_the_other_one_works(wo
     world.run_watchdog()
     world.state = "suppressed"
     assert world.run_until_notified() <= STEP
-    assert "from Prometheus one silenced" in world.received[0]["summary"]
+    assert "from Prometheus one is silenced" in world.received[0]["summary"]
     world.state = "active"
     world.run_until_notified()
     world.resends_heartbeat = False
@@ -265,14 +265,14 @@ def test_unreadable_ca_file_is_reported_as_a_blind_spot(world: World, monkeypatc
     ("changed", "text"),
     [
         ({"alertmanager": []}, "Add at least one server"),
-        ({"alertmanager": [{"name": "a"}]}, "is missing url"),
+        ({"alertmanager": [{"name": "a"}]}, "is missing 'url'"),
         ({"alertmanager": [{"name": "a", "url": "ftp://x"}]}, "not a valid URL"),
         ({"alertmanager": 2 * [{"name": "a", "url": "http://x"}]}, "twice"),
         ({"alert": 'x"}'}, "must be an alert name"),
         ({"delivery": {}}, "Add at least one webhook"),
         ({"state_directory": "here"}, "absolute path"),
         ({"grace_period": 0}, "greater than 0"),
-        ({"unknown": 1}, "no option unknown"),
+        ({"unknown": 1}, "Unknown option 'unknown' in configuration file"),
     ],
 )
 def test_invalid_configuration_is_rejected(changed: dict[str, Any], text: str) -> None:

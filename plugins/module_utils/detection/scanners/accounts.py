@@ -60,7 +60,7 @@ def read(reader: Reader) -> Accounts:
     for path in dict.fromkeys(["/root", *(account.home for account in accounts), *_list_homes(reader, inventory)]):
         if len(homes) >= MAX_HOMES:
             inventory.add_blind_spot(
-                "/home", f"There are more than {MAX_HOMES} home directories; the rest was not scanned."
+                "/home", f"There are more than {MAX_HOMES} home directories; the rest were not scanned."
             )
             break
         try:

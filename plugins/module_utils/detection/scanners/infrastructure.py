@@ -96,7 +96,7 @@ class Options(NamedTuple):
         if options["log_store"] is not None:
             store = read(options["log_store"], "infrastructure.log_store", _LOG_STORE)
             if store["type"] not in ("loki", "http"):
-                raise ConfigError("The configuration's infrastructure.log_store.type must be loki or http.")
+                raise ConfigError("Configuration option 'infrastructure.log_store.type' must be loki or http.")
             probes.append(_parse_probe("log_store", store["type"], "", store, "infrastructure.log_store"))
         for kind in ("vault", "prometheus", "alertmanager"):
             for number, entry in enumerate(options[kind]):
@@ -112,7 +112,7 @@ class Options(NamedTuple):
         ]
         for kind, name in keys:
             if keys.count((kind, name)) > 1:
-                raise ConfigError(f"The configuration's infrastructure lists the {kind} {name!r:.100} twice.")
+                raise ConfigError(f"Configuration section 'infrastructure' lists the {kind} {name!r:.100} twice.")
         return cls(options["timeout"], options["attempts"], tuple(probes), tuple(certificates))
 
 
@@ -149,12 +149,12 @@ def _parse_certificate(entry: Any, option_path: str, days: float) -> Certificate
     options = read(entry, option_path, _CERTIFICATE)
     path, endpoint, days = options["path"], options["endpoint"], options["days"] or days
     if (path is None) == (endpoint is None):
-        raise ConfigError(f"The configuration's {option_path} must have either path or endpoint.")
+        raise ConfigError(f"Configuration section '{option_path}' must set either 'path' or 'endpoint'.")
     if path is not None:
         return Certificate(path, path, "", 0, None, None, days)
     url = transport.parse_url(f"https://{endpoint}", f"{option_path}.endpoint")
     if url.target != "/":
-        raise ConfigError(f"The configuration's {option_path}.endpoint must have the form host:port.")
+        raise ConfigError(f"Configuration option '{option_path}.endpoint' must have the form host:port.")
     return Certificate(url.address, None, url.host, url.port, options["server_name"], options["ca_cert"], days)
 
 

@@ -109,7 +109,7 @@ class Options(NamedTuple):
 
 def _parse_entry(entry: Mapping[str, Any]) -> Entry:
     if all(entry[name] is None for name in ENTRY):
-        raise ConfigError(f"An entry of listeners.allowed allows everything. Set at least one of {', '.join(ENTRY)}.")
+        raise ConfigError(f"An entry in 'listeners.allowed' allows everything. Set at least one of {', '.join(ENTRY)}.")
     if entry["protocol"] not in (None, "tcp", "udp"):
         raise ConfigError(f"listeners.allowed has an invalid protocol {entry['protocol']!r:.80}. Use tcp or udp.")
     user = entry["user"]
@@ -189,10 +189,12 @@ class _OwnerChecker:
             owners = Owners({}, True, False)
         if owners.permission_denied and len(owners.pid_by_inode) < len(sockets):
             self._blind_spots.append(
-                "The processes of some listeners cannot be identified: this needs root and CAP_SYS_PTRACE."
+                "Cannot identify the processes behind some listening ports: this needs root and CAP_SYS_PTRACE."
             )
         if owners.truncated:
-            self._blind_spots.append("Too many files are open to identify the processes of all listeners.")
+            self._blind_spots.append(
+                "Cannot identify the processes behind some listening ports: there are too many open files to search."
+            )
         findings_by_key: dict[tuple[str, ...], Finding] = {}
         for socket in sockets:
             finding = self._check_socket(socket, owners.pid_by_inode.get(socket.inode))

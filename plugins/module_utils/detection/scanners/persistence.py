@@ -114,7 +114,9 @@ class Options(NamedTuple):
 def _validate_paths(name: str, value: list[Any]) -> tuple[str, ...]:
     for path in value:
         if not isinstance(path, str) or not path.startswith("/") or "\0" in path:
-            raise ConfigError(f"The configuration's persistence.{name} must contain absolute paths, not {path!r:.80}.")
+            raise ConfigError(
+                f"Configuration option 'persistence.{name}' must contain absolute paths, not {path!r:.80}."
+            )
     return tuple(value)
 
 
@@ -204,7 +206,7 @@ def _scan_setuid(reader: Reader, inventory: Inventory, path: str, visited: set[s
             reader.record_error(inventory, f"{folder}/{entry.name}", error)
     if subfolder_count > MAX_FOLDERS:
         inventory.add_blind_spot(
-            folder, f"{folder} contains more than {MAX_FOLDERS} folders; the rest was not scanned."
+            folder, f"{folder} contains more than {MAX_FOLDERS} folders; the rest were not scanned."
         )
 
 

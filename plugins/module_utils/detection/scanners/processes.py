@@ -73,12 +73,12 @@ class Options(NamedTuple):
         values = read(config, "processes", spec)
         for name in ("miner_names", "pool_names", "temporary_folders"):
             if not all(isinstance(item, str) and item.strip() for item in values[name]):
-                raise ConfigError(f"The configuration's processes.{name} must be a list of non-empty strings.")
+                raise ConfigError(f"Configuration option 'processes.{name}' must be a list of non-empty strings.")
         if not all(isinstance(item, int) and item is not True and 0 < item < 65536 for item in values["pool_ports"]):
-            raise ConfigError("The configuration's processes.pool_ports must be a list of numbers from 1 to 65535.")
+            raise ConfigError("Configuration option 'processes.pool_ports' must list ports from 1 to 65535.")
         folders = [*values["temporary_folders"], *(TEMPORARY_FOLDERS if values["defaults"] else ())]
         if not all(item.startswith("/") for item in folders):
-            raise ConfigError("The configuration's processes.temporary_folders must be a list of absolute paths.")
+            raise ConfigError("Configuration option 'processes.temporary_folders' must list absolute paths.")
         return cls(
             miners.NameMatcher([*values["miner_names"], *(miners.NAMES if values["defaults"] else ())]),
             miners.ArgumentMatcher([*values["pool_names"], *(miners.POOLS if values["defaults"] else ())]),
@@ -160,7 +160,7 @@ class _ProcessScanner:
         try:
             return self._proc.read_link(f"{pid}/exe")
         except PermissionError:
-            message = "The programs of some processes cannot be identified: this needs root and CAP_SYS_PTRACE."
+            message = "Cannot identify the executables of some processes: this needs root and CAP_SYS_PTRACE."
             self.add_blind_spot(message)
         except OSError as error:
             # The kernel returns no path longer than a page, and any user can create such a path with nested folders.
@@ -213,7 +213,7 @@ class _ProcessScanner:
         if pid not in self._ancestry:
             match = self._options.arguments.match(command)
             if match and not (exe in _TEXT_TOOLS and not self._proc.get_path_scope(pid)):
-                self._flag("process.miner_arguments", pid, exe, name, "It has mining arguments.", {"matched": match})
+                self._flag("process.miner_arguments", pid, exe, name, "Mining arguments found.", {"matched": match})
         if commands.is_too_long(command):
             self.add_blind_spot(f"A command line is too long to be scanned completely: {exe or name}")
 
@@ -223,11 +223,11 @@ class _ProcessScanner:
             return self._programs[exe]
         matches = []
         if exe.startswith(_MEMFD) and exe.endswith(_DELETED):
-            matches.append(("process.memfd_executable", "It runs a program that exists only in memory."))
+            matches.append(("process.memfd_executable", "The executable exists only in memory."))
         elif exe.endswith(_DELETED):
-            matches.append(("process.deleted_executable", "Its executable was deleted."))
+            matches.append(("process.deleted_executable", "The executable was deleted."))
         if exe.startswith(self._options.temporary_folders):
-            matches.append(("process.temporary_executable", "It runs a program from a temporary folder."))
+            matches.append(("process.temporary_executable", "The executable is in a temporary folder."))
         if len(exe) < 256 and len(self._programs) < 4096:
             self._programs[exe] = matches
         return matches
@@ -240,16 +240,16 @@ class _ProcessScanner:
                 summary = "The dynamic loader runs a program from a temporary folder."
                 self._flag("process.temporary_executable", pid, exe, name, summary, {"matched": path})
             elif self._options.names.match(path.rpartition("/")[2]):
-                self._flag("process.miner_name", pid, exe, name, "It has the name of a miner.", {"matched": path})
+                self._flag("process.miner_name", pid, exe, name, "Process name matches a miner.", {"matched": path})
 
     def _check_names(self, pid: str, exe: str, name: str, title: str) -> None:
         names = self._options.names
         hit = names.match(name) or names.match(exe.rpartition("/")[2]) or names.match(_get_invoked_name(title))
         if hit:
-            self._flag("process.miner_name", pid, exe, name, f"It has the name of a miner: {hit}.", {"matched": hit})
+            self._flag("process.miner_name", pid, exe, name, f"Process name matches a miner: {hit}.", {"matched": hit})
         claimed = next((text for text in (name, title) if kernel_threads.is_kernel_thread_name(text)), None)
         if claimed is not None and self._imitates_kernel_thread(pid, exe, name):
-            summary = f"It is a program with the name of a kernel thread: {claimed}."
+            summary = f"The process is disguised as a kernel thread: {claimed}."
             self._flag("process.kernel_thread_imitation", pid, exe, name, summary, {"matched": claimed})
 
     def _imitates_kernel_thread(self, pid: str, exe: str, name: str) -> bool:
@@ -334,7 +334,7 @@ class _ProcessScanner:
             # If this cannot be read, the process and its network namespace no longer exist.
             sockets += self._proc.list_connections(self._options.ports, f"{pid}/net")[0]
         if len(other_pids) > self._options.max_namespaces:
-            self.add_blind_spot("More containers have connections than processes.network_namespaces allows. Raise it.")
+            self.add_blind_spot("Too many containers have connections. Raise processes.network_namespaces.")
         sockets = [sock for sock in dict.fromkeys(sockets) if not is_loopback(sock.peer)]
         if not sockets:
             return
@@ -351,7 +351,7 @@ class _ProcessScanner:
         peer = format_endpoint(socket.peer, socket.peer_port)
         private = is_private(socket.peer)
         severity = "medium" if private else None
-        summary = f"It is connected to a port that mining pools use: {socket.peer_port}."
+        summary = f"The process is connected to a mining pool port: {socket.peer_port}."
         exe, name = "", "unknown"
         if pid is not None:
             try:

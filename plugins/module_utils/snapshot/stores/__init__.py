@@ -53,14 +53,17 @@ def _check_names(kind: str, options: Mapping[str, Any]) -> None:
     types = {name: _PYTHON_TYPES[spec["type"]] for name, spec in OPTIONS[kind].items()}
     unknown = sorted(set(options) - set(types))
     if unknown:
-        raise StoreError(f"A {kind} destination has no option {', '.join(unknown)}. Valid options: {', '.join(types)}.")
+        raise StoreError(
+            f"Unknown option {', '.join(map(repr, unknown))} for destination type '{kind}'. Valid options: "
+            f"{', '.join(types)}."
+        )
     missing = [name for name in REQUIRED[kind] if not options.get(name)]
     if missing:
-        raise StoreError(f"A {kind} destination needs {', '.join(missing)}.")
+        raise StoreError(f"The {kind} destination is missing {', '.join(missing)}.")
     for name, value in options.items():
         if not isinstance(value, types[name]) or isinstance(value, bool):
             raise StoreError(
-                f"The option {name} of a {kind} destination must be of type {types[name].__name__}, not "
+                f"The option {name} of the {kind} destination must be of type {types[name].__name__}, not "
                 f"{type(value).__name__}."
             )
 
@@ -70,12 +73,14 @@ def _check_s3(options: Mapping[str, Any]) -> None:
     for name, value in options.items():
         choices = OPTIONS["s3"][name].get("choices")
         if choices and value not in choices:
-            raise StoreError(f"{subject} has {name} {value!r}. Valid: {', '.join(choices[:-1])} or {choices[-1]}.")
+            raise StoreError(
+                f"{subject} sets {name} to {value!r}. Valid values: {', '.join(choices[:-1])} or {choices[-1]}."
+            )
     for pair in _REQUIRED_TOGETHER:
         if len(set(pair) & set(options)) == 1:
             raise StoreError(f"{subject} needs {' and '.join(pair)} together. Set both or neither.")
     if "kms_key_id" in options and options.get("server_side_encryption", "aws:kms") != "aws:kms":
-        raise StoreError(f"{subject} has a kms_key_id, which only server_side_encryption aws:kms uses.")
+        raise StoreError(f"{subject} sets kms_key_id, which requires server_side_encryption aws:kms.")
     for name, minimum in (("object_lock_days", 1), ("timeout", 1), ("retries", 0)):
         if options.get(name, minimum) < minimum:
-            raise StoreError(f"{subject} has {name} {options[name]}. The minimum is {minimum}.")
+            raise StoreError(f"{subject} sets {name} to {options[name]}. The minimum is {minimum}.")

@@ -35,8 +35,8 @@ class _FileWriter:
             self._file.write(data)
         except OSError as error:
             raise StoreError(
-                f"Cannot write {self._path}: {explain(error)}. No file of this name was created. Free some space or "
-                "choose another folder, then run this again."
+                f"Cannot write {self._path}: {explain(error)}. The file was not created. Free some space or choose "
+                "another folder, then run this again."
             ) from error
 
 
@@ -85,7 +85,9 @@ class FilesystemStore:
         try:
             file = path.open("rb")
         except FileNotFoundError as error:
-            raise StoreError(f"There is no {path}. List the snapshots in this store, and use one of them.") from error
+            raise StoreError(
+                f"{path} does not exist. List the snapshots in this store, and use one of them."
+            ) from error
         except OSError as error:
             raise self._unreadable(error) from error
         with file:

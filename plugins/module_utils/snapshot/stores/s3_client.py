@@ -24,7 +24,7 @@ _ADVICE = {
     "NoSuchBucket": "Create the bucket, or correct bucket, region or endpoint_url.",
     "NoSuchKey": "List the snapshots in this store, and use one of them.",
     "AccessDenied": "Grant the permissions listed in docs/guides/snapshot-stores.md, including those for the KMS key.",
-    "RequestTimeTooSkewed": "Set this host's clock.",
+    "RequestTimeTooSkewed": "Correct this host's clock.",
     "InvalidObjectState": "The object is in an archive storage class: restore it there first, or use another copy.",
     "InvalidStorageClass": "Correct storage_class.",
     "NotImplemented": "Remove options that this service does not support, such as server_side_encryption aws:kms.",
@@ -87,8 +87,8 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
         from botocore.session import Session  # noqa: PLC0415
     except ImportError as error:
         raise StoreError(
-            f"Cannot use {label}: {sys.executable} has no boto3 ({error}). Install it: {sys.executable} -m pip install "
-            "boto3."
+            f"Cannot use {label}: {sys.executable} cannot import boto3 ({error}). Install it: {sys.executable} -m pip "
+            "install boto3."
         ) from error
     ca_cert = options.get("ca_cert")
     if ca_cert and not os.access(ca_cert, os.R_OK):
@@ -231,9 +231,9 @@ class Bucket:
 
 def _get_advice(code: str, status: int, message: str) -> str:
     if code in _CREDENTIAL_ERRORS:
-        return "Check the credentials, whether they have expired, and this host's clock."
+        return "Check that the credentials are valid and have not expired, and that this host's clock is correct."
     if code.startswith("KMS"):
-        return "Check that the KMS key is enabled, in the bucket's region, and may be used with these credentials."
+        return "Check that the KMS key is enabled, is in the bucket's region, and can be used with these credentials."
     if (status >= 500 and status != 501) or code in (
         "SlowDown",
         "Throttling",

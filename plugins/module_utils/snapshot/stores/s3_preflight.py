@@ -23,13 +23,16 @@ def _check_object_lock(response: Response, options: Mapping[str, Any]) -> Iterat
         return
     lock_mode = options.get("object_lock_mode")
     yield "object lock is not enabled: anyone with delete permission can destroy every snapshot." + (
-        f" object_lock_mode {lock_mode} will be refused until it is." if lock_mode else ""
+        f" object_lock_mode {lock_mode} will be refused until you enable object lock." if lock_mode else ""
     )
 
 
 def _check_encryption(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
     if not response.get("ServerSideEncryptionConfiguration", {}).get("Rules"):
-        yield "it has no default encryption, so other objects are not encrypted. Enable it, preferably with a KMS key."
+        yield (
+            "default encryption is not enabled, so other objects are not encrypted. Enable it, preferably with a KMS "
+            "key."
+        )
 
 
 def _check_public_access(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
@@ -37,7 +40,10 @@ def _check_public_access(response: Response, options: Mapping[str, Any]) -> Iter
     names = ("BlockPublicAcls", "IgnorePublicAcls", "BlockPublicPolicy", "RestrictPublicBuckets")
     missing = [name for name in names if not block.get(name)]
     if missing:
-        yield f"public access is not blocked ({', '.join(missing)} is off): a policy could make it public. Block it."
+        yield (
+            f"public access is not blocked ({', '.join(missing)} is off): a policy could make the bucket public. Block "
+            "public access."
+        )
 
 
 def _check_region(response: Response, options: Mapping[str, Any]) -> Iterator[str]:
@@ -46,9 +52,12 @@ def _check_region(response: Response, options: Mapping[str, Any]) -> Iterator[st
     if region is None:
         return
     if options.get("region") and region != options["region"]:
-        yield f"it is in {region}, but the region option is {options['region']}. Correct region."
+        yield f"the bucket is in {region}, but the region option is {options['region']}. Correct the option."
     if region == options.get("vault_region"):
-        yield f"it is in {region}, like Vault: one outage can affect both. Add a destination in another region."
+        yield (
+            f"the bucket and Vault are both in {region}: one outage can affect both. Add a destination in another "
+            "region."
+        )
 
 
 _CHECKS: dict[str, tuple[str, str, Callable[[Response, Mapping[str, Any]], Iterator[str]]]] = {

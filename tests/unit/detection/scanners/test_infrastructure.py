@@ -102,7 +102,7 @@ def test_prometheus_that_is_not_ready_is_unhealthy() -> None:
 
 def test_unreachable_server_has_the_same_fingerprint_for_every_error() -> None:
     first, *_rest = scan({"vault": [VAULT]}, REFUSED, REFUSED)
-    timeout_error = HttpError("timeout", "vault:8200 sent no full response within 5 seconds.")
+    timeout_error = HttpError("timeout", "vault:8200 did not finish responding within 5 seconds.")
     second, *_rest = scan({"vault": [VAULT]}, timeout_error, timeout_error)
     assert first.findings[0].rule == "infrastructure.unreachable"
     assert first.findings[0].summary == (
@@ -252,14 +252,14 @@ def test_endpoint_that_refuses_connections_is_unreachable() -> None:
     [
         ({"log_store": {"url": "loki:3100"}}, r"log_store\.url"),
         ({"log_store": {"url": "http://x", "type": "es"}}, "loki or http"),
-        ({"vault": [{"url": "https://x"}]}, r"vault\[0\] is missing name"),
+        ({"vault": [{"url": "https://x"}]}, r"vault\[0\]' is missing 'name'"),
         ({"vault": [VAULT, VAULT]}, "twice"),
-        ({"certificates": [{}]}, "either path or endpoint"),
-        ({"certificates": [{"path": "/x", "endpoint": "h:1"}]}, "either path or endpoint"),
+        ({"certificates": [{}]}, "either 'path' or 'endpoint'"),
+        ({"certificates": [{"path": "/x", "endpoint": "h:1"}]}, "either 'path' or 'endpoint'"),
         ({"certificates": [{"endpoint": "h:1/path"}]}, "host:port"),
         ({"certificates": [{"endpoint": "h h"}]}, "endpoint"),
         ({"attempts": 0}, "attempts"),
-        ({"vaults": []}, "no option vaults"),
+        ({"vaults": []}, "Unknown option 'vaults'"),
     ],
 )
 def test_invalid_configuration_is_rejected(config: dict[str, Any], message: str) -> None:

@@ -130,7 +130,7 @@ def test_too_many_subfolders_are_a_blind_spot(tree: Tree, monkeypatch: pytest.Mo
     for number in range(3):
         tree.file(f"/tmp/{number}/x", "s", 0o4755)
     inventory = tree.scan_all()
-    assert inventory.blind_spots == ["/tmp contains more than 2 folders; the rest was not scanned."]
+    assert inventory.blind_spots == ["/tmp contains more than 2 folders; the rest were not scanned."]
     assert sum(item.rule == SETUID for item in inventory.items.values()) == 2
 
 
@@ -187,7 +187,7 @@ def test_homes_are_scanned_once_and_limited(tree: Tree, monkeypatch: pytest.Monk
     assert result.homes == ["/root", "/home/ada", "/"]
     monkeypatch.setattr(accounts, "MAX_HOMES", 1)
     assert accounts.read(tree.reader()).read_errors.blind_spots == [
-        "There are more than 1 home directories; the rest was not scanned."
+        "There are more than 1 home directories; the rest were not scanned."
     ]
 
 

@@ -357,7 +357,7 @@ def test_missing_permission_is_reported_once(tree: Tree) -> None:
         ("process.kernel_thread_imitation", "process named kworker/0:1", [62]),
     ]
     assert result.blind_spots == [
-        "The programs of some processes cannot be identified: this needs root and CAP_SYS_PTRACE."
+        "Cannot identify the executables of some processes: this needs root and CAP_SYS_PTRACE."
     ]
 
 

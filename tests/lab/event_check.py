@@ -1,19 +1,22 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check whether the alerts.log of a host and the webhooks contain the expected events of a test.
+"""Check whether a host's alerts.log and the webhooks contain the events that a test expects.
 
-A folder stores the number of checked log lines and the undelivered events of each host. A case is:
+A state file for each host stores the number of checked log lines and the undelivered events. A case has these keys:
 
-    host: its name                log: all of its alerts.log
-    webhooks: {name: result of GET /control/NAME of lab.receiver}
-    state: new or resolved        expected: [{"rule", "technique", "names"}], each in one new line, with this state
-    also: globs of rules that new lines may also contain; default "infrastructure.*"
-    delivered: once               all pending events were acknowledged exactly once
-               later              new events are pending; no new finding was acknowledged yet
-               ends_later         like once, except for resolved findings: they are only sent to webhooks that
-                                  received the new finding, and a failed delivery is retried later
-               never              neither pending nor new events may ever arrive
+    host: the host name.
+    log: the full text of the host's alerts.log.
+    webhooks: each webhook's name, mapped to lab.receiver's response to GET /control/NAME.
+    state: the state of the expected events, new or resolved.
+    expected: a list of {"rule", "technique", "mentions"}. Each entry must match exactly one new log line.
+    allowed_rules: globs for other rules that may appear in the new lines. Default: "infrastructure.*".
+    delivered: one of these modes:
+        once            Every pending event was acknowledged exactly once.
+        later           New events are still pending, and no new finding has been acknowledged yet.
+        resolved_later  Like once, but resolved events may still be pending. The agent sends them only to the
+                        webhooks that received the finding, and retries a failed delivery later.
+        never           Pending and new events must never be sent.
 """
 
 from __future__ import annotations
@@ -28,27 +31,27 @@ from typing import Any
 
 SEVERITIES = ("info", "low", "medium", "high", "critical")
 _FIELDS = {"id", "time", "state", "host", "fingerprint", "rule", "severity", "technique", "subject", "summary"}
-_DELIVERY_MODES = ("once", "later", "ends_later", "never")
+_DELIVERY_MODES = ("once", "later", "resolved_later", "never")
 
 Event = Mapping[str, Any]
 
 
 @dataclass
-class Judged:
+class CheckState:
     """State of a host after the last check.
 
     Attributes:
         lines: number of checked log lines.
-        owed: IDs of events that a webhook has to acknowledge.
-        silent: IDs of events that must not be sent to a webhook.
+        pending: IDs of events that a webhook has to acknowledge.
+        suppressed: IDs of events that must not be sent to a webhook.
     """
 
     lines: int = 0
-    owed: list[str] = field(default_factory=list)
-    silent: list[str] = field(default_factory=list)
+    pending: list[str] = field(default_factory=list)
+    suppressed: list[str] = field(default_factory=list)
 
 
-def judge(case: Mapping[str, Any], before: Judged) -> tuple[list[str], Judged]:
+def check_case(case: Mapping[str, Any], before: CheckState) -> tuple[list[str], CheckState]:
     """Return one sentence for each problem, and the new state."""
     errors: list[str] = []
     all_events = list(_parse_events(case["log"], errors))
@@ -59,26 +62,26 @@ def judge(case: Mapping[str, Any], before: Judged) -> tuple[list[str], Judged]:
     ]
     errors += _check_events(case, events)
 
-    after = Judged(len(all_events), list(before.owed), list(before.silent))
+    after = CheckState(len(all_events), list(before.pending), list(before.suppressed))
     for number, event in enumerate(all_events[before.lines :], start=before.lines):
-        quiet = _is_silent(all_events[:number], event, after.silent)
-        (after.silent if quiet else after.owed).append(event["id"])
+        is_suppressed = _is_suppressed(all_events[:number], event, after.suppressed)
+        (after.suppressed if is_suppressed else after.pending).append(event["id"])
     delivered = case["delivered"]
     if delivered not in _DELIVERY_MODES:
         return [*errors, f"delivered is {delivered!r}, and has to be one of {', '.join(_DELIVERY_MODES)}"], before
     if delivered == "never":
-        after.silent, after.owed = [*after.silent, *after.owed], []
+        after.suppressed, after.pending = [*after.suppressed, *after.pending], []
     errors += _check_delivery(case["webhooks"], all_events, after, delivered)
     if delivered == "once":
-        after.owed = []
-    if delivered == "ends_later":
+        after.pending = []
+    if delivered == "resolved_later":
         resolved_ids = {event["id"] for event in all_events if event["state"] == "resolved"}
-        after.owed = [event_id for event_id in after.owed if event_id in resolved_ids]
+        after.pending = [event_id for event_id in after.pending if event_id in resolved_ids]
     return errors, after
 
 
 def _parse_events(log: str, errors: list[str]) -> Iterable[Event]:
-    """Yield the event of each line. Report lines that are not a JSON object, or that contain control characters."""
+    """Yield one event per line. Report lines that are not a JSON object, or that contain control characters."""
     if log and not log.endswith("\n"):
         errors.append("the last line of the log is incomplete")
     for number, line in enumerate(log.split("\n")[:-1], start=1):
@@ -113,30 +116,31 @@ def _iter_strings(value: Any) -> Iterable[str]:
 def _check_events(case: Mapping[str, Any], events: list[Event]) -> Iterable[str]:
     """Report expected findings that are not in exactly one event, and unexpected findings."""
     state = case.get("state", "new")
-    also = case.get("also", ["infrastructure.*"])
+    allowed_rules = case.get("allowed_rules", ["infrastructure.*"])
     unmatched = list(events)
     for expected in case["expected"]:
         matching = [event for event in events if event["state"] == state and _matches(event, expected)]
         if len(matching) != 1:
-            yield f"{expected['rule']} of {expected['names']} is {state} in {len(matching)} lines instead of 1"
+            yield f"{expected['rule']} for {expected['mentions']} is {state} in {len(matching)} lines instead of 1"
         unmatched = [event for event in unmatched if event not in matching]
     for event in unmatched:
-        if not any(fnmatchcase(event["rule"], glob) for glob in also):
+        if not any(fnmatchcase(event["rule"], glob) for glob in allowed_rules):
             yield f"unexpected event: {event['state']} {event['rule']}: {event['summary']}"
     for event in events:
         if event["host"] != case["host"]:
-            yield f"{event['id']} has the host {event['host']}"
+            yield f"{event['id']} came from the wrong host: {event['host']}"
 
 
 def _matches(event: Event, expected: Mapping[str, str]) -> bool:
     if (event["rule"], event["technique"]) != (expected["rule"], expected["technique"]):
         return False
     return any(
-        expected["names"] in text for text in _iter_strings([event["subject"], event["summary"], event.get("evidence")])
+        expected["mentions"] in text
+        for text in _iter_strings([event["subject"], event["summary"], event.get("evidence")])
     )
 
 
-def _is_silent(earlier: list[Event], event: Event, silent: list[str]) -> bool:
+def _is_suppressed(earlier: list[Event], event: Event, suppressed: list[str]) -> bool:
     """Return whether an event must not be sent: its severity is low, or its finding was never sent."""
     if event["state"] != "resolved":
         return SEVERITIES.index(event["severity"]) < SEVERITIES.index("medium")
@@ -145,11 +149,11 @@ def _is_silent(earlier: list[Event], event: Event, silent: list[str]) -> bool:
         for previous in earlier
         if previous["fingerprint"] == event["fingerprint"] and previous["state"] == "new"
     ]
-    return not opening_events or opening_events[-1]["id"] in silent
+    return not opening_events or opening_events[-1]["id"] in suppressed
 
 
 def _check_delivery(
-    webhooks: Mapping[str, Any], all_events: list[Event], after: Judged, delivered: str
+    webhooks: Mapping[str, Any], all_events: list[Event], after: CheckState, delivered: str
 ) -> Iterable[str]:
     sent: Counter[str] = Counter()
     acknowledged: Counter[str] = Counter()
@@ -165,30 +169,30 @@ def _check_delivery(
     descriptions = {
         event["id"]: f"{event['id']} ({event['state']} {event['rule']}: {event['subject']})" for event in all_events
     }
-    for event_id in after.silent:
+    for event_id in after.suppressed:
         if sent[event_id]:
             yield f"{descriptions[event_id]} was sent, and should not have been"
     for event_id, text in descriptions.items():
         if acknowledged[event_id] > 1:
             yield f"{text} was acknowledged {acknowledged[event_id]} times"
-    for event_id in after.owed:
+    for event_id in after.pending:
         if not acknowledged[event_id] and (
-            delivered == "once" or (delivered == "ends_later" and event_id not in resolved_ids)
+            delivered == "once" or (delivered == "resolved_later" and event_id not in resolved_ids)
         ):
             yield f"{descriptions[event_id]} was not delivered"
         if delivered == "later" and acknowledged[event_id] and event_id not in resolved_ids:
-            yield f"{descriptions[event_id]} was delivered already"
+            yield f"{descriptions[event_id]} was delivered too early"
 
 
 def _duplicates(ids: Iterable[str]) -> list[tuple[str, int]]:
     return [(name, count) for name, count in Counter(ids).items() if count > 1]
 
 
-def judge_since(folder: Path, case: Mapping[str, Any]) -> list[str]:
+def check_new_events(folder: Path, case: Mapping[str, Any]) -> list[str]:
     """Check a case and store the new state in `folder`. Return one sentence for each problem."""
-    file = folder / f"judged-{case['host']}.json"
-    before = Judged(**json.loads(file.read_text())) if file.exists() else Judged()
-    errors, after = judge(case, before)
+    file = folder / f"checked-{case['host']}.json"
+    before = CheckState(**json.loads(file.read_text())) if file.exists() else CheckState()
+    errors, after = check_case(case, before)
     # The state is also stored after a failure, so that the next case is checked independently.
     file.write_text(json.dumps(vars(after)))
     return errors

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the judge of the Molecule scenario: it accepts correct results and reports wrong ones."""
+"""Test the Molecule scenario's event check: it accepts correct results and reports wrong ones."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ import json
 from typing import Any
 
 import pytest
-from lab.judge import Judged, judge
+from lab.event_check import CheckState, check_case
 
-CRON = {"rule": "schedule.cron", "technique": "T1053.003", "names": "/etc/cron.d/x"}
+CRON = {"rule": "schedule.cron", "technique": "T1053.003", "mentions": "/etc/cron.d/x"}
 
 
 def make_event(number: int, state: str = "new", *, severity: str = "high", **overrides: Any) -> dict[str, Any]:
@@ -47,59 +47,66 @@ def make_case(events: list[dict[str, Any]], *arrivals: dict[str, Any], **overrid
 
 
 def test_accepts_an_event_that_was_delivered_once() -> None:
-    errors, judge_state = judge(
-        make_case([make_event(1)], make_arrival(1, status=500), make_arrival(1, status=None), make_arrival(1)), Judged()
+    errors, check_state = check_case(
+        make_case([make_event(1)], make_arrival(1, status=500), make_arrival(1, status=None), make_arrival(1)),
+        CheckState(),
     )
 
-    assert (errors, judge_state) == ([], Judged(lines=1))
+    assert (errors, check_state) == ([], CheckState(lines=1))
 
 
 def test_delayed_events_stay_pending_until_delivered() -> None:
-    errors, judge_state = judge(make_case([make_event(1)], delivered="later"), Judged())
-    assert (errors, judge_state.owed) == ([], ["id-1"])
+    errors, check_state = check_case(make_case([make_event(1)], delivered="later"), CheckState())
+    assert (errors, check_state.pending) == ([], ["id-1"])
 
-    delivery_errors, _unused = judge(make_case([make_event(1)], expected=[]), judge_state)
+    delivery_errors, _unused = check_case(make_case([make_event(1)], expected=[]), check_state)
     assert delivery_errors == ["id-1 (new schedule.cron: /etc/cron.d/x) was not delivered"]
 
-    assert judge(make_case([make_event(1)], make_arrival(1), expected=[]), judge_state) == ([], Judged(lines=1))
+    assert check_case(make_case([make_event(1)], make_arrival(1), expected=[]), check_state) == (
+        [],
+        CheckState(lines=1),
+    )
 
 
 def test_silenced_events_are_never_delivered() -> None:
-    errors, judge_state = judge(make_case([make_event(1)], delivered="never"), Judged())
-    assert (errors, judge_state) == ([], Judged(lines=1, silent=["id-1"]))
+    errors, check_state = check_case(make_case([make_event(1)], delivered="never"), CheckState())
+    assert (errors, check_state) == ([], CheckState(lines=1, suppressed=["id-1"]))
 
     events = [make_event(1), make_event(2, "resolved")]
-    assert judge(make_case(events, state="resolved"), judge_state) == ([], Judged(lines=2, silent=["id-1", "id-2"]))
-    errors, _unused = judge(make_case(events, make_arrival(2), state="resolved"), judge_state)
+    assert check_case(make_case(events, state="resolved"), check_state) == (
+        [],
+        CheckState(lines=2, suppressed=["id-1", "id-2"]),
+    )
+    errors, _unused = check_case(make_case(events, make_arrival(2), state="resolved"), check_state)
     assert errors == ["id-2 (resolved schedule.cron: /etc/cron.d/x) was sent, and should not have been"]
 
 
 def test_only_resolved_events_may_wait_for_an_unavailable_webhook() -> None:
     events = [make_event(1), make_event(2, "resolved"), make_event(3, fingerprint="f2")]
-    options = {"state": "resolved", "also": ["*"], "delivered": "ends_later"}
+    options = {"state": "resolved", "allowed_rules": ["*"], "delivered": "resolved_later"}
 
-    errors, judge_state = judge(make_case(events, make_arrival(1), **options), Judged())
+    errors, check_state = check_case(make_case(events, make_arrival(1), **options), CheckState())
 
     assert errors == ["id-3 (new schedule.cron: /etc/cron.d/x) was not delivered"]
-    assert judge_state.owed == ["id-2"]
-    assert judge(make_case(events, make_arrival(1, 2), expected=[]), judge_state)[0] == []
+    assert check_state.pending == ["id-2"]
+    assert check_case(make_case(events, make_arrival(1, 2), expected=[]), check_state)[0] == []
 
 
 @pytest.mark.parametrize(
-    ("judged", "expected"),
+    ("case", "expected"),
     [
-        (make_case([]), "schedule.cron of /etc/cron.d/x is new in 0 lines instead of 1"),
+        (make_case([]), "schedule.cron for /etc/cron.d/x is new in 0 lines instead of 1"),
         (make_case([make_event(1), make_event(2)], make_arrival(1, 2)), "is new in 2 lines instead of 1"),
         (make_case([make_event(1, technique="T1")], make_arrival(1)), "is new in 0 lines instead of 1"),
         (make_case([make_event(1)]), "was not delivered"),
         (make_case([make_event(1)], make_arrival(1, status=429)), "was not delivered"),
         (make_case([make_event(1)], make_arrival(1), make_arrival(1)), "was acknowledged 2 times"),
-        (make_case([make_event(1)], make_arrival(1), delivered="later"), "was delivered already"),
+        (make_case([make_event(1)], make_arrival(1), delivered="later"), "was delivered too early"),
         (make_case([make_event(1)], make_arrival(1, status=500), delivered="never"), "should not have been"),
         (make_case([make_event(1, severity="low")], make_arrival(1)), "should not have been"),
         (make_case([make_event(1)], make_arrival(1), expected=[]), "unexpected event: new schedule.cron"),
         (make_case([make_event(1), make_event(1)], make_arrival(1)), "the log contains the ID id-1 2 times"),
-        (make_case([make_event(1, host="other")], make_arrival(1)), "has the host other"),
+        (make_case([make_event(1, host="other")], make_arrival(1)), "came from the wrong host: other"),
         (
             make_case([make_event(1, subject="/etc/cron.d/x\x1b[31m")], make_arrival(1)),
             "line 1 contains a character that is not printable",
@@ -114,8 +121,8 @@ def test_only_resolved_events_may_wait_for_an_unavailable_webhook() -> None:
         ),
     ],
 )
-def test_reports_wrong_results(judged: dict[str, Any], expected: str) -> None:
-    errors, _unused = judge(judged, Judged())
+def test_reports_wrong_results(case: dict[str, Any], expected: str) -> None:
+    errors, _unused = check_case(case, CheckState())
 
     assert expected in "\n".join(errors)
 
@@ -123,7 +130,7 @@ def test_reports_wrong_results(judged: dict[str, Any], expected: str) -> None:
 def test_accepts_events_of_allowed_rules() -> None:
     events = [make_event(1), make_event(2, rule="infrastructure.unreachable", technique="", fingerprint="f2")]
 
-    assert judge(make_case(events, make_arrival(1, 2)), Judged())[0] == []
-    assert judge(make_case(events, make_arrival(1, 2), also=[]), Judged())[0] == [
+    assert check_case(make_case(events, make_arrival(1, 2)), CheckState())[0] == []
+    assert check_case(make_case(events, make_arrival(1, 2), allowed_rules=[]), CheckState())[0] == [
         "unexpected event: new infrastructure.unreachable: A cron file is new."
     ]

@@ -3,14 +3,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A task that scans a host once, like the timer, and checks the events that were logged and sent since the last check.
 
-    lab_judge:
-      expected: [{rule: schedule.cron, technique: T1053.003, names: /etc/cron.d/x}]    # none if not given
+    lab_check_events:
+      expected: [{rule: schedule.cron, technique: T1053.003, mentions: /etc/cron.d/x}]    # default: none
       state: new                    # or resolved
-      also: [infrastructure.*]      # rules that may also be reported; default: those about the log store and webhooks
-      delivered: once               # later, ends_later or never: see lab.judge
+      allowed_rules: [infrastructure.*]  # other rules that may fire; default: the log store and webhook rules
+      delivered: once               # later, resolved_later or never: see lab.event_check
       scan: true                    # false: only check the result of an earlier scan
 
-It is an action plugin, which needs no Python on the host, because there are many such tasks.
+The scenario runs this task many times, so it is an action plugin that does not start Python on the host.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from typing import Any
 
 from ansible.plugins.action import ActionBase
 
-from lab.judge import judge_since
+from lab.event_check import check_new_events
 from lab.receiver import control
 
 _SCAN = "systemctl start custodes-detection.service"
@@ -28,7 +28,7 @@ _READ = "cat /var/log/security/alerts.log"
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
-    """Check a host of the scenario host_detection."""
+    """Check a host in the host_detection scenario."""
 
     def run(self, tmp: Any = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
         """Return an unchanged result. Fail with one sentence for each problem."""
@@ -46,8 +46,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             },
             "expected": args.get("expected", []),
             "state": args.get("state", "new"),
-            "also": args.get("also", ["infrastructure.*", "delivery.rejected"]),
+            "allowed_rules": args.get("allowed_rules", ["infrastructure.*", "delivery.rejected"]),
             "delivered": args.get("delivered", "once"),
         }
-        errors = judge_since(Path(variables["lab_folder"]), case)
+        errors = check_new_events(Path(variables["lab_folder"]), case)
         return {"failed": bool(errors), "msg": "\n".join(errors), "changed": False}
