@@ -199,9 +199,7 @@ def _search_loki(backend: Backend, marker: str, since: float) -> bool:
 def _search_elasticsearch(backend: Backend, marker: str, _since: float) -> bool:
     index = backend.query or "_all"
     body = {"size": 0, "terminate_after": 1, "query": {"query_string": {"query": f'"{marker}"'}}}
-    response = _fetch_json(
-        backend, f"{backend.url.rstrip('/')}/{urllib.parse.quote(index, safe='*,-_')}/_search_elasticsearch", body
-    )
+    response = _fetch_json(backend, f"{backend.url.rstrip('/')}/{urllib.parse.quote(index, safe='*,-_')}/_search", body)
     with suppress(KeyError, TypeError, ValueError):
         total = response["hits"]["total"]
         return int(total["value"] if isinstance(total, dict) else total) > 0
