@@ -114,6 +114,10 @@ options:
         description: Whether O(user) owns the folder. Otherwise root does.
         type: bool
         default: false
+  protect_data:
+    description: Whether to refuse a configuration that drops the static seal key or changes an C(audit) stanza.
+    type: bool
+    default: false
   started_file:
     description:
       - Path to a file that the unit touches as root when it starts Vault, for RV(newer_than_start).
@@ -186,8 +190,6 @@ FOLDER: dict[str, dict[str, Any]] = {
     "mode": {"type": "str", "default": "0750"},
     "user_owned": {"type": "bool", "default": False},
 }
-
-
 SPEC: dict[str, dict[str, Any]] = {
     "program": {"type": "path", "required": True},
     "user": {"type": "str", "required": True},
@@ -200,6 +202,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "unit": {"type": "str", "required": True},
     "certificates": {"type": "list", "elements": "dict", "default": [], "options": CERTIFICATE},
     "folders": {"type": "list", "elements": "dict", "default": [], "options": FOLDER},
+    "protect_data": {"type": "bool", "default": False},
     "started_file": {"type": "path", "default": "/run/vault.started"},
 }
 
@@ -231,7 +234,7 @@ def main() -> None:
             unit=TextFile(options["unit_file"], options["unit"]),
         )
         files = ServerFiles(desired, run, check=module.check_mode)
-        result = files.apply()
+        result = files.apply(options["protect_data"])
         return {
             "changed": bool(result.changed),
             "changed_paths": result.changed,

@@ -122,3 +122,12 @@ def test_listener_matches_the_node_address(tmp_path: Path) -> None:
     # Vault's default of 30s would abort the restore of a large snapshot.
     assert 'http_read_timeout = "15m"' in config
     assert 'cluster_addr  = "https://[2001:db8::1]:8201"' in config
+
+
+def test_boolean_strings_and_unknown_fields_are_not_rendered(tmp_path: Path) -> None:
+    variables = {"vault_product": "openbao", "vault_server_ui": "no", "vault_server_metrics_unauthenticated": "false"}
+    config = render_template(tmp_path / "role", "vault.hcl.j2", vault_api_addr="https://v:8200", **variables)
+    assert re.search("ui += false", config)
+    assert '"/opt/openbao/data"' in config
+    assert "unauthenticated" not in config
+    assert "mlock" not in config

@@ -22,6 +22,7 @@ from typing import NamedTuple, Optional
 
 from ..host.files import explain
 from ..host.owned_files import Content, put, read
+from .config_changes import find_harmful_changes, hide_secrets
 from .errors import VaultConfigError
 
 STAGE = "@STAGE@"
@@ -36,6 +37,7 @@ _SKIPPED_CHECKS = ("Check Disk Usage", "Check Telemetry")
 _COLOR = re.compile(r"\x1b\[[0-9;]*m")
 # Vault only warns about an unknown option and ignores it. Treat this as an error, because it may be a typo.
 _UNKNOWN_OPTION = "Unknown or unsupported"
+_CRASH = "panic: "
 _PROBLEM = re.compile(rf"failure \] .+: |{_UNKNOWN_OPTION}")
 
 Run = Callable[[Sequence[str]], tuple[int, str, str]]
@@ -127,13 +129,15 @@ class ServerFiles:
     def __init__(self, desired: DesiredState, run: Run, root: tuple[int, int] = (0, 0), *, check: bool = False) -> None:
         self._desired, self._run, self._root, self._check = desired, run, root, check
 
-    def apply(self) -> Outcome:
+    def apply(self, protect_data: bool = False) -> Outcome:
         """Validate everything, then write the files that differ. The systemd unit is written last.
 
-        Raises VaultConfigError and FileError.
+        With `protect_data`, refuse changes that harm a node with data. Raises VaultConfigError and FileError.
         """
         files = list(self._files())
         before = {file.path: read(file.path, MAX_FILE_BYTES) for file in files}
+        if protect_data:
+            self._check_changes(before)
         pending_files = [file for file in files if before[file.path] != file.content]
         if self._desired.user.uid >= 0 and os.path.exists(self._desired.program):
             with self._stage() as stage:
@@ -216,17 +220,32 @@ class ServerFiles:
         finally:
             shutil.rmtree(stage, ignore_errors=True)
 
+    def _check_changes(self, before: dict[str, Optional[Content]]) -> None:
+        config, environment = self._desired.config, self._desired.environment
+        old = {path: content.data.decode(errors="replace") if content else "" for path, content in before.items()}
+        changes = find_harmful_changes(old[config.path], old[environment.path], config.content, environment.content)
+        if problems := " ".join(changes):
+            raise VaultConfigError(
+                f"Cannot change {config.path} on a node with data. {problems} The current configuration was not "
+                "touched. If the change is intended, set vault_server_protect_data to false for one run."
+            )
+
     def _check_config(self, stage: str) -> None:
         # This runs as Vault's user. The seal's credentials are not on the command line.
         transient = ["systemd-run", "--quiet", "--collect", "--wait", "--pipe", f"--uid={self._desired.user.name}"]
         environment = [f"--property=EnvironmentFile={stage}/vault.env", "--"]
         diagnose = [self._desired.program, "operator", "diagnose", *(f"-skip={name}" for name in _SKIPPED_CHECKS)]
-        code, out, err = self._run([*transient, *environment, *diagnose, f"-config={stage}/vault.hcl"])
-        # Exit code 2: there are only warnings.
-        if code not in (0, 2) or _UNKNOWN_OPTION in out:
+        command = [*transient, *environment, *diagnose, f"-config={stage}/vault.hcl"]
+        code, out, err = self._run(command)
+        if _CRASH in err:
+            # OpenBao 2.6.2 and 2.7.2 crash in this check, before they print any result.
+            code, out, err = self._run([*command, "-skip=Check Autounseal Encryption"])
+        # Exit code 2 means that there are only warnings, or that the program crashed.
+        if code not in (0, 2) or _CRASH in err or _UNKNOWN_OPTION in out:
             output = "; ".join(parse_problems(out)) or (out + err).strip()
             raise VaultConfigError(
-                f"Vault rejected the new configuration {self._desired.config.path}: {output.replace(stage, 'STAGE')}. "
+                f"The server rejected the new configuration {self._desired.config.path}: "
+                f"{output.replace(stage, 'STAGE')}. "
                 "The current configuration was not touched."
             )
 
@@ -281,7 +300,7 @@ def _build_diff(file: _File, before: Optional[Content]) -> dict[str, str]:
     def render(content: Optional[Content]) -> str:
         if content is None:
             return ""
-        return HIDDEN if file.secret else content.data.decode(errors="replace")
+        return HIDDEN if file.secret else hide_secrets(content.data.decode(errors="replace"))
 
     after = f"{HIDDEN}new\n" if file.secret else render(file.content)
     return {"before_header": file.path, "after_header": file.path, "before": render(before), "after": after}

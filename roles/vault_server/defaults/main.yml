@@ -1,11 +1,14 @@
 ---
+# `vault` or `openbao`. Set vault_product in the inventory instead, because the other playbooks need it too.
+vault_server_product: "{{ vault_product | default('vault') }}"
+
 # Inventory group of the cluster's nodes. Each host needs vault_api_addr.
 vault_server_group: vault
 
 # Installation method: package (from a repository of the host), archive or binary.
 vault_server_install_method: package
-vault_server_package: vault
-# An https:// URL that the host downloads, or a file on the controller: a .zip or .tar.gz that contains `vault`.
+vault_server_package: "{{ vault_server_product }}"
+# An https:// URL that the host downloads, or a file on the controller: a .zip or .tar.gz that contains `vault` or `bao`.
 vault_server_archive: ""
 # Path to the Vault binary on the controller. To use a path on the host, set vault_server_binary_on_host.
 vault_server_binary: ""
@@ -13,13 +16,14 @@ vault_server_binary_on_host: false
 # Checksum of the archive (required) or of the binary, as sha256:….
 vault_server_checksum: ""
 # Root runs the programs in this folder, so only root may have write access to it and to its parent folders.
-vault_server_releases_directory: /usr/local/lib/vault-releases
+vault_server_releases_directory: /usr/local/lib/{{ vault_server_product }}-releases
 
-vault_server_user: vault
-vault_server_config_directory: /etc/vault.d
+vault_server_user: "{{ vault_server_product }}"
+vault_server_service: "{{ vault_server_product }}"
+vault_server_config_directory: "{{ __vault_server_traits.config_directory }}"
 # The recovery checks the free space of the same folder.
-vault_server_data_path: "{{ vault_recovery_data_path | default('/opt/vault/data') }}"
-vault_server_log_directory: /var/log/vault
+vault_server_data_path: "{{ vault_recovery_data_path | default('/opt/' ~ vault_server_product ~ '/data') }}"
+vault_server_log_directory: /var/log/{{ vault_server_product }}
 
 vault_server_cluster_name: ""
 vault_server_node_id: "{{ inventory_hostname }}"
@@ -37,7 +41,8 @@ vault_server_extra_config: ""
 
 # PEM file on the controller that contains the CA certificates. It is also copied to the hosts, because the nodes verify
 # each other when they join. If it is empty, the system trust store is used.
-vault_server_ca_cert: "{{ vault_recovery_ca_cert | default(lookup('ansible.builtin.env', 'VAULT_CACERT')) }}"
+vault_server_ca_cert: >-
+  {{ vault_recovery_ca_cert | default(lookup('ansible.builtin.env', 'BAO_CACERT', default=lookup('ansible.builtin.env', 'VAULT_CACERT'))) }}
 # Certificate and key files on the controller. Leave them empty if another tool writes vault_server_tls_cert_file and
 # vault_server_tls_key_file on the host.
 vault_server_tls_cert: ""
@@ -45,17 +50,22 @@ vault_server_tls_key: ""
 vault_server_tls_cert_file: "{{ vault_server_config_directory }}/tls/server.pem"
 vault_server_tls_key_file: "{{ vault_server_config_directory }}/tls/server.key"
 
-# Seal type (shamir, awskms, gcpckms, azurekeyvault or transit) and the options of its stanza. Put secrets into
+# Seal type (shamir, awskms, gcpckms, azurekeyvault, transit or static) and the options of its stanza. Put secrets into
 # vault_server_environment.
 vault_server_seal_type: shamir
 vault_server_seal_options: {}
 vault_server_environment: {}
+# Refuse to drop the static seal key, or to change or remove an audit stanza, on a node with data.
+vault_server_protect_data: true
+# KMS plugin of OpenBao: archive, checksum and command. OpenBao 2.7 and newer need one for a cloud seal.
+vault_server_kms_plugin: {}
+vault_server_plugin_directory: /usr/local/lib/{{ vault_server_product }}-plugins
 
 vault_server_telemetry:
   prometheus_retention_time: 24h
   disable_hostname: true
 vault_server_metrics_unauthenticated: false
-# Audit log file. If empty, the role does not enable an audit device. Requires vault_server_auth.
+# Audit log file. If empty, the role does not enable an audit device. With Vault, it requires vault_server_auth.
 vault_server_audit_file: ""
 
 # Credentials (Vault module options) used to step down the leader, check fault tolerance and enable the audit device. If

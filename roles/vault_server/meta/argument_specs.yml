@@ -1,13 +1,17 @@
 ---
 argument_specs:
   main:
-    short_description: Install and upgrade Vault with Raft storage, one node at a time
+    short_description: Install and upgrade Vault or OpenBao with Raft storage, one node at a time
     description:
       - Installs, configures and starts Vault on the hosts of an inventory group. Each host needs C(vault_api_addr).
       - Validates a new configuration with Vault before it replaces the current one. Restarts running nodes one at a
         time, the leader last, and only while all other nodes serve requests.
       - Refuses to change the data directory or node ID of a node that already holds data.
     options:
+      vault_server_product:
+        description: Product to install. The default is the inventory variable C(vault_product), or else V(vault).
+        type: str
+        choices: [vault, openbao]
       vault_server_group:
         description: Inventory group whose hosts are the nodes of the cluster.
         type: str
@@ -18,12 +22,11 @@ argument_specs:
         choices: [package, archive, binary]
         default: package
       vault_server_package:
-        description: Name of the package, with a version if the package manager supports it.
+        description: Name of the package, with a version if the package manager supports it. The default is V(vault) or V(openbao).
         type: str
-        default: vault
       vault_server_archive:
         description: >-
-          A C(.zip) or C(.tar.gz) archive that contains C(vault). Specify a URL for the host to download, or a path on
+          A C(.zip) or C(.tar.gz) archive that contains C(vault) or C(bao). Specify a URL for the host to download, or a path on
           the controller.
         type: str
         default: ""
@@ -44,25 +47,27 @@ argument_specs:
           - Folder on the host with a subfolder for each release that was installed from an archive or a binary.
           - Only root may have write access to the folder and its parent folders, because root runs the programs in it.
             Otherwise the role fails.
+          - The default is C(/usr/local/lib/vault-releases) or C(/usr/local/lib/openbao-releases).
         type: path
-        default: /usr/local/lib/vault-releases
       vault_server_user:
-        description: User and group that run Vault.
+        description: User and group that run the server. The default is V(vault) or V(openbao).
         type: str
-        default: vault
+      vault_server_service:
+        description:
+          - Name of the systemd unit. The default is V(vault) or V(openbao).
+          - With another name, also set C(vault_recovery_stop_command) and C(vault_recovery_start_command).
+        type: str
       vault_server_config_directory:
-        description: Folder on the host for the configuration and the certificates.
+        description: Folder on the host for the configuration and the certificates. The default is C(/etc/vault.d) or C(/etc/openbao).
         type: path
-        default: /etc/vault.d
       vault_server_data_path:
         description: >-
           Folder on the host for Raft data. The default is C(vault_recovery_data_path), if set. The role refuses to
           change this path on a node that already holds data.
         type: path
       vault_server_log_directory:
-        description: Folder on the host for Vault's logs.
+        description: Folder on the host for Vault's logs. The default is C(/var/log/vault) or C(/var/log/openbao).
         type: path
-        default: /var/log/vault
       vault_server_cluster_name:
         description: Name of the cluster. If it is empty, Vault generates a name.
         type: str
@@ -107,7 +112,7 @@ argument_specs:
         description:
           - PEM file on the controller with the CA certificates of the nodes. The role copies it to the hosts, because
             the nodes verify each other when they join.
-          - The default is C(vault_recovery_ca_cert) or E(VAULT_CACERT). If they are empty, the system trust store is used.
+          - The default is C(vault_recovery_ca_cert), E(BAO_CACERT) or E(VAULT_CACERT). If they are empty, the system trust store is used.
         type: str
       vault_server_tls_cert:
         description: File on the controller with the node's certificate. Leave it empty if another tool writes
@@ -126,9 +131,9 @@ argument_specs:
         description: Path to the private key on the host. The default is C(tls/server.key) in O(vault_server_config_directory).
         type: path
       vault_server_seal_type:
-        description: Seal type.
+        description: Seal type. Only OpenBao has V(static).
         type: str
-        choices: [shamir, awskms, gcpckms, azurekeyvault, transit]
+        choices: [shamir, awskms, gcpckms, azurekeyvault, transit, static]
         default: shamir
       vault_server_seal_options:
         description:
@@ -137,6 +142,20 @@ argument_specs:
           - The role fails if the options contain a secret. Put secrets into O(vault_server_environment).
         type: dict
         default: {}
+      vault_server_protect_data:
+        description: Whether to refuse to drop the static seal key, or to change or remove an C(audit) stanza, on a node with data.
+        type: bool
+        default: true
+      vault_server_kms_plugin:
+        description:
+          - KMS plugin, which OpenBao 2.7 and newer need for a cloud seal.
+          - C(archive) is a URL or a path on the controller. C(checksum) is the archive's checksum, prefixed with C(sha256:).
+            C(command) is the path of the plugin in the archive.
+        type: dict
+        default: {}
+      vault_server_plugin_directory:
+        description: C(plugin_directory), if O(vault_server_kms_plugin) is set. The default is C(/usr/local/lib/openbao-plugins).
+        type: path
       vault_server_environment:
         description:
           - Environment variables for Vault, such as the seal's credentials. They are written to a file that only root can read.
@@ -155,14 +174,15 @@ argument_specs:
       vault_server_audit_file:
         description:
           - Audit log file on each node. Use a path in O(vault_server_log_directory).
-          - The role enables the audit device when the cluster serves requests. This needs O(vault_server_auth).
+          - With Vault, the role enables the audit device once the cluster is serving requests. This needs O(vault_server_auth).
+          - With OpenBao, the role writes an C(audit) stanza. The path cannot change afterward.
         type: str
         default: ""
       vault_server_auth:
         description:
           - Vault credentials. Accepts the authentication options of the Vault modules. If set, the leader steps down
-            before its restart, and the role restarts the next node only when the cluster tolerates the loss of a node.
-          - Its policy needs C(update) and C(sudo) on C(sys/step-down), C(read) on C(sys/storage/raft/configuration) and
+            before its restart, and the role restarts the next node only when the cluster can tolerate the loss of a node.
+          - The credentials need C(update) and C(sudo) on C(sys/step-down), C(read) on C(sys/storage/raft/configuration) and
             C(sys/storage/raft/autopilot/state), and for the audit device C(read), C(update) and C(sudo) on C(sys/audit) and
             C(sys/audit/file).
         type: dict

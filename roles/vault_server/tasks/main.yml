@@ -2,11 +2,31 @@
 - name: Check the options and the existing data
   ansible.builtin.include_tasks: preflight.yml
 
+- name: Install the KMS plugin
+  ansible.builtin.include_tasks: install_plugin.yml
+  when: vault_server_kms_plugin | length > 0
+
 - name: Install Vault
   ansible.builtin.include_tasks: "install_{{ vault_server_install_method }}.yml"
 
-- name: Configure Vault
-  ansible.builtin.include_tasks: configure.yml
+- name: Configure Vault, or roll back the release
+  block:
+    - name: Configure Vault
+      ansible.builtin.include_tasks: configure.yml
+
+  rescue:
+    # After a reboot, the new release might not start with the current configuration.
+    - name: Link the program to the previous release
+      ansible.builtin.file:
+        path: "{{ __vault_server_program }}"
+        src: "{{ __vault_server_previous_link.stat.lnk_target }}"
+        state: link
+        force: true
+      when: __vault_server_previous_link.stat.islnk | default(false)
+
+    - name: Fail because the configuration was not written
+      ansible.builtin.fail:
+        msg: "{{ ansible_failed_result.msg }}"
 
 - name: Start Vault, or restart it node by node
   ansible.builtin.include_tasks: service.yml

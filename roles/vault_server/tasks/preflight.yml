@@ -35,18 +35,34 @@
 
 - name: Fail if the seal options contain a secret
   ansible.builtin.assert:
-    that: vault_server_seal_options.keys() | intersect(__vault_server_secret_options) | length == 0
+    that: __vault_server_exposed_options | length == 0
     quiet: true
     fail_msg: >-
       Cannot write the seal stanza: vault_server_seal_options contains
-      {{ vault_server_seal_options.keys() | intersect(__vault_server_secret_options) | join(', ') }}, which is secret.
+      {{ __vault_server_exposed_options | join(', ') }}, which is secret.
       Nothing was changed. Put secrets into vault_server_environment (AWS_SECRET_ACCESS_KEY, AZURE_CLIENT_SECRET,
-      VAULT_TOKEN for transit, …). The role writes it to a file that only root can read.
+      VAULT_TOKEN for transit, …). The role writes it to a file that only root can read. For a static seal, refer to
+      the variable with current_key: env://NAME.
+
+- name: Fail if the product does not support the seal or its plugin
+  ansible.builtin.assert:
+    that:
+      - vault_server_seal_type in __vault_server_traits.seals
+      - >-
+        not vault_server_kms_plugin or (vault_server_seal_type in __vault_server_traits.plugin_seals
+        and vault_server_kms_plugin | sort == ['archive', 'checksum', 'command'] and vault_server_kms_plugin.checksum is match('sha256:[0-9a-f]{64}$'))
+    quiet: true
+    fail_msg: >-
+      Cannot configure the {{ vault_server_seal_type }} seal for {{ __vault_server_traits.title }}. Nothing was changed. The static
+      seal and vault_server_kms_plugin need vault_product: openbao. The plugin is only for cloud seals, and needs archive, checksum
+      (sha256:…) and command.
 
 - name: Read the existing configuration
   ansible.builtin.slurp:
     src: "{{ __vault_server_config_file }}"
   register: __vault_server_old
+  # Another tool may have written the seal key into the file.
+  no_log: true
   failed_when: false
 
 - name: Check whether the host has Raft data
@@ -63,7 +79,7 @@
       node '{{ __vault_server_old_id | default('(unknown)', true) }}' according to {{ __vault_server_config_file }}.
       With vault_server_node_id={{ vault_server_node_id }} and vault_server_data_path={{ vault_server_data_path }}, it
       would lose its data or its place in the cluster. Nothing was changed. Set both options to the existing values. To
-      create a new node instead, remove the old one from the cluster ('vault operator raft remove-peer') and empty its
+      create a new node instead, remove the old one from the cluster ('{{ __vault_server_traits.command }} operator raft remove-peer') and empty its
       data folder yourself.
   vars:
     __vault_server_holding: "{{ __vault_server_data.results | selectattr('stat.exists') | map(attribute='item') | list }}"

@@ -13,10 +13,11 @@
 - name: Fail if another user could replace the program
   ansible.builtin.fail:
     msg: >-
-      Cannot install Vault in {{ vault_server_releases_directory }}: users other than root have write access
+      Cannot install {{ __vault_server_traits.title }} in {{ lookup('ansible.builtin.vars', __vault_server_directory_option) }}:
+      users other than root have write access
       ({{ __vault_server_release_writable | join(', ') }}), but root runs the program. Nothing was changed. Set
-      vault_server_releases_directory to a folder that only root can write to (including its parent folders), such
-      as /usr/local/lib/vault-releases.
+      {{ __vault_server_directory_option }} to a folder that only root can write to (including its parent folders), such
+      as a folder in /usr/local/lib.
   when: __vault_server_release_writable | length > 0
 
 - name: Verify the checksum of the release, if it exists

@@ -3,7 +3,28 @@
   ansible.builtin.command:
     argv: ["{{ __vault_server_release_file }}", version]
   changed_when: false
+  register: __vault_server_version
   when: not ansible_check_mode
+
+- name: Fail if the program is another product
+  ansible.builtin.fail:
+    msg: >-
+      Cannot install {{ __vault_server_traits.title }}: the program is {{ __vault_server_version.stdout }}. It was not activated.
+      Set vault_product to vault or openbao to match the program.
+  when: not ansible_check_mode and __vault_server_traits.title not in __vault_server_version.stdout
+
+- name: Check whether the release needs a KMS plugin
+  ansible.builtin.include_tasks: check_plugin.yml
+  vars:
+    # In check mode, the program does not run. The name of its archive usually contains the version.
+    __vault_server_version_text: "{{ __vault_server_version.stdout | default(__vault_server_archive | basename) | split('(') | first }}"
+  when: __vault_server_lacks_plugin
+
+- name: Read the link to the active release
+  ansible.builtin.stat:
+    path: "{{ __vault_server_program }}"
+    get_checksum: false
+  register: __vault_server_previous_link
 
 - name: Link the program to the release
   ansible.builtin.file:

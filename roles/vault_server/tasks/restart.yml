@@ -36,7 +36,7 @@
   block:
     - name: "Restart Vault on {{ __vault_server_node }}"
       ansible.builtin.systemd_service:
-        name: vault
+        name: "{{ vault_server_service }}"
         state: restarted
       delegate_to: "{{ __vault_server_node }}"
 
@@ -50,5 +50,5 @@
         msg: >-
           {{ __vault_server_node }} was restarted but does not serve requests:
           {{ ansible_failed_result.msg | default('') }} No other node was restarted after it. If the node is sealed,
-          unseal it or set vault_server_unseal_keys. Otherwise read 'journalctl -u vault' on the node. Then run the
+          unseal it or set vault_server_unseal_keys. Otherwise read 'journalctl -u {{ vault_server_service }}' on the node. Then run the
           playbook again: it continues with the next node.

@@ -1,7 +1,7 @@
 ---
 - name: Enable the Vault service and read its state
   ansible.builtin.systemd_service:
-    name: vault
+    name: "{{ vault_server_service }}"
     enabled: true
     daemon_reload: true
   register: __vault_server_unit
@@ -10,7 +10,7 @@
 
 - name: Start Vault if it is not running
   ansible.builtin.systemd_service:
-    name: vault
+    name: "{{ vault_server_service }}"
     state: started
   when:
     - not __vault_server_was_running
@@ -19,7 +19,7 @@
 # This must happen before the first query, because the old certificates may have expired.
 - name: Reload Vault's certificates
   ansible.builtin.systemd_service:
-    name: vault
+    name: "{{ vault_server_service }}"
     state: reloaded
   when:
     - __vault_server_written.changed_paths | intersect(__vault_server_certificate_files) | length > 0

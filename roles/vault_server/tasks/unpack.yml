@@ -9,18 +9,18 @@
 
     - name: Download the archive
       ansible.builtin.get_url:
-        url: "{{ vault_server_archive }}"
+        url: "{{ __vault_server_archive }}"
         dest: "{{ __vault_server_unpack.path }}/archive"
-        checksum: "{{ vault_server_checksum }}"
+        checksum: sha256:{{ __vault_server_sum }}
         mode: "0600"
-      when: vault_server_archive is match('https?://')
+      when: __vault_server_archive is match('https?://')
 
     - name: Copy the archive
       ansible.builtin.copy:
-        src: "{{ vault_server_archive }}"
+        src: "{{ __vault_server_archive }}"
         dest: "{{ __vault_server_unpack.path }}/archive"
         mode: "0600"
-      when: vault_server_archive is not match('https?://')
+      when: __vault_server_archive is not match('https?://')
 
     - name: Verify the checksum of the archive
       ansible.builtin.stat:
@@ -37,14 +37,14 @@
 
     - name: Read the checksum of the unpacked program
       ansible.builtin.stat:
-        path: "{{ __vault_server_unpack.path }}/vault"
+        path: "{{ __vault_server_unpack.path }}/{{ __vault_server_archive_member }}"
         checksum_algorithm: sha256
       register: __vault_server_unpacked
 
     - name: Copy the unpacked program
       ansible.builtin.include_tasks: release_copy.yml
       vars:
-        __vault_server_source: "{{ __vault_server_unpack.path }}/vault"
+        __vault_server_source: "{{ __vault_server_unpack.path }}/{{ __vault_server_archive_member }}"
         __vault_server_source_on_host: true
         __vault_server_program_sum: "{{ __vault_server_unpacked.stat.checksum }}"
 

@@ -23,7 +23,7 @@
       module_defaults:
         group/custodes.security_dr.vault: "{{ __vault_server_connection | combine(vault_server_auth) }}"
       when:
-        - vault_server_audit_file | length > 0
+        - vault_server_audit_file | length > 0 and not __vault_server_traits.audit_stanzas
         - vault_server_auth | length > 0
         - __vault_server_now.nodes | selectattr('serving') | length > 0
         # A node without the log folder could not become the leader.

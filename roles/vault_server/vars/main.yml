@@ -1,13 +1,40 @@
 ---
-__vault_server_config_file: "{{ vault_server_config_directory }}/vault.hcl"
-__vault_server_environment_file: "{{ vault_server_config_directory }}/vault.env"
+# The differences between the products. Names and paths are those of their packages.
+__vault_server_products:
+  vault:
+    title: Vault
+    command: vault
+    config_directory: /etc/vault.d
+    documentation: https://developer.hashicorp.com/vault/docs
+    mlock: true
+    audit_stanzas: false
+    seals: [shamir, transit, awskms, gcpckms, azurekeyvault]
+    plugin_seals: []
+  openbao:
+    title: OpenBao
+    command: bao
+    config_directory: /etc/openbao
+    documentation: https://openbao.org/docs/
+    mlock: false
+    audit_stanzas: true
+    seals: [shamir, transit, static, awskms, gcpckms, azurekeyvault]
+    # Since 2.7, these seals are not built in.
+    plugin_seals: [awskms, gcpckms, azurekeyvault]
+# The fallback lets the argument spec report an invalid product.
+__vault_server_traits: "{{ __vault_server_products[vault_server_product] | default(__vault_server_products.vault) }}"
+__vault_server_lacks_plugin: >-
+  {{ vault_server_seal_type in __vault_server_traits.plugin_seals and not vault_server_kms_plugin
+  and vault_server_extra_config is not search('(?m)^ *plugin +"kms"') }}
+
+__vault_server_config_file: "{{ vault_server_config_directory }}/{{ vault_server_product }}.hcl"
+__vault_server_environment_file: "{{ vault_server_config_directory }}/{{ vault_server_product }}.env"
 __vault_server_ca_file: "{{ vault_server_config_directory }}/ca.pem"
-__vault_server_unit_file: /etc/systemd/system/vault.service
+__vault_server_unit_file: /etc/systemd/system/{{ vault_server_service }}.service
 __vault_server_certificate_files: ["{{ __vault_server_ca_file }}", "{{ vault_server_tls_cert_file }}", "{{ vault_server_tls_key_file }}"]
-__vault_server_program: "{{ '/usr/bin/vault' if vault_server_install_method == 'package' else '/usr/local/bin/vault' }}"
+__vault_server_program: "{{ '/usr/bin' if vault_server_install_method == 'package' else '/usr/local/bin' }}/{{ __vault_server_traits.command }}"
 # The unit touches this file as root when Vault starts. If other files are newer, Vault needs a restart. The file is not
 # in /run/vault, because the Vault user could write to it there.
-__vault_server_started_file: /run/vault.started
+__vault_server_started_file: /run/{{ vault_server_service }}.started
 
 __vault_server_hosts: "{{ groups[vault_server_group] }}"
 # With `serial`, each batch restarts only its own hosts. A `when` may have skipped some of them.
@@ -17,7 +44,11 @@ __vault_server_nodes: "{{ __vault_server_hosts | map('extract', hostvars) | map(
 # Host part of the address, with brackets for IPv6.
 __vault_server_host: "{{ vault_api_addr | regex_replace('^https://|:[0-9]+$', '') }}"
 # Secret options of seal stanzas. In the configuration file, backups and diffs would expose them.
-__vault_server_secret_options: [access_key, secret_key, session_token, client_secret, token]
+__vault_server_secret_options: [access_key, secret_key, session_token, client_secret, token, current_key, previous_key]
+# OpenBao resolves references to environment variables and files.
+__vault_server_exposed_options: >-
+  {{ vault_server_seal_options | dict2items | selectattr('key', 'in', __vault_server_secret_options)
+  | rejectattr('value', 'match', '(env|file)://') | map(attribute='key') | list }}
 
 # Modules that connect to Vault run on the controller, as in every playbook of the collection.
 __vault_server_connection:
@@ -33,10 +64,16 @@ __vault_server_old_path: >-
 
 # Each release has its own folder, named after the checksum of its archive or program. /usr/local/bin/vault is a link to
 # the active release. The role changes the link only after it copied the program completely and checked that it runs.
-__vault_server_release_file: "{{ vault_server_releases_directory }}/{{ __vault_server_sum[:12] }}/vault"
+__vault_server_release_file: "{{ vault_server_releases_directory }}/{{ __vault_server_sum[:12] }}/{{ __vault_server_traits.command }}"
+# install_plugin.yml overrides these to install the KMS plugin with the same tasks.
+__vault_server_archive: "{{ vault_server_archive if vault_server_install_method == 'archive' else '' }}"
+__vault_server_archive_member: "{{ __vault_server_traits.command }}"
+__vault_server_directory_option: vault_server_releases_directory
+# Each version has its own name, so the configuration of a running node stays valid.
+__vault_server_plugin_command: "{{ vault_server_kms_plugin.command | basename }}-{{ vault_server_kms_plugin.checksum[7:19] }}"
 # Input for sha256sum. The checksum of an archive does not verify the program in it. Therefore, the role recorded the program's
 # checksum when it unpacked the archive.
-__vault_server_release_record: "{{ __vault_server_release_file ~ '.sha256' if vault_server_install_method == 'archive' else '-' }}"
+__vault_server_release_record: "{{ __vault_server_release_file ~ '.sha256' if __vault_server_archive else '-' }}"
 # Lines of namei output (mode, owner, group, name) with paths that another user could replace. A link has no mode. On Debian,
 # the group staff has write access to /usr/local and is as trusted as root.
 __vault_server_release_writable: >-

@@ -160,7 +160,7 @@ def test_does_not_write_a_configuration_that_vault_refuses(host: Host, code: int
     with pytest.raises(VaultConfigError) as caught:
         host.apply(config="ui = true\n", key="another key\n")
     assert str(caught.value) == (
-        f"Vault rejected the new configuration {host.path('etc/vault.hcl')}: [ failure ] Create Vault Server "
+        f"The server rejected the new configuration {host.path('etc/vault.hcl')}: [ failure ] Create Vault Server "
         "Configuration Seals: error encrypting: NotFoundException; Unknown or unsupported field lisstener found in "
         "configuration at STAGE/vault.hcl:3:1. The current configuration was not touched."
     )
