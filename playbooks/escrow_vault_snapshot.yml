@@ -16,7 +16,8 @@
 # vault_escrow_seal_credentials  Secret parameters of the seal stanza, if neither the environment nor the host has credentials.
 # vault_escrow_key_shares  Enough recovery key shares to meet the threshold. The playbook asks for them if they are not set.
 # vault_escrow_canaries  KV paths that must be readable in the escrow snapshot without the KMS.
-# vault_escrow_binary  Path or name of the vault binary.
+# vault_escrow_binary  Path or name of the binary. Defaults to `vault`, or to `bao` for a snapshot of OpenBao.
+# vault_escrow_extra_config  HCL for the ephemeral nodes: OpenBao's audit stanzas and its KMS plugin.
 # vault_escrow_work_directory  Parent folder for the temporary data of the ephemeral Vault nodes.
 
 - name: Check that --limit includes all required hosts
@@ -97,7 +98,8 @@
             stores: "{{ vault_escrow_stores }}"
             canaries: "{{ vault_escrow_canaries | default([]) }}"
             must_not_reach: "{{ vault_escrow_must_not_reach | default([]) }}"
-            vault_binary: "{{ vault_escrow_binary | default(omit) }}"
+            vault_binary: "{{ vault_escrow_binary | default('bao' if __vault_escrow_snapshot.manifest.product | default('') == 'OpenBao' else 'vault') }}"
+            extra_config: "{{ vault_escrow_extra_config | default('') }}"
             work_directory: "{{ vault_escrow_work_directory | default(omit) }}"
           register: __vault_escrow_result
 

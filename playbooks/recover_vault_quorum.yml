@@ -43,7 +43,7 @@
   module_defaults: &connection
     group/custodes.security_dr.vault:
       ca_cert: >-
-        {{ vault_recovery_ca_cert | default(lookup('ansible.builtin.env', 'VAULT_CACERT'), true)
+        {{ vault_recovery_ca_cert | default(lookup('ansible.builtin.env', 'BAO_CACERT', default=lookup('ansible.builtin.env', 'VAULT_CACERT')), true)
         | custodes.security_dr.controller_path | default(omit, true) }}
       namespace: ""
   tasks:

@@ -32,7 +32,7 @@
     __vault_snapshot_nodes: "{{ vault_snapshot_nodes | default(__vault_snapshot_hosts | map(attribute='vault_api_addr') | list) }}"
     __vault_snapshot_connection:
       ca_cert: >-
-        {{ vault_snapshot_ca_cert | default(lookup('ansible.builtin.env', 'VAULT_CACERT'), true)
+        {{ vault_snapshot_ca_cert | default(lookup('ansible.builtin.env', 'BAO_CACERT', default=lookup('ansible.builtin.env', 'VAULT_CACERT')), true)
         | custodes.security_dr.controller_path | default(omit, true) }}
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_snapshot_connection | combine(vault_snapshot_auth | default({})) }}"

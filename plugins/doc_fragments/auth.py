@@ -25,7 +25,8 @@ options:
     description:
       - Vault token for O(auth_method=token).
       - If not set, the module tries the file specified by O(token_path) and O(token_file), then the environment
-        variable E(VAULT_TOKEN), then C(~/.vault-token).
+        variable E(BAO_TOKEN),
+        E(VAULT_TOKEN), then C(~/.vault-token).
     type: str
   token_path:
     description:

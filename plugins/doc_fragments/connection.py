@@ -16,14 +16,14 @@ options:
   url:
     description:
       - Address of a Vault node, with scheme and port.
-      - If not set, the environment variable E(VAULT_ADDR) is used.
+      - If not set, E(BAO_ADDR) or else E(VAULT_ADDR) is used.
     type: str
   ca_cert:
     description:
       - Path to a PEM file, or to a folder of hashed PEM files, with the CA certificates that Vault's certificate is
         verified against.
       - It overrides E(REQUESTS_CA_BUNDLE) and E(CURL_CA_BUNDLE).
-      - If not set, the environment variable E(VAULT_CACERT) is used. If that is not set either, the trusted CA
+      - If not set, E(BAO_CACERT) or else E(VAULT_CACERT) is used. If that is not set either, the trusted CA
         certificates of the system are used.
     type: path
     aliases: [cacert]
@@ -35,7 +35,7 @@ options:
   namespace:
     description:
       - Namespace in Vault Enterprise, HCP Vault or OpenBao.
-      - If not set, the environment variable E(VAULT_NAMESPACE) is used.
+      - If not set, E(BAO_NAMESPACE) or else E(VAULT_NAMESPACE) is used.
     type: str
   timeout:
     description:

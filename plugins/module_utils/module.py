@@ -14,6 +14,7 @@ from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_requ
 
 from .errors import CustodesError
 from .options import empty_items, empty_options
+from .vault.products import variable_names
 
 # `vault.client` imports hvac and requests. A module that does not connect to Vault would spend a sixth of its time on
 # those imports, so `vault.client` is imported lazily.
@@ -24,10 +25,10 @@ AUTH_METHODS = ("token", "approle", "kubernetes", "jwt", "userpass", "ldap", "ce
 """Values of auth_method: `token`, and the methods of vault/auth.py."""
 
 CONNECTION_SPEC: dict[str, dict[str, Any]] = {
-    "url": {"type": "str", "fallback": (env_fallback, ["VAULT_ADDR"])},
-    "ca_cert": {"type": "path", "aliases": ["cacert"], "fallback": (env_fallback, ["VAULT_CACERT"])},
+    "url": {"type": "str", "fallback": (env_fallback, variable_names("ADDR"))},
+    "ca_cert": {"type": "path", "aliases": ["cacert"], "fallback": (env_fallback, variable_names("CACERT"))},
     "validate_certs": {"type": "bool", "default": True},
-    "namespace": {"type": "str", "fallback": (env_fallback, ["VAULT_NAMESPACE"])},
+    "namespace": {"type": "str", "fallback": (env_fallback, variable_names("NAMESPACE"))},
     "timeout": {"type": "float", "default": 30.0},
     "connect_timeout": {"type": "float", "default": 5.0},
     "retries": {"type": "int", "default": 2},

@@ -209,9 +209,8 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         names = ("command", "path", "interpreter", "config", "credentials", "units")
-        installer = service.Service(
-            DesiredState(*(options[name] for name in names)), run, ROOT, check_mode=module.check_mode
-        )
+        desired = DesiredState(*(options[name] for name in names))
+        installer = service.Service(desired, run, ROOT, check_mode=module.check_mode)
         absent = options["state"] == "absent"
         result = installer.uninstall(purge=options["purge"]) if absent else installer.install(verify=options["verify"])
         for warning in result.warnings:

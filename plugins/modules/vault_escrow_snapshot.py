@@ -61,7 +61,7 @@ options:
     description:
       - Seal type of the origin cluster.
     type: str
-    choices: [awskms, azurekeyvault, gcpckms, transit]
+    choices: [awskms, azurekeyvault, gcpckms, static, transit]
     default: awskms
   seal_options:
     description:
@@ -89,9 +89,14 @@ options:
     default: []
   vault_binary:
     description:
-      - Path to the vault binary, or its name in C(PATH).
+      - Path to the vault binary, or its name in C(PATH). For OpenBao, use V(bao).
     type: str
     default: vault
+  extra_config:
+    description:
+      - HCL for the ephemeral nodes, such as OpenBao's C(audit) stanzas, or C(plugin_directory) and C(plugin "kms").
+    type: str
+    default: ""
   work_directory:
     description:
       - Folder in which the module creates a temporary folder with mode 0700 for the data of the ephemeral nodes. The
@@ -177,7 +182,7 @@ def main() -> None:
             "key_shares": {"type": "list", "elements": "str", "required": True, "no_log": True},
             "seal_type": {
                 "type": "str",
-                "choices": ["awskms", "azurekeyvault", "gcpckms", "transit"],
+                "choices": ["awskms", "azurekeyvault", "gcpckms", "static", "transit"],
                 "default": "awskms",
             },
             "seal_options": {"type": "dict", "default": {}},
@@ -186,6 +191,7 @@ def main() -> None:
             "canaries": {"type": "list", "elements": "str", "default": []},
             "must_not_reach": {"type": "list", "elements": "str", "default": []},
             "vault_binary": {"type": "str", "default": "vault"},
+            "extra_config": {"type": "str", "default": ""},
             "work_directory": {"type": "path"},
             "timeout": {"type": "float", "default": 600.0},
         },
@@ -200,7 +206,7 @@ def main() -> None:
         shares=options["key_shares"],
         seal={options["seal_type"]: {**options["seal_options"], **options["seal_credentials"]}},
         stores=[open_store(store) for store in options["stores"]],
-        **{name: options[name] for name in ("canaries", "must_not_reach", "timeout")},
+        **{name: options[name] for name in ("canaries", "must_not_reach", "timeout", "extra_config")},
         binary=options["vault_binary"],
         work_directory=Path(options["work_directory"] or tempfile.gettempdir()),
     )

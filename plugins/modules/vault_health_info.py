@@ -121,6 +121,11 @@ raft_applied_index:
   returned: always
   type: int
   sample: 4211
+replication_problem:
+  description: Reason why backup and recovery refuse the node, if it is a replication secondary of Vault Enterprise.
+  returned: success
+  type: str
+  sample: null
 seal:
   description:
     - Seal type, recovery seal type, key threshold, number of shares, unseal progress and migration status.

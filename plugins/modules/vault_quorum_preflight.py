@@ -143,6 +143,11 @@ problems:
   type: list
   elements: str
   sample: []
+product:
+  description: V(Vault) or V(OpenBao). V(null) if it is unknown.
+  returned: success
+  type: str
+  sample: OpenBao
 seal_type:
   description: Seal type of the survivors. V(null) for an auto-unseal if Vault does not report the type.
   returned: success
@@ -159,6 +164,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.prefli
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import read_cluster
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.generate_root import refusal_reason
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import common_product, name_product
 
 
 def _node(spec: dict[str, Any], health: dict[str, Any]) -> Node:
@@ -192,14 +198,17 @@ def main() -> None:
     def action() -> dict[str, object]:
         options = module.params
         statuses = read_cluster([VaultClient(module.connection(spec["url"])) for spec in options["nodes"]]).nodes
+        if problem := next(filter(None, (health.replication_problem for health in statuses)), None):
+            raise QuorumError(f"Cannot recover the quorum: {problem}")
+        product = common_product(health.product for health in statuses)
         nodes = [_node(spec, health.to_dict()) for spec, health in zip(options["nodes"], statuses)]
         recovery = plan(nodes, options["lost"], options["earlier_plan"] or None, options["survivors_served"])
         refused = refusal_reason([node.health for node in nodes], None, options["generate_root_enabled"])
         if recovery.action not in (None, NOTHING) and options["verify_with_key_shares"] and refused:
             recovery.problems.append(f"{refused} Nothing was changed.")
         if recovery.problems:
-            raise QuorumError(" ".join(recovery.problems))
-        return {"changed": False, **recovery.to_dict()}
+            raise QuorumError(name_product(" ".join(recovery.problems), product))
+        return {"changed": False, "product": product, **recovery.to_dict()}
 
     module.run(action)
 

@@ -42,6 +42,11 @@ options:
       - Whether to accept a snapshot with a different seal, such as a snapshot from another cluster.
     type: bool
     default: false
+  allow_audit_removal:
+    description:
+      - Whether to restore even if OpenBao would remove audit devices, because the nodes lack their C(audit) stanzas.
+    type: bool
+    default: false
   cluster_id:
     description:
       - ID of the only cluster whose data may be replaced, as C(sys/health) reports it.
@@ -145,7 +150,11 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.files im
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.playbook_lock import is_alive
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import verify
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import inspect_target, restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import (
+    check_audit_stanzas,
+    inspect_target,
+    restore,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for, wait_for_peers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import (
@@ -160,6 +169,7 @@ def main() -> None:
         {
             "path": {"type": "path", "required": True},
             "force": {"type": "bool", "default": False},
+            "allow_audit_removal": {"type": "bool", "default": False},
             "cluster_id": {"type": "str"},
             "lock": {"type": "dict"},
             "nodes": {"type": "list", "elements": "str", "default": []},
@@ -176,6 +186,8 @@ def main() -> None:
         # This is not a session, because the restore replaces the token. There is nothing to revoke afterwards.
         client = module.login()
         nodes = [VaultClient(module.connection(url)) for url in module.params["nodes"]]
+        if not module.params["allow_audit_removal"]:
+            check_audit_stanzas([client, *map(client.for_node, module.params["nodes"])], path)
         if module.check_mode:
             info, target = verify(path), inspect_target(client, module.params["cluster_id"], nodes)
             return {"changed": True, "leader": target.url, "index": info.index, "sha256": info.sha256}

@@ -149,6 +149,11 @@ checks:
   type: list
   elements: dict
   sample: [{name: every node responds, result: passed, detail: 3 nodes}]
+product:
+  description: V(Vault) or V(OpenBao). V(null) if it is unknown.
+  returned: success
+  type: str
+  sample: OpenBao
 seal_type:
   description: Seal type of the nodes.
   returned: success

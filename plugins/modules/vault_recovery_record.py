@@ -95,7 +95,8 @@ options:
   facts:
     description:
       - Facts for a later run and for the record. The keys are C(snapshot), C(safety_snapshot), C(restore), C(checks),
-        C(secrets), C(dynamic_canaries), C(server_versions), C(redundant). If all C(secrets) are readable, the recovery
+        C(secrets), C(dynamic_canaries), C(product), C(server_versions), C(redundant).
+        If all C(secrets) are readable, the recovery
         time ends with this step.
     type: dict
     default: {}

@@ -37,6 +37,20 @@ options:
     type: list
     elements: str
     default: []
+  compare_nodes:
+    description:
+      - Whether to compare the mounts, the token's policies and the secrets on all O(nodes) with those on the leader.
+        O(path) may then be an empty list.
+    type: bool
+    default: false
+  invalid_token:
+    description:
+      - Token from before a restore. With O(compare_nodes), a node that accepts it is stale.
+    type: str
+  secret_namespace:
+    description:
+      - Namespace of the secrets, if it differs from the O(namespace) of the login.
+    type: str
   values:
     description:
       - Whether to return the values. The task must then have C(no_log) set to true.
@@ -71,6 +85,12 @@ readable:
   returned: success
   type: bool
   sample: true
+stale_nodes:
+  description: One sentence for each node that serves outdated data. Empty without O(compare_nodes).
+  returned: success
+  type: list
+  elements: str
+  sample: ["https://vault-2:8200 still accepts a token from before the restore."]
 secrets:
   description:
     - Result for each path and node, with C(node), C(readable), C(problem), C(kind) (V(kv1), V(kv2) or V(dynamic)),
@@ -86,9 +106,11 @@ secrets:
 
 import time
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import asdict
+from dataclasses import asdict, replace
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.consistency import find_stale_nodes
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import (
     VaultAuthError,
     VaultConfigError,
@@ -108,6 +130,9 @@ def main() -> None:
         {
             "path": {"type": "list", "elements": "str", "required": True},
             "nodes": {"type": "list", "elements": "str", "default": []},
+            "compare_nodes": {"type": "bool", "default": False},
+            "invalid_token": {"type": "str", "no_log": True},
+            "secret_namespace": {"type": "str", "no_log": False},
             "values": {"type": "bool", "default": False},
             "wait_timeout": {"type": "float", "default": 0.0},
         }
@@ -118,13 +143,13 @@ def main() -> None:
             raise VaultConfigError(
                 "Cannot return values: the output and the log would contain them. Set no_log: true on the task."
             )
-        if not module.params["path"]:
+        if not (module.params["path"] or module.params["compare_nodes"]):
             raise VaultConfigError("Cannot read secrets: path is empty. Set it to at least one secret.")
         start_time, failed_logins = time.monotonic(), 0
         while True:
             timed_out = time.monotonic() >= start_time + module.params["wait_timeout"]
             try:
-                secret_checks = _read_secrets(module)
+                result = _read_secrets(module)
             except VaultConfigError:
                 raise
             except VaultError as error:
@@ -132,25 +157,30 @@ def main() -> None:
                 if timed_out or failed_logins > LOGIN_RETRIES:
                     raise
             else:
-                readable = all(secret_check["readable"] for secret_check in secret_checks)
-                if readable or timed_out or time.monotonic() >= start_time + UNREADABLE_RETRY_SECONDS:
-                    return {"changed": False, "readable": readable, "secrets": secret_checks}
+                passed = result["readable"] and not result["stale_nodes"]
+                if passed or timed_out or time.monotonic() >= start_time + UNREADABLE_RETRY_SECONDS:
+                    return result
             time.sleep(3 if failed_logins else 0.25)
 
     module.run(action)
 
 
-def _read_secrets(module: SecurityDrModule) -> list[dict[str, object]]:
-    paths, values = module.params["path"], module.params["values"]
-    with module.session(next(iter(module.params["nodes"]), None)) as client:
-        nodes = [client.for_node(url) for url in module.params["nodes"]] or [client]
+def _read_secrets(module: SecurityDrModule) -> dict[str, object]:
+    options = module.params
+    namespace = options["namespace"] if options["secret_namespace"] is None else options["secret_namespace"]
+    with module.session(next(iter(options["nodes"]), None)) as client:
+        nodes = [client.for_node(url) for url in options["nodes"]] or [client]
+        readers = [VaultClient(replace(node.connection, namespace=namespace), client.token) for node in nodes]
         with ThreadPoolExecutor(max_workers=min(16, len(nodes))) as pool:
-            results = list(pool.map(lambda node: [check_secret(node, path, values) for path in paths], nodes))
-    return [
-        {"node": node.connection.url, **asdict(secret_check)}
-        for node, secret_checks in zip(nodes, results)
-        for secret_check in secret_checks
+            results = list(pool.map(lambda node: [check_secret(node, path, True) for path in options["path"]], readers))
+        stale = list(find_stale_nodes(nodes, results, options["invalid_token"])) if options["compare_nodes"] else []
+    secrets = [
+        {"node": node.connection.url, **asdict(check), "values": check.values if options["values"] else None}
+        for node, checks in zip(nodes, results)
+        for check in checks
     ]
+    readable = all(secret["readable"] for secret in secrets)
+    return {"changed": False, "readable": readable, "secrets": secrets, "stale_nodes": stale}
 
 
 if __name__ == "__main__":

@@ -11,7 +11,8 @@ module: vault_snapshot_access
 short_description: Set up least-privilege Vault access for snapshots
 version_added: 1.0.0
 description:
-  - Writes an ACL policy that allows only C(read) on C(sys/storage/raft/snapshot) and the revocation of the token
+  - Writes an ACL policy that allows only C(read) on C(sys/storage/raft/snapshot) and C(sys/config/state/sanitized),
+    and the revocation of the token
     itself.
   - With O(role), it also enables AppRole if necessary, and writes an AppRole whose tokens have only that policy. For
     other auth methods, add O(policy) to your role.

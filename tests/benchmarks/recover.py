@@ -51,7 +51,7 @@ def run_playbook(origin: Origin, folder: Path) -> tuple[Run, float, bool]:
         reason = f"ended with exit status {finished.rc}"
         raise BenchmarkError(failure("recover-vault.yml", reason, total, finished.output))
     steps = {step["name"]: step for step in finished.record["steps"]}
-    canary_step = steps["Read the canaries at every node"]
+    canary_step = steps["Read the canaries on every node"]
     end_time = datetime.fromisoformat(canary_step["started_at"]).timestamp() + canary_step["seconds"]
     cpu = after.children_user + after.children_system - before.children_user - before.children_system
     return Run(end_time - start_time, cpu, 0.0, finished.output), total, RESTART not in steps

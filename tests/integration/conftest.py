@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from integration.run_ansible import Ansible
 from lab import Lab
-from lab.binaries import server
+from lab.binaries import PRODUCTS, server
 from lab.seed import Seed, seed
 from lab.vault import VaultCluster
 
@@ -31,13 +31,13 @@ SLOWEST_TEST_FILES = (
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Run the slowest tests first, so that no worker is idle while another one finishes them.
 
-    Tests marked `vault` are skipped unless the server is HashiCorp Vault.
+    Tests marked `vault` or `openbao` are skipped on the other product.
     """
     items.sort(key=lambda item: item.path.name not in SLOWEST_TEST_FILES)
-    vault_tests = [item for item in items if item.get_closest_marker("vault")]
-    if vault_tests and (product := server().product) != "Vault":
-        for item in vault_tests:
-            item.add_marker(pytest.mark.skip(reason=f"needs HashiCorp Vault, not {product}: set LAB_SERVER=vault"))
+    for item in items:
+        for marker, product in PRODUCTS.items():
+            if item.get_closest_marker(marker) and server().product != product:
+                item.add_marker(pytest.mark.skip(reason=f"needs {product}: set LAB_SERVER={marker}"))
 
 
 @pytest.fixture(scope="session")

@@ -365,7 +365,7 @@ def test_all_parts(site: DrillLab, tmp_path: Path, capsys: pytest.CaptureFixture
     assert [fault["rolled_back_by"] for fault in faults] == ["drill"] * len(faults)
     assert len(faults) == len(site.parts) - 2
     assert "2 of 2 canary reads" not in str(find_part(record, "vault")["evidence"]), (
-        "every canary is read at every node"
+        "every canary is read on every node"
     )
     assert find_part(record, "vault")["measurements"]["rpo_seconds"] > 0
     assert "renewal without the CA failed with status 1" in find_part(record, "certificates")["evidence"]

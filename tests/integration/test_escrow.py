@@ -21,10 +21,9 @@ from lab import Lab
 from lab.binaries import vault_binary
 from lab.playbook import Origin, Playbook, make_origin, take_snapshot
 from lab.processes import free_port, wait_for
+from lab.vault import audit_stanza
 
-# OpenBao refuses to enable an audit device through its API, or to generate a root token from key shares.
-pytestmark = pytest.mark.vault
-
+AUDIT_HCL = 'audit "file" "main" { description = "lab", options { file_path = "%s/audit.log" } }'
 SECRET_KEY = "lab-secret-key"
 
 
@@ -39,8 +38,12 @@ def lab() -> Iterator[Lab]:
 def origin(lab: Lab) -> Iterator[Origin]:
     origin = make_origin(lab, nodes=1)
     # Every restored copy starts this audit device too.
-    client = origin.cluster.client(token=origin.root_token)
-    client.sys.enable_audit_device("file", options={"file_path": str(lab.folder / "audit.log")})
+    audit_options = {"file_path": str(lab.folder / "audit.log")}
+    if origin.cluster.server.product == "Vault":
+        origin.cluster.client().sys.enable_audit_device("file", options=audit_options)
+    else:
+        origin.cluster.configure(audit=audit_stanza(lab.folder))
+        origin.cluster.restart()
     snapshot = take_snapshot(origin.cluster, lab.folder / "audited")
     yield replace(origin, snapshot=snapshot)
     origin.cluster.stop()
@@ -54,18 +57,15 @@ def options(lab: Lab, origin: Origin, tmp_path: Path) -> dict[str, Any]:
     return {
         "snapshot": str(origin.snapshot),
         "key_shares": list(origin.keys[: origin.threshold]),
-        "seal_options": seal(lab),
+        "seal_type": origin.cluster.seal_type,
+        "seal_options": origin.cluster.seal[origin.cluster.seal_type],
+        "extra_config": AUDIT_HCL % lab.folder if origin.cluster.server.product == "OpenBao" else "",
         "seal_credentials": {"access_key": lab.moto.access_key, "secret_key": SECRET_KEY},
         "stores": [{"type": "filesystem", "path": str(tmp_path / "escrow")}],
         "work_directory": str(tmp_path / "work"),
         "canaries": [origin.seed.canary, origin.seed.canary_v1],
         "vault_binary": str(vault_binary()),
     }
-
-
-def seal(lab: Lab) -> dict[str, str]:
-    """Return the parameters of the origin's seal stanza."""
-    return {"region": lab.moto.region, "endpoint": lab.moto.endpoint, "kms_key_id": lab.moto.key_id}
 
 
 def find_vault_pids(work: str) -> list[int]:
@@ -143,22 +143,27 @@ def test_a_killed_run_leaves_no_process_and_the_next_run_removes_its_data(
 
 def playbook(lab: Lab, origin: Origin, options: dict[str, Any]) -> Playbook:
     """Return the playbook with the options of an operator."""
+    binary = Path(options["vault_binary"])
     return Playbook(
         {
             "vault_escrow_snapshot": str(origin.snapshots),
             "vault_escrow_key_shares": options["key_shares"],
+            "vault_escrow_seal_type": options["seal_type"],
+            "vault_escrow_extra_config": options["extra_config"],
             "vault_escrow_seal": options["seal_options"],
             "vault_escrow_seal_credentials": options["seal_credentials"],
             "vault_escrow_canaries": options["canaries"],
             "vault_escrow_stores": options["stores"],
             "vault_escrow_work_directory": options["work_directory"],
-            "vault_escrow_binary": options["vault_binary"],
+            **({} if binary.name in ("vault", "bao") else {"vault_escrow_binary": str(binary)}),
         },
         Path(options["work_directory"]).with_name("run"),
         name="playbooks/escrow_vault_snapshot.yml",
+        env={"PATH": f"{binary.parent}{os.pathsep}{os.defpath}"},
     )
 
 
+@pytest.mark.both_products
 def test_recover_a_cluster_after_the_loss_of_its_kms(
     lab: Lab, origin: Origin, options: dict[str, Any], ansible: Ansible, tmp_path: Path
 ) -> None:
@@ -175,7 +180,7 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
     source = json.loads(origin.snapshot.with_name(f"{origin.snapshot.name}.json").read_text())
     assert snapshot.name == origin.snapshot.name.replace(f"{origin.cluster.name}-", f"{origin.cluster.name}-escrow-")
     assert manifest["taken_at"] == source["taken_at"]
-    assert (manifest["seal_type"], source["seal_type"]) == ("shamir", "awskms")
+    assert manifest["seal_type"] == "shamir" != source["seal_type"]
     assert manifest["escrow_of"] == {name: source[name] for name in ("sha256", "index")}
     check_run, rerun = ansible.run([task("vault_escrow_snapshot", check=check, **options) for check in (True, False)])
     assert [check_run["changed"], rerun["changed"], rerun["name"]] == [False, False, snapshot.name]
@@ -185,6 +190,12 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
     origin.cluster.stop()
     lab.moto.kill()
     shamir = lab.cluster("shamir", awskms=False)
+    if options["extra_config"]:
+        assert manifest["audit_stanzas"] == ['audit "file" "main"']
+        refusal = ansible.one("vault_escrow_snapshot", **{**options, "extra_config": ""})
+        assert "OpenBao would remove the devices" in refusal["msg"]
+        shamir.configure(audit=audit_stanza(lab.folder))
+        shamir.wipe_and_start()
 
     # The folder also has a newer snapshot that needs the KMS.
     newer = escrow / f"prod-{datetime.now(timezone.utc):%Y%m%dT%H%M%SZ}.snap"
@@ -196,6 +207,7 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
             "vault_recovery_seal": "shamir",
             "vault_recovery_directory": str(tmp_path / "recovery"),
             "vault_recovery_key_shares": options["key_shares"],
+            "vault_recovery_auth": {} if shamir.server.product == "Vault" else {"token": origin.root_token},
             "vault_recovery_canaries": options["canaries"],
             "vault_recovery_redundancy_timeout": 0,
         },

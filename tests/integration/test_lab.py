@@ -71,7 +71,7 @@ def _login(cluster: VaultCluster, seeded: Seed) -> hvac.Client:
 
 def test_cluster_has_three_nodes_with_auto_unseal_and_one_leader(cluster: VaultCluster) -> None:
     assert sorted(node.health() or 0 for node in cluster.nodes) == [200, 429, 429]
-    assert {node.request("GET", "sys/seal-status").json()["type"] for node in cluster.nodes} == {"awskms"}
+    assert {node.request("GET", "sys/seal-status").json()["type"] for node in cluster.nodes} == {cluster.seal_type}
     assert cluster.voters() == 3
 
 
@@ -206,9 +206,7 @@ def test_error_of_a_failed_start_has_the_reason(lab: Lab) -> None:
     cluster = lab.cluster("unlucky", nodes=1)
     cluster.initialize(wait_voters=False)
     cluster.stop()
-    config = json.loads(cluster.nodes[0].config_file.read_text())
-    config["seal"]["awskms"]["endpoint"] = "http://127.0.0.1:9"
-    cluster.nodes[0].config_file.write_text(json.dumps(config))
+    cluster.configure(seal={"transit": {"address": "http://127.0.0.1:9", "mount_path": "transit", "key_name": "key"}})
     with pytest.raises(LabError, match=r"(?s)unlucky-1 exited .*127\.0\.0\.1:9.*connection refused"):
         cluster.start()
     assert not cluster.nodes[0].running

@@ -25,7 +25,7 @@ STEPS = [
     "Write the new peers to peers.json",
     "Start Vault",
     "Wait until the survivors have elected a leader and serve requests",
-    "Read every canary at every node",
+    "Read every canary on every node",
 ]
 
 
@@ -138,7 +138,6 @@ def shamir(lab: Lab) -> Iterator[Loss]:
     loss.origin.cluster.stop()
 
 
-@pytest.mark.vault
 def test_nodes_that_return_after_the_preflight_are_not_stopped(unsealed_by_kms: Loss, tmp_path: Path) -> None:
     loss, cluster = unsealed_by_kms, unsealed_by_kms.origin.cluster
     pid = loss.survivor.pid
@@ -157,7 +156,6 @@ def test_nodes_that_return_after_the_preflight_are_not_stopped(unsealed_by_kms: 
     assert list(cluster.folder.glob("*/data/custodes-backup-*")) == list(cluster.folder.glob("*/recovery.lock")) == []
 
 
-@pytest.mark.vault
 def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_nodes(
     unsealed_by_kms: Loss, ansible: Ansible, tmp_path: Path
 ) -> None:
@@ -171,8 +169,8 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
     wait_for("the survivor is not the leader", lambda: loss.survivor.health() != 200)
     hang_message = loss.run_preflight(ansible, first_lost, second_lost)["msg"]
     assert (
-        f"{loss.names(second_lost)[0]} is not responding to this controller, but may be alive: Vault is running"
-        in hang_message
+        f"{loss.names(second_lost)[0]} is not responding to this controller, but may be alive: "
+        f"{loss.origin.cluster.server.product} is running" in hang_message
     )
     hang_message = loss.run_preflight(ansible, first_lost, second_lost, unreachable=[first_lost, second_lost])["msg"]
     assert f"may be alive: {loss.names(loss.survivor)[0]} can reach " in hang_message
@@ -196,7 +194,7 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
     loss.assert_untouched(pid)
 
 
-@pytest.mark.vault
+@pytest.mark.both_products
 def test_recover_after_the_loss_of_two_nodes_and_their_data(unsealed_by_kms: Loss, tmp_path: Path) -> None:
     loss, origin = unsealed_by_kms, unsealed_by_kms.origin
     loss.lose()

@@ -38,7 +38,7 @@ STEPS = [
     "Initialize a temporary cluster",
     "Begin the restore",
     "Restore the snapshot",
-    "Read the canaries at every node",
+    "Read the canaries on every node",
     "Issue the dynamic canaries",
     "Tolerates the loss of a node",
 ]

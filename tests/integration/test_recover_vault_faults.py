@@ -41,7 +41,7 @@ INITIALISE = "Initialize the first node"
 RECORD_RESTORE = "Record the start of the restore"
 RESTORE = "Wait for the Raft peers and restore the snapshot on the leader"
 UNSEAL = "Unseal every node with the key shares of the origin cluster"
-READ = "Read every canary at every node"
+READ = "Read every canary on every node"
 
 
 @pytest.fixture(scope="module")
@@ -190,6 +190,9 @@ def test_shamir_recovery_without_inventory_finishes_after_a_kill(shamir: Origin,
 def test_node_that_missed_the_key_change_is_reported_even_if_it_serves_requests(lost: Origin) -> None:
     """Vault lets a node that was down during the restore join the restored cluster with its old keys."""
     cluster = lost.cluster
+    # A leader that loses contact with its only remaining voter during a restore seals itself.
+    cluster.use_default_raft_timeouts()
+    cluster.wipe_and_start()
     # If only two nodes were voters yet, the loss of one of them would cost the quorum.
     cluster.initialize(shares=1, threshold=1)
     late_node = cluster.nodes[2]
@@ -303,14 +306,13 @@ def test_openbao_standbys_use_the_restored_mounts(lost: Origin, tmp_path: Path) 
             node.config_file.write_text(configs[node])
 
 
-def test_every_reason_to_refuse_is_reported(single: Origin, tmp_path: Path) -> None:
+def test_every_reason_to_refuse_is_reported(lab: Lab, single: Origin, tmp_path: Path) -> None:
     """Report a node that is down, a node that is older than the snapshot, and a different seal."""
-    cluster = single.cluster
-    cluster.wipe_and_start()
+    cluster = lab.cluster("other-seal", nodes=1, awskms=False)
     snapshot = tmp_path / single.snapshot.name
     shutil.copy2(single.snapshot, snapshot)
     manifest = json.loads(single.snapshot.with_name(f"{snapshot.name}.json").read_text())
-    changed = {**manifest, "vault_version": "99.0.0", "seal_type": "gcpckms"}
+    changed = {**manifest, "vault_version": "99.0.0"}
     write_private(snapshot.with_name(f"{snapshot.name}.json"), json.dumps(changed).encode())
     down = f"https://127.0.0.1:{free_port()}"
     playbook = single.playbook(
@@ -326,10 +328,12 @@ def test_every_reason_to_refuse_is_reported(single: Origin, tmp_path: Path) -> N
     older = f"runs {cluster.server}, but the snapshot is from {cluster.server.product} 99.0.0: install that version"
     assert older in refused.words
     assert (
-        f"The snapshot was sealed with 'gcpckms', but the nodes have a '{manifest['seal_type']}' seal" in refused.words
+        f"The snapshot was sealed with '{single.cluster.seal_type}', but the nodes have a 'shamir' seal"
+        in refused.words
     )
     assert cluster.nodes[0].health() == 501
     assert refused.record["status"] == "failed"
+    cluster.stop()
 
 
 def test_the_manifest_of_another_snapshot_is_refused(single: Origin, ansible: Ansible, tmp_path: Path) -> None:

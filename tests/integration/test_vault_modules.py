@@ -65,7 +65,7 @@ def test_detects_a_secret_in_the_output(ansible: Ansible) -> None:
         ansible.run_by_playbook([task("ansible.builtin.debug", msg="it is open-sesame")], token="open-sesame")
 
 
-@pytest.mark.vault
+@pytest.mark.both_products
 def test_health_of_the_active_node_and_a_standby(ansible: Ansible, cluster: VaultCluster, standby: VaultNode) -> None:
     leader = cluster.leader()
     without_token = [
@@ -80,7 +80,11 @@ def test_health_of_the_active_node_and_a_standby(ansible: Ansible, cluster: Vaul
     for result in (active, other):
         assert result["leader_address"] == leader.address
         assert (result["serving"], result["sealed"], result["initialized"]) == (True, False, True)
-        assert (result["cluster_name"], result["seal"]["type"], result["autopilot"]) == ("shared", "awskms", None)
+        assert (result["cluster_name"], result["seal"]["type"], result["autopilot"]) == (
+            "shared",
+            cluster.seal_type,
+            None,
+        )
 
 
 @pytest.mark.both_products

@@ -67,7 +67,7 @@ def _vault_mounts(folder: Path) -> Mapping[Path, str]:
     return {vault_binary(): _PROGRAM, index: "/srv/wheels", config: "/etc/pip.conf"}
 
 
-def _vault(hosts: Hosts, lab: Lab, folder: Path) -> Inventory:
+def vault_inventory(hosts: Hosts, lab: Lab, folder: Path) -> Inventory:
     """Return an inventory with the hosts in the group `vault`. Start S3 and KMS."""
     backends = {
         "lab_folder": str(folder),
@@ -171,7 +171,7 @@ def _no_fluent_bit() -> str:
 
 
 SCENARIOS = {
-    "default": Scenario(("vault-1", "vault-2", "vault-3"), _vault_mounts, _vault),
+    "default": Scenario(("vault-1", "vault-2", "vault-3"), _vault_mounts, vault_inventory),
     "host_detection": Scenario(
         ("app-1", "app-2"), lambda _folder: {_ROOT / "molecule" / "host_detection" / "files": "/srv/lab"}, _detection
     ),

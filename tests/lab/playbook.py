@@ -21,6 +21,8 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import manifest as manifests
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import read_origin
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
 
 from .lab import Lab
 from .pki import write_private
@@ -42,8 +44,8 @@ See connection_plugins/local.py and callback_plugins/forks.py.
 """
 FORKED_VAULT_MODULES = {**FORKED_MODULES, "LAB_IMPORTS": "hvac"}
 """The same environment for playbooks that mostly use Vault modules, which all import the same packages."""
-RESTART = "Restart Vault on every node: a node missed the key change"
-RESTART_STANDBYS = "Restart Vault on every node: standbys answer reads"
+RESTART = "Restart every node: a node missed the key change"
+RESTART_STANDBYS = "Restart every node: standbys answer reads"
 """Names of the restart steps in a recovery record."""
 
 
@@ -255,13 +257,19 @@ def make_origin(
     wait_voters: bool = False,
     database: bool = True,
     stabilization: str = "1s",
+    seal: Mapping[str, Any] | None = None,
 ) -> Origin:
     """Start a cluster, seed it and take its snapshot. The caller stops it.
 
     Without `database`, the cluster needs neither PostgreSQL nor the database engine. Autopilot promotes a node to voter
-    after `stabilization` (Vault's default is 10 s). The restored cluster inherits this setting.
+    after `stabilization` (Vault's default is 10 s). The restored cluster inherits this setting. `seal` replaces the
+    seal stanza.
     """
-    cluster = lab.cluster(name, nodes=nodes, awskms=awskms)
+    cluster = lab.cluster(name, nodes=nodes, awskms=awskms and not seal)
+    if seal:
+        cluster.seal, cluster.auto_unseal = dict(seal), True
+        cluster.configure(seal=seal)
+        cluster.wipe_and_start()
     cluster.initialize(wait_voters=False)
     cluster.client().write("sys/storage/raft/autopilot/configuration", server_stabilization_time=stabilization)
     if wait_voters:
@@ -295,15 +303,8 @@ def take_snapshot(cluster: VaultCluster, folder: Path, *, manifest: bool = True)
     write_private(file, response.content)
     info = verify_file(str(file))
     if manifest:
-        health = leader.request("GET", "sys/health").json()
-        seal = leader.request("GET", "sys/seal-status").json()
-        origin = manifests.Origin(
-            health["cluster_name"],
-            health["cluster_id"],
-            health["version"],
-            seal["type"],
-            leader.address,
-            product=cluster.server.product,
+        origin = read_origin(
+            VaultClient(Connection(leader.address, str(cluster.ca_file), proxies={}), cluster.root_token)
         )
         manifests.write_manifest(file, info, origin, now)
     return file

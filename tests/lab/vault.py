@@ -99,17 +99,46 @@ class VaultCluster:
             VaultNode(f"{name}-{number}", folder / f"{name}-{number}", self.server.path, self.ca_file, env)
             for number in range(1, nodes + 1)
         ]
-        seal = self._seal(kms, key_id or kms.key_id) if kms else None
+        self.seal = self._seal(kms, key_id or kms.key_id) if kms else {}
         for node in self.nodes:
             cert_file, key_file = authority.issue(node.name)
             node.folder.mkdir(mode=0o700, parents=True)
-            config = self._config(node, cert_file, key_file, seal)
+            config = self._config(node, cert_file, key_file, self.seal)
             write_private(node.config_file, json.dumps(config, indent=2).encode())
+        if self.server.version.startswith("1.14."):
+            # The lab builds this version without optimization, so its TLS handshakes are slow.
+            self.use_default_raft_timeouts()
 
     @property
     def addresses(self) -> list[str]:
         """The API address of every node."""
         return [node.address for node in self.nodes]
+
+    @property
+    def seal_type(self) -> str:
+        """The type of the seal that the cluster was created with."""
+        return next(iter(self.seal), "shamir")
+
+    def configure(self, **settings: Any) -> None:
+        """Change top-level settings on every node, for its next start. None removes a setting."""
+        for node in self.nodes:
+            config = {**json.loads(node.config_file.read_text()), **settings}
+            node.config_file.write_text(
+                json.dumps({name: value for name, value in config.items() if value is not None})
+            )
+
+    def use_default_raft_timeouts(self) -> None:
+        """From the next start, let the leader wait 2.5 s for its voters instead of 0.5 s."""
+        for node in self.nodes:
+            config = json.loads(node.config_file.read_text())
+            config["storage"]["raft"].pop("performance_multiplier", None)
+            node.config_file.write_text(json.dumps(config))
+
+    def restart(self) -> None:
+        """Stop all nodes, start them, and wait until they serve requests. This needs an auto-unseal."""
+        self.stop()
+        self.start()
+        self.wait_ready_all()
 
     def start(self) -> None:
         """Start all stopped nodes simultaneously, and wait until their APIs answer."""
@@ -277,6 +306,11 @@ class VaultCluster:
         # The old and the new cluster of a recovery derive the same 32-byte key from the ID, which is random.
         key = base64.b64encode(hashlib.sha256(key_id.encode()).digest()).decode()
         return {"static": {"current_key_id": key_id, "current_key": key}}
+
+
+def audit_stanza(folder: Path) -> list[dict[str, Any]]:
+    """Return OpenBao's `audit` setting for a device that writes audit.log in this folder."""
+    return [{"file": {"main": {"description": "lab", "options": {"file_path": str(folder / "audit.log")}}}}]
 
 
 def _seal_status(node: VaultNode) -> dict[str, Any]:

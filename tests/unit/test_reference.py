@@ -31,7 +31,7 @@ def test_documented_metrics_match_the_exported_metrics() -> None:
         "delivery": dict.fromkeys(detection._DELIVERY, 1),
     }
     exposition = (
-        snapshot.render("success", run_metrics, [("s3", destination_metrics)])
+        snapshot.render("success", {**run_metrics, "product": "OpenBao"}, [("s3", destination_metrics)])
         + detection.render(report, 1.0)
         + record.render_metrics([])
     )

@@ -284,3 +284,11 @@ def test_a_role_gathers_the_facts_that_it_reads(role: str) -> None:
     """A play may have `gather_facts: false`."""
     tasks = "".join(file.read_text(encoding="utf-8") for file in (ROOT / "roles" / role / "tasks").glob("*.yml"))
     assert "ansible_facts[" not in tasks or "ansible.builtin.setup:" in tasks
+
+
+def test_private_variables_are_defined() -> None:
+    """The `default` filter hides a misspelled variable."""
+    text = "".join(file.read_text() for folder in ("roles", "playbooks") for file in (ROOT / folder).rglob("*.yml"))
+    defined = {*re.findall(r"(__\w+)'?:", text), *re.findall(r"(?:register|_var): (__\w+)", text)}
+    # __param_target is a label of Prometheus.
+    assert set(re.findall(r"\b__[a-z]\w+[a-z]\b", text)) - defined - {"__param_target"} == set()

@@ -33,10 +33,11 @@ def open_authority(module: Module) -> Iterator[Any]:
     # The providers need different libraries, so only the module of the selected provider is imported.
     options = module.params
     if options["provider"] == "vault_pki":
+        from ..vault.consistency import avoid_standby_reads  # noqa: PLC0415
         from .vault_pki import VaultPki  # noqa: PLC0415
 
         with module.session() as client:
-            yield VaultPki(client.request, options["pki_mount"])
+            yield VaultPki(avoid_standby_reads(client).request, options["pki_mount"])
     elif options["provider"] == "spire":
         from .spire import Spire  # noqa: PLC0415
 

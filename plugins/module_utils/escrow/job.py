@@ -19,6 +19,8 @@ from ..snapshot.download import file_name
 from ..snapshot.errors import SnapshotError
 from ..snapshot.manifest import Origin, known_seal_type
 from ..snapshot.stores.base import Store, StoredSnapshot
+from ..vault.config_changes import read_stanzas
+from ..vault.products import OPENBAO
 from . import isolation
 from .errors import EscrowError
 from .node import EphemeralNode, temporary_folder
@@ -42,6 +44,7 @@ class Request:
         binary: Path or name of the vault program.
         work_directory: Parent folder for the data of the ephemeral nodes.
         timeout: Timeout for a single operation, in seconds.
+        extra_config: HCL for both ephemeral nodes.
     """
 
     source: Path
@@ -53,11 +56,18 @@ class Request:
     binary: str
     work_directory: Path
     timeout: float
+    extra_config: str = ""
+
+    def create_node(self, folder: Path, environ: Mapping[str, str]) -> EphemeralNode:
+        """Return an ephemeral node that is not started yet."""
+        return EphemeralNode(folder, self.binary, environ, self.timeout, extra_config=self.extra_config)
 
 
 def kms_node_environment(environ: Mapping[str, str]) -> dict[str, str]:
-    """Return the environment for the node that uses the KMS. Omit VAULT_* variables that would reconfigure it."""
-    return {name: value for name, value in environ.items() if not name.startswith("VAULT_") or "LICENSE" in name}
+    """Return the environment for the node that uses the KMS. Omit variables that would reconfigure it."""
+    return {
+        name: value for name, value in environ.items() if not name.startswith(("VAULT_", "BAO_")) or "LICENSE" in name
+    }
 
 
 def shamir_node_environment(environ: Mapping[str, str]) -> dict[str, str]:
@@ -95,6 +105,7 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
             f"{request.source} was sealed with '{seal_type}', but seal_type is '{next(iter(request.seal))}'. Nothing "
             "was started. Set seal_type to the seal type of the origin cluster."
         )
+    _check_audit_stanzas(source, request.extra_config)
     isolation.check_isolation(request.must_not_reach, 3.0)
     result: dict[str, Any] = {
         "isolation_warning": isolation.format_isolation_warning(request.must_not_reach, source["key_counts"])
@@ -115,19 +126,32 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
     return {**result, "changed": bool(missing)}
 
 
+def _check_audit_stanzas(source: Mapping[str, Any], extra_config: str) -> None:
+    """Raise EscrowError if the ephemeral OpenBao node would remove audit devices from the copy."""
+    manifest, stanzas = source["manifest"] or {}, read_stanzas(extra_config)
+    expected = manifest.get("audit_stanzas")
+    missing = ", ".join(stanza for stanza in expected or () if stanza not in stanzas)
+    if expected is None and manifest.get("product") == OPENBAO and "audit" in source["key_counts"] and not stanzas:
+        missing = "names unknown, because the backup token cannot read sys/config/state/sanitized"
+    if missing:
+        raise EscrowError(
+            f"Cannot create the escrow snapshot: OpenBao would remove the devices that have no stanza ({missing}). "
+            "Nothing was started. Copy the origin's audit stanzas unchanged to vault_escrow_extra_config (in the "
+            "module: extra_config), and create their log folders on this host."
+        )
+
+
 def _create(
     request: Request, environ: Mapping[str, str], source: Mapping[str, Any], stores: Sequence[Store]
 ) -> dict[str, Any]:
     steps = Steps()
     with temporary_folder(request.work_directory) as folder:
         escrow_file = folder / "escrow.snap"
-        with EphemeralNode(folder / "kms", request.binary, kms_node_environment(environ), request.timeout) as node:
+        with request.create_node(folder / "kms", kms_node_environment(environ)) as node:
             _unused, manifest = migrate(
                 node, request.seal, request.source, request.shares, escrow_file, request.timeout, steps
             )
-        with EphemeralNode(
-            folder / "shamir", request.binary, shamir_node_environment(environ), request.timeout
-        ) as node:
+        with request.create_node(folder / "shamir", shamir_node_environment(environ)) as node:
             secrets = verify_escrow(node, escrow_file, request.shares, request.canaries, request.timeout, steps)
         with steps.step("Store the escrow snapshot and verify every copy"):
             # The name and taken_at come from the source snapshot: a recovery loses all writes since that time.
@@ -156,9 +180,7 @@ def _verify_existing(
             for chunk in chunks:
                 file.write(chunk)
         try:
-            with EphemeralNode(
-                folder / "shamir", request.binary, shamir_node_environment(environ), request.timeout
-            ) as node:
+            with request.create_node(folder / "shamir", shamir_node_environment(environ)) as node:
                 secrets = verify_escrow(node, copy, request.shares, request.canaries, request.timeout, steps)
         except CustodesError as error:
             raise EscrowError(

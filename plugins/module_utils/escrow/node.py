@@ -97,6 +97,7 @@ class EphemeralNode:
         binary: Path or name of the vault program.
         environ: Complete environment of the Vault process.
         timeout: Maximum time to wait for the node to reach a state, in seconds.
+        extra_config: HCL for a second configuration file.
     """
 
     def __init__(
@@ -107,7 +108,9 @@ class EphemeralNode:
         timeout: float,
         sleep: Callable[[float], None] = time.sleep,
         monotonic: Callable[[], float] = time.monotonic,
+        extra_config: str = "",
     ) -> None:
+        self._extra_config = extra_config
         self.folder, self.timeout = folder, timeout
         self._binary, self._environ = binary, {**environ, "HOME": str(folder)}
         self._sleep, self._monotonic = sleep, monotonic
@@ -141,6 +144,9 @@ class EphemeralNode:
         """Start Vault with this seal stanza (none if empty) and wait for its API. Raise EscrowError if it fails."""
         self._write("vault.json", json.dumps(self._config(seal)).encode())
         command = [self._binary, "server", "-config", str(self.folder / "vault.json")]
+        if self._extra_config:
+            self._write("extra.hcl", self._extra_config.encode())
+            command += ["-config", str(self.folder / "extra.hcl")]
         parent = os.getpid()
 
         def die_with_parent() -> None:
@@ -163,7 +169,7 @@ class EphemeralNode:
             except OSError as error:
                 raise EscrowError(
                     f"Cannot run {self._binary}: {explain(error)}. Install Vault on this host, or set vault_binary to "
-                    "the path of the program."
+                    "the path of the program (in the playbook: vault_escrow_binary)."
                 ) from error
         self.wait("respond", lambda: read_health(self.client()).reachable)
 

@@ -15,7 +15,7 @@ from typing import Any
 from ..report import charts
 from ..report.charts import Bar, duration
 from ..report.page import Page, svg_markup
-from .report import RECOVERED, step_detail, verdict
+from .report import RECOVERED, required_actions, step_detail, verdict
 
 REDUNDANCY_STEP = "Tolerates the loss of a node"
 """Name of the step that waits until the cluster tolerates the loss of a node."""
@@ -37,11 +37,11 @@ def html(record: Record, directory: str) -> str:
     """
     manifest = record["snapshot"]["manifest"] or {}
     dynamic = [secret for secret in record["secrets"] if _is_dynamic(record, secret)]
-    cluster = manifest.get("cluster_name") or "a Vault cluster"
+    cluster = manifest.get("cluster_name") or "an unnamed cluster"
     warnings = _collect_warnings(record, manifest)
     failed = record["status"] != RECOVERED
     return PAGE.render(
-        f"Vault recovery of {cluster}, {_format_time(record['started_at'])}",
+        f"{record['product']} recovery of {cluster}, {_format_time(record['started_at'])}",
         cluster=cluster,
         directory=directory,
         dynamic=dynamic[:MAX_ROWS],
@@ -110,7 +110,7 @@ def _describe_snapshot_age(record: Record) -> str:
 
 
 def _collect_warnings(record: Record, manifest: Mapping[str, Any]) -> list[str]:
-    messages = []
+    messages = required_actions(record)
     if record["rto_met"] is False:
         messages.append("The recovery time objective was missed.")
     if record["rpo_met"] is False:

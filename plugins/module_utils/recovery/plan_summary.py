@@ -27,6 +27,10 @@ PERMISSIONS = (
 def describe_plan(inputs: PlanInputs, plan: Plan, now: datetime) -> list[str]:
     """Return the plan as lines for the terminal."""
     lines = list(_describe_snapshot(inputs.snapshot, now))
+    if inputs.seal.key_id:
+        lines.append(f"Seal: {inputs.seal.seal_type}, key ID {inputs.seal.key_id}")
+    if stanzas := (inputs.snapshot.get("manifest") or {}).get("audit_stanzas"):
+        lines.append(f"Audit devices: every node needs the origin's stanzas {', '.join(stanzas)}")
     lines += [f"Node {node['url']}: {node['state']}, {_describe_server(node)}" for node in inputs.nodes]
     if inputs.verify_with_key_shares:
         lines.append("Login: a root token generated from the key shares. The playbook revokes it at the end.")

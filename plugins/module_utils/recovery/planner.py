@@ -13,12 +13,13 @@ from pathlib import Path
 from typing import Any
 
 from ..host.files import FileError, explain, read_json
-from ..snapshot.threshold import key_threshold
+from ..snapshot.seal_info import read_seal_info
 from ..vault.client import VaultClient
 from ..vault.cluster import read_cluster
 from ..vault.generate_root import is_allowed
 from ..vault.health import NodeHealth
 from ..vault.operator import is_token_valid
+from ..vault.products import name_product
 from .errors import RecoveryError
 from .journal import ABANDONED_AFTER, INIT_FILE, Journal
 from .plan_summary import describe_plan, describe_recovered
@@ -84,6 +85,7 @@ def plan_recovery(
         recovered_cluster_id=last_record["cluster_id"]
         if {n.url for n in nodes} == {*last_record.get("nodes", ())}
         else None,
+        seal=read_seal_info(snapshot.get("path") or "", "namespaces" in (snapshot.get("key_counts") or {})),
         confirm=confirm,
         free_bytes=free_bytes,
         generate_root=is_allowed(leader) if leader and needs_root_token else None,
@@ -91,7 +93,8 @@ def plan_recovery(
     )
     decision = plan(inputs)
     if decision.problems:
-        raise RecoveryError("Cannot recover this cluster:\n- " + "\n- ".join(decision.problems))
+        message = "Cannot recover this cluster:\n- " + "\n- ".join(decision.problems)
+        raise RecoveryError(name_product(message, decision.product))
     if decision.action == INITIALIZE and writes:
         if root_token or (not owns_keys and init_file.exists()):
             _archive_keys(init_file)
@@ -111,7 +114,7 @@ def plan_recovery(
     is_rerun = decision.action == NOTHING
     summary = describe_recovered(last_record, now()) if is_rerun else describe_plan(inputs, decision, now())
     needs_shares = not is_rerun and (decision.seal_type == "shamir" or inputs.verify_with_key_shares)
-    shares = (key_threshold(snapshot["path"]) or 1) if needs_shares else 0
+    shares = (inputs.seal.threshold or 1) if needs_shares else 0
     if shares:
         summary.append(f"Key shares: the playbook needs at least {shares}.")
     return {

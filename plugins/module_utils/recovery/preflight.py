@@ -9,10 +9,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
+from ..snapshot.manifest import known_product, known_seal_type
+from ..snapshot.seal_info import SealInfo
 from ..vault import generate_root
-from ..vault.products import serves_reads_on_standby
+from ..vault.products import common_product, serves_reads_on_standby
 from .origin import FAILED, NOT_CHECKED, PASSED
-from .requirements import check_seal, check_space, check_version, login_problems
+from .requirements import check_namespaces, check_seal, check_space, check_version, login_problems, seal_startup_advice
 
 INITIALIZE, CONTINUE, REPLACE, VERIFY, NOTHING = "initialize", "continue", "replace", "verify", "nothing"
 """Actions of a plan.
@@ -59,6 +61,7 @@ class PlanInputs:
         login_method, login_options: see `requirements.login_problems`.
         allow_other_product: the operator accepts a snapshot of Vault on OpenBao, or the reverse.
         recovered_cluster_id: ID of the cluster that a finished recovery recently restored from this snapshot.
+        seal: the seals, as read from the snapshot itself.
     """
 
     nodes: Sequence[Mapping[str, Any]]
@@ -81,6 +84,7 @@ class PlanInputs:
     login_options: Mapping[str, bool] = field(default_factory=dict)
     allow_other_product: bool = False
     recovered_cluster_id: str | None = None
+    seal: SealInfo = field(default_factory=SealInfo)
 
 
 @dataclass(frozen=True)
@@ -96,6 +100,7 @@ class Plan:
         versions: versions of Vault on the nodes, without duplicates.
         cluster_id: ID of the cluster whose data is replaced, or None unless the action is REPLACE.
         leader: address of the leader, as the operator listed it. None if there is no leader.
+        product: product of the nodes, or of the snapshot if no node reports it.
         standby_reads: whether standbys serve reads and so must restart after the restore.
     """
 
@@ -108,6 +113,7 @@ class Plan:
     cluster_id: str | None = None
     standby_reads: bool = False
     leader: str | None = None
+    product: str | None = None
 
     def to_dict(self) -> dict[str, Any]:
         """Return the plan as a module result."""
@@ -127,7 +133,9 @@ def plan(inputs: PlanInputs) -> Plan:
         checks.append({"name": name, "result": result, "detail": "; ".join(failed) or skip_reason or passed})
 
     nodes = inputs.nodes
+    problems += [node["replication_problem"] for node in nodes if node.get("replication_problem")][:1]
     manifest = inputs.snapshot.get("manifest") or {}
+    snapshot_seal = inputs.seal.seal_type or known_seal_type(manifest)
     connection_errors = [
         str(node["problem"] or (f"{node['url']} is not responding")).rstrip(".")
         for node in nodes
@@ -142,6 +150,7 @@ def plan(inputs: PlanInputs) -> Plan:
             "No node is responding. If the nodes still have their data, start Vault there. If you are certain that all "
             "data is lost, start Vault on new nodes with empty data folders, and run the playbook again."
         )
+        + seal_startup_advice(snapshot_seal, known_product(manifest))
     )
     unreachable = [f"{problem}." for problem in connection_errors[:-1]] + [
         f"{problem}. {advice}" for problem in connection_errors[-1:]
@@ -158,7 +167,9 @@ def plan(inputs: PlanInputs) -> Plan:
     check(*check_version(reachable, manifest, inputs.allow_other_product))
     seals = [node["seal"] or {} for node in reachable]
     seal_types = {str(seal["type"]) for seal in seals if seal.get("type")}
-    check(*check_seal(reachable, manifest))
+    check(*check_seal(reachable, snapshot_seal))
+    if inputs.seal.sealed_namespaces:
+        check(*check_namespaces(inputs.seal.sealed_namespaces))
     check(*check_space(inputs.free_bytes, inputs.snapshot.get("state_size")))
     action = None
     if not unreachable:
@@ -211,6 +222,7 @@ def plan(inputs: PlanInputs) -> Plan:
         steps=steps,
         seal_type=seal_types.pop() if len(seal_types) == 1 else None,
         versions=versions,
+        product=common_product(node["product"] for node in reachable) or known_product(manifest),
         cluster_id=next(iter(_get_cluster_ids(reachable))) if action == REPLACE else None,
         standby_reads=standby_reads,
         leader=next((str(node["url"]) for node in reachable if node["http_status"] == 200), None),
@@ -311,5 +323,16 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
     return None, (
         f"{initialized[0]['url']} is initialized and holds the data of the cluster '{name}'{confirm_hint}. To replace "
         "that data, run the playbook again with the cluster's name in vault_recovery_confirm. The playbook takes a "
-        "safety snapshot first."
+        "safety snapshot first." + _explain_self_initialization(initialized[0])
+    )
+
+
+def _explain_self_initialization(node: Mapping[str, Any]) -> str:
+    seal = node["seal"] or {}
+    if not (seal.get("recovery_seal") and seal.get("shares") == 0):
+        return ""
+    return (
+        " The cluster has no recovery keys, which is typical for OpenBao's self-initialization. If these are the new "
+        "nodes and they initialized themselves: on every node, stop OpenBao, remove the 'initialize' stanzas, move the "
+        "data aside, and start OpenBao. Then run the playbook again."
     )

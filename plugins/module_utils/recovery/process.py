@@ -19,7 +19,7 @@ from .journal import Journal
 from .page import html
 from .report import RECOVERED, RunResult, build_record, markdown, summary_lines
 
-CANARY_STEP = "Read the canaries at every node"
+CANARY_STEP = "Read the canaries on every node"
 """The step that every successful run needs. roles/vault_recovery/tasks/verify.yml records it."""
 
 

@@ -12,7 +12,10 @@ from datetime import datetime
 from typing import Any
 
 from ..host.user import user_name
+from ..snapshot.manifest import known_product
+from ..vault.products import OPENBAO, VAULT, name_product
 from .journal import Journal
+from .requirements import NAMESPACES_CHECK
 
 RECOVERED, FAILED = "recovered", "failed"
 SNAPSHOT_FIELDS = ("path", "store", "taken_at", "index", "sha256", "size", "manifest")
@@ -55,11 +58,13 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> dict
     rpo = None if rpo is not None and rpo < 0 else rpo
     rpo_objective = run_result.rpo_objective
     restored = recovered or journal.restore == "done"
+    product = data.get("product") or known_product(snapshot.get("manifest") or {}) or VAULT
     server = ", ".join(data.get("server_versions") or [])
     return {
         "format": 1,
         "status": run_result.status,
-        "problem": run_result.problem,
+        "product": product,
+        "problem": run_result.problem and name_product(run_result.problem, product),
         "failed_task": run_result.failed_task,
         "started_at": data["started_at"],
         "finished_at": now.isoformat(timespec="milliseconds"),
@@ -146,6 +151,14 @@ def _format_measurement(record: Mapping[str, Any], name: str) -> str:
     return f"{duration(measured)} ({limit}, {outcome})" if limit else duration(measured)
 
 
+def required_actions(record: Mapping[str, Any]) -> list[str]:
+    """Return the steps that the operator must take before all data is available."""
+    if record["product"] == OPENBAO and record["status"] == RECOVERED and not record["snapshot"]["path"]:
+        # A quorum recovery has no snapshot that lists the namespaces.
+        return ["If a namespace has its own seal, it is now sealed. Run 'bao namespace unseal NAME'."]
+    return [check["detail"] for check in record["checks"] if check["name"] == NAMESPACES_CHECK]
+
+
 def _build_verdict_rows(record: Mapping[str, Any]) -> list[tuple[str, str]]:
     snapshot = record["snapshot"]
     rows = [
@@ -162,6 +175,7 @@ def _build_verdict_rows(record: Mapping[str, Any]) -> list[tuple[str, str]]:
             "NONE: list canary secrets in vault_recovery_canaries" if record["status"] == RECOVERED else "none yet"
         )
         rows.append(("Canaries read", placeholder))
+    rows += [("ACTION REQUIRED", action) for action in required_actions(record)]
     if record["safety_snapshot"]:
         rows.append(("Safety snapshot of the replaced cluster", record["safety_snapshot"]))
     rows += [(f"Rejected snapshot {item['path']}", item["problem"]) for item in record["rejected_snapshots"]]
@@ -190,7 +204,7 @@ def _escape_cell(value: object) -> str:
 
 def markdown(record: Mapping[str, Any]) -> str:
     """Return the record as a Markdown page for the incident records."""
-    lines = [f"# Vault recovery of {record['started_at']}", "", "| | |", "| --- | --- |"]
+    lines = [f"# {record['product']} recovery of {record['started_at']}", "", "| | |", "| --- | --- |"]
     rows = [*_build_verdict_rows(record), ("Operator", record["operator"]), ("Runs", record["runs"])]
     lines += [f"| {_escape_cell(name)} | {_escape_cell(value)} |" for name, value in rows]
     lines += ["", "## Steps", "", "| step | started | seconds | detail |", "| --- | --- | ---: | --- |"]

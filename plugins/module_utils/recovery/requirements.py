@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, Optional
 
-from ..snapshot.manifest import known_product, known_seal_type
+from ..snapshot.manifest import known_product
 from ..vault.auth import METHODS
-from ..vault.products import VAULT, parse_version
+from ..vault.products import COMPATIBLE_PRODUCTS, OPENBAO, VAULT, parse_version
 
 FREE_SPACE_FACTOR = 3
 """Required free space, as a multiple of the database size.
@@ -19,6 +19,7 @@ During a restore, the disk holds the restored database, the uploaded snapshot an
 """
 
 NO_ANSWER = "no node is responding"
+NAMESPACES_CHECK = "every namespace is unsealed"
 UNKNOWN_SEAL = "an auto-unseal"
 
 Nodes = Sequence[Mapping[str, Any]]
@@ -49,6 +50,9 @@ def check_version(nodes: Nodes, manifest: Mapping[str, Any], allow_other_product
     other = next((node for node in nodes if product and node["product"] not in (None, product)), None)
     if other is not None:
         difference = f"{other['url']} runs {other['product']} {other['version']}, but the snapshot is from {source}"
+        targets = {(node["product"], parse_version(node["version"])[:2]) for node in nodes}
+        if all(((product, parse_version(version)[:2]), target) in COMPATIBLE_PRODUCTS for target in targets):
+            return Check(name, detail=f"{difference}; this pair of versions was tested")
         if allow_other_product:
             return Check(name, skip_reason=f"{difference}; allowed by vault_recovery_allow_other_product")
         advice = (
@@ -68,9 +72,9 @@ def check_version(nodes: Nodes, manifest: Mapping[str, Any], allow_other_product
     return Check(name, problems, skip_reason if nodes else NO_ANSWER, source)
 
 
-def check_seal(nodes: Nodes, manifest: Mapping[str, Any]) -> Check:
+def check_seal(nodes: Nodes, snapshot_seal: Optional[str]) -> Check:
     """Check that the nodes have the type of seal that encrypted the snapshot."""
-    name, snapshot_seal = "the nodes have the snapshot's seal type", known_seal_type(manifest)
+    name = "the nodes have the snapshot's seal type"
     # Vault up to 1.14 and OpenBao up to 2.3 report an auto-unseal, but not its type.
     node_seals = {str((node["seal"] or {}).get("type") or UNKNOWN_SEAL) for node in nodes}
     known_seals = node_seals - {UNKNOWN_SEAL}
@@ -96,6 +100,28 @@ def check_seal(nodes: Nodes, manifest: Mapping[str, Any]) -> Check:
         f"The snapshot was sealed with '{snapshot_seal}', but the nodes have a '{min(known_seals or node_seals)}' seal"
     )
     return Check(name, [f"{problem} and cannot decrypt it. {advice}"])
+
+
+def seal_startup_advice(seal_type: Optional[str], product: Optional[str]) -> str:
+    """Return sentences about the dependency that a server with this seal needs to start. Empty if there is none."""
+    if seal_type == "transit":
+        return (
+            " The snapshot has a transit seal. The nodes start only while the cluster with the transit key is "
+            "available. If that cluster is lost too, recover it first."
+        )
+    if product == OPENBAO and seal_type not in (None, "shamir", "static", "kmip"):
+        return f" OpenBao 2.7 and newer start with the {seal_type} seal only if its KMS plugin is installed."
+    return ""
+
+
+def check_namespaces(count: int) -> Check:
+    """Report the namespaces that have their own seal. The recovery does not have their key shares."""
+    reason = (
+        f"Namespaces with their own seal: {count}. They are sealed after the restore, although the cluster is healthy. "
+        "Find them with 'bao namespace list' and 'bao namespace seal-status NAME'. Run 'bao namespace unseal NAME' "
+        "with the key shares of each one."
+    )
+    return Check(NAMESPACES_CHECK, skip_reason=reason)
 
 
 def check_space(free_bytes: Mapping[str, int], state_size: Optional[int]) -> Check:

@@ -13,9 +13,11 @@ from pathlib import Path
 from typing import Any
 
 from ..host.files import FileError, new_file
+from ..vault.audit import read_declared_devices
 from ..vault.client import VaultClient
+from ..vault.errors import VaultConfigError
 from ..vault.health import read_health
-from ..vault.products import detect_product
+from ..vault.products import detect_product, has_declarative_audit
 from .archive import SnapshotInfo, SnapshotReader
 from .errors import SnapshotCorruptError, SnapshotError
 from .fetch import find
@@ -46,15 +48,26 @@ class SnapshotFile:
 
 
 def read_origin(leader: VaultClient) -> Origin:
-    """Return the metadata of the cluster, from its leader."""
+    """Return the metadata of the cluster, from its leader. Raises VaultConfigError for a replication secondary."""
     health = read_health(leader)
+    if health.replication_problem:
+        raise VaultConfigError(f"Cannot take a snapshot: {health.replication_problem}")
     autopilot = health.autopilot or {}
     # The listener may redact the version, but autopilot reports it.
     versions = [server["version"] for server in autopilot.get("servers", []) if server["id"] == autopilot["leader"]]
     version = health.version or next(iter(versions), None)
     seal_type = (health.seal or {}).get("type")
     product = health.product or detect_product(version, {})
-    return Origin(health.cluster_name, health.cluster_id, version, seal_type, leader.connection.url, product=product)
+    audit_devices = read_declared_devices(leader) if has_declarative_audit(product, version) else None
+    return Origin(
+        health.cluster_name,
+        health.cluster_id,
+        version,
+        seal_type,
+        leader.connection.url,
+        product=product,
+        audit_stanzas=audit_devices,
+    )
 
 
 def file_name(origin: Origin, taken_at: datetime) -> str:

@@ -22,6 +22,8 @@ from ..host.files import FileError
 from ..host.run_lock import BusyError, locked
 from ..vault import auth
 from ..vault.client import Connection, VaultClient
+from ..vault.errors import VaultConfigError
+from ..vault.products import replication_problem
 from . import backup, metrics
 from .archive import SnapshotInfo
 from .backup import Upload
@@ -159,6 +161,9 @@ class _Run:
 
     def _run_backup(self, check: bool) -> None:
         client = self.client(self.settings.connection)
+        # A disaster recovery secondary refuses the login without a useful reason.
+        if problem := replication_problem(client.connection.url, client.status("sys/health")[1]):
+            raise VaultConfigError(f"Cannot take a snapshot: {problem}")
         if self.settings.only_on_leader:
             leader = client.leader_address()
             if leader != self.settings.connection.url:
@@ -303,6 +308,8 @@ def _write_metrics(report: Report, state: State, uploads: list[Upload], path: Pa
         "duration_seconds": report.duration,
         "size_bytes": last_manifest.get("size"),
         "index": last_manifest.get("index"),
+        "product": last_manifest.get("product"),
+        "version": last_manifest.get("vault_version"),
         "keys": sum(last_manifest["key_counts"].values()) if last_manifest else None,
     }
     by_destination: list[tuple[str, Mapping[str, Any]]] = []

@@ -17,7 +17,7 @@ from typing import IO, Any
 
 from ..host.files import damaged_file_error, parse_json, read_json, write_json
 from ..host.user import user_name
-from ..vault.products import VAULT, detect_product, reports_seal_type
+from ..vault.products import OPENBAO, VAULT, detect_product, reports_seal_type
 from .archive import SnapshotInfo, verify_file
 from .errors import SnapshotMismatchError
 
@@ -44,6 +44,7 @@ class Origin:
     node: str | None = None
     seal_key_id: str | None = None
     product: str | None = None
+    audit_stanzas: list[str] | None = None
 
 
 def manifest_path(snapshot: Path) -> Path:
@@ -71,6 +72,7 @@ def build_manifest(
         "vault_version": origin.vault_version,
         "seal_type": origin.seal_type,
         "seal_key_id": origin.seal_key_id,
+        "audit_stanzas": origin.audit_stanzas,
         "node": origin.node,
         "index": info.index,
         "term": info.term,
@@ -93,7 +95,10 @@ def known_product(manifest: Mapping[str, Any]) -> str | None:
 
     Old manifests have only the version. Only Vault has versions before 2.0, but both products have later ones.
     """
-    return manifest.get("product") or (VAULT if detect_product(manifest.get("vault_version"), {}) == VAULT else None)
+    # The product selects commands and paths, and a manifest is not trusted.
+    if manifest.get("product") in (VAULT, OPENBAO):
+        return str(manifest["product"])
+    return VAULT if detect_product(manifest.get("vault_version"), {}) == VAULT else None
 
 
 def known_seal_type(manifest: Mapping[str, Any]) -> str | None:
@@ -201,6 +206,7 @@ _FIELDS: Mapping[str, tuple[Callable[[object], bool], str]] = {
     "taken_at": (_is_time, "an ISO 8601 timestamp with a time zone"),
     "taken_by": (_is_taken_by, "an object with string values"),
     "key_counts": (_is_counts, "an object with integer values"),
+    "audit_stanzas": (lambda value: isinstance(value, list) and all(map(_is_text, value)), "a list of strings"),
     "flagged": (lambda value: isinstance(value, str), "a string"),
     "escrow_of": (lambda value: isinstance(value, dict), "an object"),
 }

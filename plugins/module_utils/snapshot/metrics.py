@@ -34,12 +34,16 @@ def render(result: str, values: Mapping[str, Any], destinations: Sequence[tuple[
 
     Args:
         result: one of RESULTS.
-        values: values, keyed as in _RUN_METRICS. Values that are None or missing are omitted.
+        values: values, keyed as in _RUN_METRICS, and ``product`` and ``version``.
+            Values that are None or missing are omitted.
         destinations: label and values of each destination, keyed as in _DESTINATION_METRICS.
     """
     families: list[Family] = [(name, text, [({}, values.get(name))]) for name, text in _RUN_METRICS.items()]
     result_samples = [({"result": outcome}, int(outcome == result)) for outcome in RESULTS]
     families.append(("last_run_result", "1 for the result of the last run.", result_samples))
+    if values.get("product"):
+        server = {"product": values["product"], "version": values.get("version") or ""}
+        families.append(("server_info", "Product and version that created the last snapshot.", [(server, 1)]))
     for name, text in _DESTINATION_METRICS.items():
         families.append((name, text, [({"destination": label}, stats.get(name)) for label, stats in destinations]))
     return render_gauges("vault_snapshot_", families)

@@ -45,7 +45,7 @@ VARIABLES = """\
 vault_recovery_snapshot: latest
 {source}
 
-# TODO: List secrets that exist in Vault. The recovery reads them at every node.
+# TODO: List secrets that exist in Vault. The recovery reads them on every node.
 vault_recovery_canaries: []
 
 # TODO: Set a login that can read the canaries and sys/storage/raft/autopilot/state. Without it, the playbook

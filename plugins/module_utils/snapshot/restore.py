@@ -7,15 +7,18 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from ..vault.audit import SERVER_CONFIG, read_declared_devices
 from ..vault.client import VaultClient
-from ..vault.errors import VaultApiError, VaultConfigError, VaultSealedError, VaultUnreachableError
+from ..vault.errors import VaultApiError, VaultConfigError, VaultError, VaultSealedError, VaultUnreachableError
 from ..vault.health import NodeHealth, read_health
+from ..vault.products import VAULT, has_declarative_audit
 from .archive import SnapshotInfo
 from .download import SNAPSHOT_API
-from .manifest import verify
+from .manifest import known_product, read_manifest, verify
 
 
 @dataclass(frozen=True)
@@ -52,6 +55,8 @@ def inspect_target(client: VaultClient, cluster_id: str | None = None, nodes: Se
     """
     leader = _find_leader(client, nodes) if nodes else client.for_leader()
     health = read_health(leader)
+    if health.replication_problem:
+        raise VaultConfigError(f"Cannot restore: {health.replication_problem}")
     if health.http_status != 200:
         raise VaultUnreachableError(
             f"Cannot restore: {leader.connection.url} is not the leader ({health.state or health.problem}). No "
@@ -71,6 +76,57 @@ def inspect_target(client: VaultClient, cluster_id: str | None = None, nodes: Se
             "run."
         )
     return health
+
+
+def check_audit_stanzas(nodes: Sequence[VaultClient], path: Path) -> None:
+    """Raise VaultConfigError if OpenBao would remove an audit device of the snapshot, because a node lacks its stanza.
+
+    Any node can become the leader. Nodes that do not report their configuration to the token are not checked.
+    """
+    health = read_health(nodes[0])
+    if not has_declarative_audit(health.product, health.version):
+        return
+    manifest = read_manifest(path) or {}
+    expected = manifest.get("audit_stanzas")
+    if expected == [] or known_product(manifest) == VAULT:
+        return
+    # Each device has one entry, its salt. The entry stays after the device is removed.
+    salts = (manifest.get("key_counts") or verify(path).key_counts).get("audit", 0)
+    for node in nodes if expected or salts else ():
+        declared = read_declared_devices(node)
+        if declared is None:
+            continue
+        if missing := sorted(set(expected or ()) - set(declared)):
+            problem = f"lacks these stanzas of the origin cluster: {', '.join(missing)}"
+        elif expected is None and len(declared) < salts:
+            problem = f"has {len(declared)} audit stanzas, but the snapshot has {salts} current or former audit devices"
+        else:
+            continue
+        raise VaultConfigError(
+            f"Cannot restore: the configuration of {node.connection.url} {problem}. OpenBao removes an audit device "
+            "without a stanza, and the hashes in its old log can then no longer be checked. No snapshot was sent. Copy "
+            "the origin's audit stanzas unchanged to every node, restart OpenBao on all nodes, and run this again. To "
+            "restore anyway, set vault_recovery_allow_audit_removal (in the module: allow_audit_removal) to true."
+        )
+
+
+def _explain_seal_mismatch(target: NodeHealth) -> str:
+    seal_type = (target.seal or {}).get("type")
+    if seal_type not in ("static", "transit"):
+        return " If the snapshot is from another cluster or has another seal, set force."
+    return (
+        f" The node's {seal_type} seal cannot decrypt this snapshot, so forcing the restore does not help. No data was "
+        "changed. Start nodes with empty data folders and the origin cluster's seal key, or use an escrow snapshot."
+    )
+
+
+def _describe_read_timeout(leader: VaultClient) -> str:
+    """Return a sentence with the http_read_timeout of the node's listeners. Empty if the token cannot read it."""
+    with suppress(VaultError, LookupError):
+        listeners = leader.request("GET", SERVER_CONFIG)["data"]["listeners"]
+        timeouts = {str(listener["config"].get("http_read_timeout", "the default")) for listener in listeners}
+        return f" On this node, http_read_timeout is {' or '.join(sorted(timeouts))}."
+    return ""
 
 
 def _find_leader(client: VaultClient, nodes: Sequence[VaultClient]) -> VaultClient:
@@ -123,9 +179,7 @@ def restore(
         with path.open("rb") as file:
             leader.upload(SNAPSHOT_API + ("-force" if force else ""), file, upload_timeout)
     except VaultApiError as error:
-        hint = ""
-        if "snapshot-force" in " ".join(error.errors):
-            hint = " If the snapshot is from another cluster or has another seal, set force."
+        hint = _explain_seal_mismatch(before) if "snapshot-force" in " ".join(error.errors) else ""
         raise VaultApiError(f"The leader refused the snapshot: {error}{hint}", error.status, error.errors) from error
     except VaultUnreachableError as error:
         raise VaultUnreachableError(
@@ -134,7 +188,7 @@ def restore(
             "listener's http_read_timeout. Vault's default is 30 s. The vault_server role uses "
             "vault_server_http_read_timeout. If the upload ran for about that long, increase the timeout and restart "
             "Vault. It is unknown whether the snapshot was restored: wait for a leader, read a secret that exists only "
-            "in the snapshot, and restore again if it is missing."
+            f"in the snapshot, and restore again if it is missing.{_describe_read_timeout(leader)}"
         ) from error
     timestamps.append(monotonic())
     # Vault sends its response and locks its state for the restore at the same time. On a busy cluster, the index alone
@@ -180,13 +234,14 @@ def _wait_reloaded(
                 f"{leader.connection.url} received the snapshot and sealed itself. Its API does not report the reason "
                 f"(sys/health: {health.http_status}, seal type {(health.seal or {}).get('type')}). Check the Vault log "
                 "on that host. Known causes: the KMS cannot decrypt the keys in the snapshot (another KMS key, or no "
-                "permission), or the KMS is unreachable."
+                "permission), the KMS is unreachable, an audit stanza differs from the origin cluster's, or the "
+                "node lost its leadership during the restore."
             )
         if health.sealed:
             return True
         if not health.reachable:
             problem = (health.problem or problem).rstrip(".")
-        elif health.http_status == 200 and (health.raft_applied_index is None or _has_index_advanced(health, before)):
+        elif _has_reloaded(health, before):
             return False
         else:
             problem = f"it is {health.state}, raft index {health.raft_applied_index}"
@@ -211,5 +266,8 @@ def _wait_reloaded(
     )
 
 
-def _has_index_advanced(health: NodeHealth, before: NodeHealth) -> bool:
-    return health.raft_applied_index is not None and health.raft_applied_index > (before.raft_applied_index or 0)
+def _has_reloaded(health: NodeHealth, before: NodeHealth) -> bool:
+    # OpenBao 2.7.2 returns 200 for sys/health during the restore. If it then seals itself, only sys/leader fails.
+    if health.http_status != 200 or health.is_leader is None:
+        return False
+    return health.raft_applied_index is None or health.raft_applied_index > (before.raft_applied_index or 0)

@@ -12,11 +12,12 @@ from typing import Any
 
 from ..errors import ConfigError
 from ..vault.client import Connection
+from ..vault.products import read_variable
 from .backup import Destination
 from .retention import Retention
 from .stores import open_store
 
-_ENVIRONMENT_FALLBACKS = {"url": "VAULT_ADDR", "ca_cert": "VAULT_CACERT", "namespace": "VAULT_NAMESPACE"}
+_ENVIRONMENT_FALLBACKS = {"url": "ADDR", "ca_cert": "CACERT", "namespace": "NAMESPACE"}
 _NUMERIC_OPTIONS = {
     "first_byte_timeout": (600.0, 0.0),
     "max_key_loss_percent": (50.0, 0.0),
@@ -86,7 +87,7 @@ class Settings:
         for name, variable in _ENVIRONMENT_FALLBACKS.items():
             # An empty namespace is the root namespace. Empty options never fall back to the environment.
             if vault.get(name) is None:
-                vault[name] = environ.get(variable)
+                vault[name] = read_variable(environ, variable)
         return cls(
             vault=vault,
             connection=Connection.from_options(vault),

@@ -12,8 +12,11 @@ from .client import VaultClient
 from .errors import VaultApiError
 
 SNAPSHOT_POLICY = """\
-# Allows a backup to take a snapshot and to revoke its own token, and nothing else.
+# Allows a backup to take a snapshot, to list the server's audit stanzas, and to revoke its own token.
 path "sys/storage/raft/snapshot" {
+  capabilities = ["read"]
+}
+path "sys/config/state/sanitized" {
   capabilities = ["read"]
 }
 path "auth/token/revoke-self" {

@@ -1,14 +1,17 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Manage the file audit device. Source: Vault's API documentation for sys/audit."""
+"""Manage audit devices. Source: Vault's API documentation for sys/audit."""
 
 from __future__ import annotations
 
 from typing import Optional
 
 from .client import VaultClient
-from .errors import VaultConfigError
+from .errors import VaultApiError, VaultConfigError
+
+SERVER_CONFIG = "sys/config/state/sanitized"
+"""Path of a node's configuration, without secrets."""
 
 
 def file_device(client: VaultClient, path: str) -> Optional[str]:
@@ -33,4 +36,21 @@ def file_device(client: VaultClient, path: str) -> Optional[str]:
 def enable_file(client: VaultClient, path: str, file_path: str) -> None:
     """Enable a file audit device. Every node needs write access to the file. Raises VaultError."""
     body = {"type": "file", "options": {"file_path": file_path}}
-    client.request("PUT", f"sys/audit/{path.strip('/')}", json=body)
+    try:
+        client.request("PUT", f"sys/audit/{path.strip('/')}", json=body)
+    except VaultApiError as error:
+        if "via API" not in str(error):
+            raise
+        raise VaultConfigError(
+            f"Cannot enable the audit device: {error} Nothing was changed. OpenBao needs an audit stanza in the "
+            "configuration of every node. The vault_server role writes one for vault_server_audit_file."
+        ) from error
+
+
+def read_declared_devices(client: VaultClient) -> Optional[list[str]]:
+    """Return the headers of a node's audit stanzas, such as ``audit "file" "main"``. None if they cannot be read."""
+    response = client.get_optional(SERVER_CONFIG)
+    if response is None:
+        return None
+    devices = (response.get("data") or {}).get("audits") or []
+    return sorted(f'audit "{device["type"]}" "{device["path"].strip("/")}"' for device in devices)

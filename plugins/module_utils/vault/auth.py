@@ -11,6 +11,7 @@ from typing import Any, Optional
 
 from .client import VaultClient
 from .errors import VaultApiError, VaultAuthError, VaultConfigError, VaultPermissionError
+from .products import read_variable
 
 KUBERNETES_JWT = "/var/run/secrets/kubernetes.io/serviceaccount/token"
 """Path at which Kubernetes mounts the service account token of a pod."""
@@ -99,7 +100,7 @@ METHODS: dict[str, tuple[tuple[str, ...], Callable[[VaultClient, Options], None]
 
 
 def find_token(options: Options, environment: Mapping[str, str]) -> Optional[str]:
-    """Return the first token found in the token option, the token file, VAULT_TOKEN or ~/.vault-token, else None.
+    """Return the first token found in the token option, the token file, the environment or ~/.vault-token, else None.
 
     Raises:
         VaultConfigError: an option is set but empty, or the specified token file cannot be read.
@@ -113,8 +114,8 @@ def find_token(options: Options, environment: Mapping[str, str]) -> Optional[str
     if options.get("token_path") or options.get("token_file"):
         folder = options.get("token_path") or os.path.expanduser("~")
         return _read_secret(os.path.join(folder, name), "the token file")
-    if environment.get("VAULT_TOKEN"):
-        return environment["VAULT_TOKEN"]
+    if token := read_variable(environment, "TOKEN"):
+        return token
     default = os.path.join(os.path.expanduser("~"), name)
     return _read_secret(default, "the token file") if os.path.exists(default) else None
 
@@ -139,7 +140,8 @@ def validate(options: Options, environment: Mapping[str, str], required: bool = 
         if required and find_token(options, environment) is None:
             raise VaultConfigError(
                 "Cannot log in to Vault: no token found in the options token, token_path and token_file, in "
-                "VAULT_TOKEN or in ~/.vault-token. Log in with 'vault login', or choose another auth_method."
+                "BAO_TOKEN, VAULT_TOKEN or ~/.vault-token. Log in with 'vault login' or 'bao login', "
+                "or choose another auth_method."
             )
         return
     missing = [name for name in METHODS[method][0] if not options.get(name)]

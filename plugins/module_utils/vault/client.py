@@ -15,7 +15,6 @@ hvac provides Vault's API. This transport adds safeguards for use during an inci
 from __future__ import annotations
 
 import os
-import re
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
@@ -25,7 +24,8 @@ from urllib.parse import urlsplit
 
 from .encoding import CHUNK, decode_chunks
 from .errors import VaultAuthError, VaultConfigError, VaultError, VaultSealedError, VaultUnreachableError
-from .failures import from_exception, from_response, is_transient
+from .failures import describe_proxy, from_exception, from_response, is_transient
+from .products import ROOT_NAMESPACE_PATH
 
 try:
     import requests
@@ -36,8 +36,6 @@ except ImportError as error:
     JSONAdapter = RawAdapter = object
 else:
     HVAC_IMPORT_ERROR = None
-
-_CREDENTIALS = re.compile(r"(?:(?<=://)|^(?!\w+://)).*@")
 
 SAFE_METHODS = frozenset({"GET", "HEAD", "LIST"})
 UPLOAD_STALL_TIMEOUT = 60.0
@@ -118,18 +116,6 @@ class Connection:
         return self.ca_cert or os.environ.get("REQUESTS_CA_BUNDLE") or True
 
 
-def _describe_proxy(connection: Connection, proxies: Mapping[str, str]) -> str:
-    """Return the proxy and the source of its setting for messages, without user and password. Empty without a proxy."""
-    proxy = requests.utils.select_proxy(connection.url, proxies)
-    if not proxy:
-        return ""
-    scheme = urlsplit(connection.url).scheme
-    names = [name for plain in (f"{scheme}_proxy", "all_proxy") for name in (plain, plain.upper())]
-    variable = next((name for name in names if os.environ.get(name)), "the environment")
-    origin = variable if connection.proxies is None else "the proxies option"
-    return f" through the proxy {_CREDENTIALS.sub('', proxy)} (from {origin})"
-
-
 class _Transport(JSONAdapter):  # type: ignore[misc]
     """hvac's adapter with custom rules for retries, redirects and errors.
 
@@ -154,11 +140,11 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
             timeout=(connection.connect_timeout, connection.timeout),
             allow_redirects=False,
             session=session,
-            namespace=connection.namespace,
             verify=connection.verify,
         )
-        self.proxy = _describe_proxy(connection, session.proxies)
+        self.proxy = describe_proxy(connection.url, session.proxies, connection.proxies is None)
         self.endpoint = connection.url + self.proxy
+        self._namespace = connection.namespace
         self._retries = connection.retries
         self._sleep = sleep
 
@@ -168,6 +154,8 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
         Raises VaultError. If raise_exception is False, it is raised only when there is no response.
         """
         method = method.upper()
+        if self._namespace and not ROOT_NAMESPACE_PATH.match(url):
+            kwargs["headers"] = {**(kwargs.get("headers") or {}), "X-Vault-Namespace": self._namespace}
         attempt = 0
         while True:
             attempt += 1

@@ -5,8 +5,12 @@
 
 from __future__ import annotations
 
+import os
+import re
 import socket
+from collections.abc import Mapping
 from typing import Any, Union
+from urllib.parse import urlsplit
 
 from .errors import (
     VaultApiError,
@@ -19,10 +23,12 @@ from .errors import (
 )
 
 try:
-    from requests import Response, exceptions
+    from requests import Response, exceptions, utils
     from urllib3 import exceptions as urllib3_exceptions
 except ImportError:
     pass
+
+_CREDENTIALS = re.compile(r"(?:(?<=://)|^(?!\w+://)).*@")
 
 Timeout = Union[float, tuple[float, float]]
 
@@ -157,6 +163,15 @@ def _get_root_cause(causes: list[BaseException]) -> str:
     return str(with_text[-1]) if with_text else type(causes[-1]).__name__
 
 
+def _explain_sealed(label: str, message: str) -> VaultError:
+    if "namespace is sealed" in message:
+        return VaultConfigError(
+            f"{label}: the namespace has its own seal and is sealed. Run 'bao namespace unseal NAME' with the "
+            "namespace's key shares, then run this again."
+        )
+    return VaultSealedError(f"{label}: Vault is sealed. Unseal the node, or restore access to its KMS key.")
+
+
 def from_response(response: Response, method: str, base: str, path: str) -> VaultError:
     """Return the error for a response with an error status. The message quotes only Vault's own messages."""
     status = response.status_code
@@ -184,7 +199,7 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
             "proxies to {} to connect without it."
         )
     if status == 503 and "sealed" in message:
-        return VaultSealedError(f"{label}: Vault is sealed. Unseal the node, or restore access to its KMS key.")
+        return _explain_sealed(label, message)
     if status == 403:
         if "invalid token" in message or "bad token" in message:
             return VaultAuthError(
@@ -193,7 +208,7 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
             )
         return VaultPermissionError(
             f"{label}: permission denied (HTTP 403: {message}). The token's policies do not allow this, or the token "
-            "has expired."
+            "is expired or invalid."
         )
     if status == 400 and "not initialized" in message:
         return VaultApiError(f"{label}: Vault is not initialized yet (HTTP 400: {message}).", status, errors)
@@ -204,3 +219,15 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
             "lost its quorum."
         )
     return VaultApiError(f"{label}: HTTP {status}: {message}.", status, errors)
+
+
+def describe_proxy(url: str, proxies: Mapping[str, str], from_environment: bool) -> str:
+    """Return the proxy and the source of its setting for messages, without user and password. Empty without a proxy."""
+    proxy = utils.select_proxy(url, proxies)
+    if not proxy:
+        return ""
+    scheme = urlsplit(url).scheme
+    names = [name for plain in (f"{scheme}_proxy", "all_proxy") for name in (plain, plain.upper())]
+    variable = next((name for name in names if os.environ.get(name)), "the environment")
+    origin = variable if from_environment else "the proxies option"
+    return f" through the proxy {_CREDENTIALS.sub('', proxy)} (from {origin})"

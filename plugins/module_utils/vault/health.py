@@ -14,7 +14,7 @@ from typing import Any, Optional
 
 from .client import VaultClient
 from .errors import VaultError, VaultUnreachableError
-from .products import detect_product, seal_type
+from .products import detect_product, replication_problem, seal_type
 
 HEALTH_CODES = {
     200: "active",
@@ -67,6 +67,7 @@ class NodeHealth:
     raft_applied_index: Optional[int] = None
     seal: Optional[dict[str, Any]] = None
     autopilot: Optional[dict[str, Any]] = None
+    replication_problem: Optional[str] = None
 
     @property
     def serving(self) -> bool:
@@ -137,7 +138,9 @@ def read_health(client: VaultClient) -> NodeHealth:
         cluster_name=get_field("cluster_name"),
         cluster_id=get_field("cluster_id"),
         leader_address=address,
-        is_leader=leader.get("is_self"),
+        # OpenBao omits is_self on a standby.
+        is_leader=leader.get("is_self", False) if leader else None,
+        replication_problem=replication_problem(url, health),
         raft_committed_index=leader.get("raft_committed_index"),
         raft_applied_index=leader.get("raft_applied_index"),
         seal=_parse_seal_status(seal),

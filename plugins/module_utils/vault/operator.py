@@ -22,6 +22,8 @@ from .errors import (
 )
 from .products import seal_type
 
+_MIGRATING = "does not match expected type"
+
 
 def initialize(
     client: VaultClient,
@@ -125,6 +127,8 @@ def unseal(
         try:
             status = client.request("PUT", "sys/unseal", json={"key": share, "migrate": migrate})
         except VaultApiError as error:
+            if migrate and _MIGRATING in str(error):
+                break
             raise VaultConfigError(
                 f"{client.connection.url} refused key share {number} of {len(key_shares)} ({format_errors(error)}). "
                 "Check that the key shares belong to this cluster and to the node's current seal, and that you "
@@ -134,7 +138,19 @@ def unseal(
         # second, and another key share would start a new round.
         if not status.get("sealed") or not status.get("progress"):
             break
-    return seal_status(client)
+    return _wait_for_migration(client) if migrate else seal_status(client)
+
+
+def _wait_for_migration(client: VaultClient) -> dict[str, Any]:
+    """Return the seal status. OpenBao cannot report it between the unseal and the migration (tested with 2.6.2)."""
+    deadline = time.monotonic() + client.connection.timeout
+    while True:
+        try:
+            return seal_status(client)
+        except VaultApiError as error:
+            if _MIGRATING not in str(error) or time.monotonic() >= deadline:
+                raise
+        time.sleep(0.1)
 
 
 def format_errors(error: VaultApiError) -> str:

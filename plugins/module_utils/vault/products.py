@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, Optional
 
 VAULT, OPENBAO = "Vault", "OpenBao"
@@ -32,6 +32,62 @@ SEAL_TYPE_SINCE = {OPENBAO: (2, 4), VAULT: (1, 15)}
 
 In older versions, an initialized node with an auto-unseal reports the type of its recovery keys, ``shamir``.
 """
+
+DECLARATIVE_AUDIT_SINCE = {OPENBAO: (2, 4)}
+"""First versions with ``audit`` stanzas. The leader removes a device whose stanza it lacks (tested with 2.6, 2.7)."""
+
+COMPATIBLE_PRODUCTS = {((VAULT, (1, 14)), (OPENBAO, (2, 6)))}
+"""Source and target versions of different products for which `make compat` tests a restore."""
+
+ROOT_NAMESPACE_PATH = re.compile(
+    r"/?v1/sys/(audit|config/state|generate-root|health|init|leader|seal-status|step-down|storage|unseal)(/|$)"
+)
+"""Paths of the whole cluster. With a namespace header, OpenBao returns 400 for most of them (tested with 2.7.2)."""
+
+_OPENBAO_WORDS = {
+    r"\b((?:[Ss]t(?:art|op)|[Rr]estart|If|log of) )Vault\b(?! \d)": r"\1OpenBao",
+    r"\bVault(?= (?:is|serves|runs|needs|aborts|seals)\b|'s data)": "OpenBao",
+    r"'vault (?=operator|status|login|audit)": "'bao ",
+}
+
+
+def variable_names(suffix: str) -> list[str]:
+    """Return the environment variables for a setting such as ``ADDR``, in the order of OpenBao's client."""
+    return [f"BAO_{suffix}", f"VAULT_{suffix}"]
+
+
+def read_variable(environ: Mapping[str, str], suffix: str) -> Optional[str]:
+    """Return the first of `variable_names` that is set. As in OpenBao's client, an empty value counts as set."""
+    return next((environ[name] for name in variable_names(suffix) if name in environ), None)
+
+
+def common_product(products: Iterable[Optional[str]]) -> Optional[str]:
+    """Return the product of all nodes that report one, or None if there is not exactly one."""
+    known = set(filter(None, products))
+    return known.pop() if len(known) == 1 else None
+
+
+def name_product(message: str, product: Optional[str]) -> str:
+    """Return the message with the name and the commands of this product. Messages are written for Vault."""
+    for pattern, replacement in _OPENBAO_WORDS.items() if product == OPENBAO else ():
+        message = re.sub(pattern, replacement, message)
+    return message
+
+
+def replication_problem(url: str, health: Mapping[str, Any]) -> Optional[str]:
+    """Return the reason to refuse a replication secondary of Vault Enterprise, from sys/health. Otherwise None."""
+    for field, name in (("replication_dr_mode", "disaster recovery"), ("replication_performance_mode", "performance")):
+        if health.get(field) == "secondary":
+            return (
+                f"{url} is a {name} replication secondary of Vault Enterprise, which this collection does not support. "
+                "Nothing was changed. Use the primary cluster, or HashiCorp's procedure for replicated clusters."
+            )
+    return None
+
+
+def has_declarative_audit(product: Optional[str], version: Optional[str]) -> bool:
+    """Return whether the server's configuration defines its audit devices."""
+    return _is_at_least(DECLARATIVE_AUDIT_SINCE, product, version)
 
 
 def parse_version(version: Optional[str]) -> tuple[int, ...]:

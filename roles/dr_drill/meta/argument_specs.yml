@@ -159,8 +159,8 @@ argument_specs:
       dr_drill_vault_data_path:
         description:
           - Vault data directory on the DR cluster. The drill deletes C(vault.db) and C(raft) in it.
+          - The default is C(/opt/vault/data), or C(/opt/openbao/data) if C(vault_product) is V(openbao).
         type: path
-        default: "/opt/vault/data"
       dr_drill_logs_fault:
         description:
           - Fault that stops the primary log backend. Specify C(host) and one of the C(systemd_unit), C(kubernetes) or

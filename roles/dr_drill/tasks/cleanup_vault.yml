@@ -2,7 +2,7 @@
 # The restored data contains production secrets and must be deleted. A killed drill may have run long ago, and another cluster may
 # have been initialized on these hosts since. These tasks therefore delete data only from clusters that a drill created.
 - name: Start Vault on the DR cluster in case a killed drill has stopped it
-  ansible.builtin.raw: "{{ hostvars[item].vault_recovery_start_command | default('systemctl start vault') }}"
+  ansible.builtin.raw: "{{ hostvars[item].vault_recovery_start_command | default('systemctl start ' ~ hostvars[item].vault_product | default('vault')) }}"
   delegate_to: "{{ item }}"
   become: true
   loop: "{{ dr_drill_vault_hosts }}"
@@ -48,7 +48,7 @@
       ignore_unreachable: true
 
     - name: Stop Vault on the DR cluster
-      ansible.builtin.raw: "{{ hostvars[item].vault_recovery_stop_command | default('systemctl stop vault') }}"
+      ansible.builtin.raw: "{{ hostvars[item].vault_recovery_stop_command | default('systemctl stop ' ~ hostvars[item].vault_product | default('vault')) }}"
       delegate_to: "{{ item }}"
       become: true
       loop: "{{ __dr_drill_open_db_hosts }}"
@@ -67,7 +67,7 @@
       ignore_unreachable: true
 
     - name: Start the empty DR cluster for the next drill
-      ansible.builtin.raw: "{{ hostvars[item].vault_recovery_start_command | default('systemctl start vault') }}"
+      ansible.builtin.raw: "{{ hostvars[item].vault_recovery_start_command | default('systemctl start ' ~ hostvars[item].vault_product | default('vault')) }}"
       delegate_to: "{{ item }}"
       become: true
       loop: "{{ __dr_drill_open_db_hosts }}"

@@ -5,9 +5,9 @@ vault_quorum_lost: []
 # For each host: Vault's node_id, if it differs from the name of the host and the address does not identify the node.
 vault_quorum_node_id: ""
 # The defaults are the values for recover-vault.yml.
-vault_quorum_data_path: "{{ vault_recovery_data_path | default('/opt/vault/data') }}"
-vault_quorum_stop_command: "{{ vault_recovery_stop_command | default('systemctl stop vault') }}"
-vault_quorum_start_command: "{{ vault_recovery_start_command | default('systemctl start vault') }}"
+vault_quorum_data_path: "{{ vault_recovery_data_path | default('/opt/' ~ vault_product | default('vault') ~ '/data') }}"
+vault_quorum_stop_command: "{{ vault_recovery_stop_command | default('systemctl stop ' ~ vault_product | default('vault')) }}"
+vault_quorum_start_command: "{{ vault_recovery_start_command | default('systemctl start ' ~ vault_product | default('vault')) }}"
 
 # Timeouts in seconds.
 vault_quorum_stop_timeout: 60

@@ -26,7 +26,8 @@ argument_specs:
         default: ""
       vault_quorum_data_path:
         description: >-
-          Vault's data folder on the host. Defaults to C(vault_recovery_data_path) if set, otherwise V(/opt/vault/data).
+          Vault's data folder on the host. Defaults to C(vault_recovery_data_path) if set, otherwise V(/opt/vault/data),
+          or V(/opt/openbao/data) if C(vault_product) is V(openbao).
         type: str
       vault_quorum_stop_command:
         description: >-

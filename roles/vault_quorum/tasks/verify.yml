@@ -7,6 +7,7 @@
     __vault_recovery_holder: "{{ __vault_quorum_run.holder }}"
     __vault_recovery_plan:
       action: verify
+      product: "{{ __vault_quorum_plan.product }}"
       seal_type: "{{ __vault_quorum_plan.seal_type }}"
   block:
     - name: Unseal the joining nodes if the seal is Shamir, and wait until they serve requests

@@ -2,7 +2,7 @@
 # API addresses of the nodes. By default, vault_api_addr of every host in the inventory group `vault`.
 vault_recovery_nodes: >-
   {{ groups['vault'] | default([]) | map('extract', hostvars) | map(attribute='vault_api_addr', default='') | list }}
-vault_recovery_ca_cert: "{{ lookup('ansible.builtin.env', 'VAULT_CACERT') }}"
+vault_recovery_ca_cert: "{{ lookup('ansible.builtin.env', 'BAO_CACERT', default=lookup('ansible.builtin.env', 'VAULT_CACERT')) }}"
 vault_recovery_namespace: ""
 
 # Path to a snapshot or directory, or a snapshot in vault_recovery_store: "latest", "previous", its name, or
@@ -17,6 +17,12 @@ vault_recovery_seal: ""
 
 # Set to true to restore a Vault snapshot on OpenBao, or vice versa. Test that pair of versions first.
 vault_recovery_allow_other_product: false
+# Set to true to restore even if OpenBao would remove audit devices, because the nodes lack their stanzas.
+vault_recovery_allow_audit_removal: false
+# Address of the cluster that holds the key of a transit seal. The preflight checks that it is unsealed.
+vault_recovery_transit_url: >-
+  {{ __vault_recovery_node_hosts | map('extract', hostvars) | selectattr('vault_server_seal_type', 'defined')
+  | selectattr('vault_server_seal_type', '==', 'transit') | map(attribute='vault_server_seal_options.address', default='') | first | default('') }}
 
 # Name of the cluster whose data may be replaced. Confirms that the operator wants to replace it.
 vault_recovery_confirm: ""
@@ -58,7 +64,7 @@ vault_recovery_lock_path: /run/vault-recovery.lock
 vault_recovery_force_unlock: ""
 # Commands that restart Vault on all nodes after the restore, if necessary. They run as root. Host variables override
 # them.
-vault_recovery_stop_command: systemctl stop vault
-vault_recovery_start_command: systemctl start vault
+vault_recovery_stop_command: systemctl stop {{ __vault_recovery_product }}
+vault_recovery_start_command: systemctl start {{ __vault_recovery_product }}
 # Vault's data folder. The preflight checks its free space on nodes that are hosts of the inventory group `vault`.
-vault_recovery_data_path: /opt/vault/data
+vault_recovery_data_path: /opt/{{ __vault_recovery_product }}/data

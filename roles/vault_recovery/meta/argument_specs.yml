@@ -161,16 +161,25 @@ argument_specs:
           - Command that stops Vault on a node. If the restore requires a restart, it runs on all nodes, with C(become).
             Each address in O(vault_recovery_nodes) must be the C(vault_api_addr) of a host in the C(vault) inventory
             group.
+          - The default is C(systemctl stop vault) or C(systemctl stop openbao).
         type: str
-        default: systemctl stop vault
       vault_recovery_start_command:
-        description: Command that starts Vault on a node after O(vault_recovery_stop_command).
+        description: Command that starts Vault on a node after O(vault_recovery_stop_command). The default is C(systemctl start vault) or
+          C(systemctl start openbao).
         type: str
-        default: systemctl start vault
       vault_recovery_data_path:
-        description: Vault's data folder on the nodes. The preflight checks its free space.
+        description: Vault's data folder on the nodes. The preflight checks its free space. The default is C(/opt/vault/data), or
+          C(/opt/openbao/data) if C(vault_product) is V(openbao).
         type: str
-        default: /opt/vault/data
+      vault_recovery_allow_audit_removal:
+        description: Whether to restore even if OpenBao would remove audit devices, because the nodes lack their C(audit) stanzas.
+        type: bool
+        default: false
+      vault_recovery_transit_url:
+        description:
+          - Address of the cluster that holds the key of a transit seal. The preflight checks from the controller that it is unsealed.
+          - The default is C(address) in the nodes' C(vault_server_seal_options). An empty string skips the check.
+        type: str
   lock:
     short_description: Lock the nodes for this recovery
     description: A step of C(playbooks/recover-vault.yml).

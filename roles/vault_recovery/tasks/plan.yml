@@ -1,4 +1,8 @@
 ---
+- name: Check the cluster that holds the transit key
+  ansible.builtin.include_tasks: check_transit.yml
+  when: vault_recovery_transit_url | length > 0
+
 - name: Check every node and plan the recovery
   custodes.security_dr.vault_recovery_preflight:
     nodes: "{{ __vault_recovery_nodes }}"

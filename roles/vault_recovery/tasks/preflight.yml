@@ -17,6 +17,7 @@
     directory: "{{ __vault_recovery_directory }}"
     facts:
       checks: "{{ __vault_recovery_plan.checks }}"
+      product: "{{ __vault_recovery_plan.product }}"
       server_versions: "{{ __vault_recovery_plan.versions }}"
     detail:
       action: "{{ __vault_recovery_plan.action }}"

@@ -41,6 +41,16 @@
     - name: Record the restart
       custodes.security_dr.vault_recovery_record:
         state: step
-        step: "Restart Vault on every node: {{ __vault_recovery_restart_reason }}"
+        step: "Restart every node: {{ __vault_recovery_restart_reason }}"
         directory: "{{ __vault_recovery_directory }}"
       register: __vault_recovery_restart
+
+# After a rollback, a stale node may have the same mounts as the leader, so a comparison would not find it.
+- name: Fail if the nodes of a replaced cluster need a manual restart
+  ansible.builtin.fail:
+    msg: >-
+      The recovery is not complete: the snapshot is restored, but standby nodes may serve cached data, and the playbook cannot
+      restart nodes that are not in the inventory. Stop Vault on all nodes, then start it on all nodes. Keep their data.
+  when:
+    - __vault_recovery_plan.action == 'replace' and __vault_recovery_plan.standby_reads
+    - __vault_recovery_node_hosts | length < __vault_recovery_nodes | length

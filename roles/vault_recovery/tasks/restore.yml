@@ -6,6 +6,18 @@
     # A cluster that is replaced with its own snapshot is the origin.
     - __vault_recovery_origin_id not in ['', __vault_recovery_plan.cluster_id]
 
+- name: Check that the nodes have the audit stanzas of the origin cluster
+  custodes.security_dr.vault_raft_restore:
+    url: "{{ __vault_recovery_leader }}"
+    token: "{{ __vault_recovery_restore_token }}"
+    path: "{{ __vault_recovery_chosen_snapshot.path }}"
+    nodes: "{{ __vault_recovery_restore_nodes }}"
+  check_mode: true
+  changed_when: false
+  when:
+    - __vault_recovery_plan.product == 'OpenBao' and not vault_recovery_allow_audit_removal | bool
+    - "'audit' in __vault_recovery_chosen_snapshot.key_counts"
+
 # This journal entry is written before the restore starts, because a later run must know that the restore may have
 # happened.
 - name: Record the start of the restore
@@ -17,17 +29,18 @@
       restore: begun
       snapshot: "{{ __vault_recovery_chosen_snapshot }}"
 
-# With Shamir, the other nodes join after the restore, when they are unsealed.
 - name: Wait for the Raft peers and restore the snapshot on the leader
   custodes.security_dr.vault_raft_restore:
     url: "{{ __vault_recovery_leader }}"
-    token: "{{ __vault_recovery_replace_token if __vault_recovery_plan.action == 'replace' else __vault_recovery_init.root_token }}"
+    token: "{{ __vault_recovery_restore_token }}"
     path: "{{ __vault_recovery_chosen_snapshot.path }}"
-    force: true
+    # Without force, the server first checks that its seal key decrypts the snapshot.
+    force: "{{ __vault_recovery_plan.seal_type not in ['static', 'transit'] }}"
+    allow_audit_removal: "{{ vault_recovery_allow_audit_removal }}"
     lock: "{{ __vault_recovery_run.lock | default(omit) }}"
     # While the playbook waited for key shares, nodes may have joined another cluster.
     cluster_id: "{{ __vault_recovery_plan.cluster_id if __vault_recovery_plan.action == 'replace' else __vault_recovery_temporary_id }}"
-    nodes: "{{ __vault_recovery_nodes[:1] if __vault_recovery_plan.seal_type == 'shamir' else __vault_recovery_nodes }}"
+    nodes: "{{ __vault_recovery_restore_nodes }}"
     nodes_timeout: "{{ vault_recovery_wait_timeout }}"
   register: __vault_recovery_restored
 

@@ -23,29 +23,31 @@
   vars:
     __vault_recovery_options:
       ca_cert: "{{ __vault_recovery_ca_cert | default(omit, true) }}"
-      namespace: ""
+      # vault_recovery_auth can specify another namespace for the login.
+      namespace: "{{ vault_recovery_namespace if vault_recovery_auth else '' }}"
     __vault_recovery_login: >-
       {{ vault_recovery_auth | default({'token': __vault_recovery_root.token | default(omit)}, true) }}
     # On a node that missed the key change, every read fails (OpenBao), or every login fails with a specific error
     # (Vault). Wrong credentials fail on all nodes, and a restart does not help.
     __vault_recovery_read_failed: >-
       {{ (__vault_recovery_canaries.msg is defined and __vault_recovery_canaries.error_type | default('') != 'VaultAuthError')
-      or not __vault_recovery_canaries.readable | default(true) }}
+      or not __vault_recovery_canaries.readable | default(true) or __vault_recovery_has_stale_node }}
     __vault_recovery_last_read_var: "{{ '__vault_recovery_canaries' ~ ('_retry' if __vault_recovery_read_failed else '') }}"
     __vault_recovery_read_vars: ["{{ __vault_recovery_last_read_var }}", __vault_recovery_dynamic_reads]
     __vault_recovery_secrets: >-
       {{ q('ansible.builtin.vars', *__vault_recovery_read_vars, default={}) | selectattr('secrets', 'defined') | map(attribute='secrets') | flatten }}
     __vault_recovery_readable: "{{ __vault_recovery_secrets | rejectattr('readable') | length == 0 }}"
   block:
-    - name: Read every canary at every node
+    - name: Read every canary on every node
       custodes.security_dr.vault_secret_info:
         nodes: "{{ __vault_recovery_nodes }}"
         path: "{{ vault_recovery_canaries }}"
-        namespace: "{{ vault_recovery_namespace }}"
+        compare_nodes: true
+        invalid_token: "{{ __vault_recovery_temporary_token | default(omit, true) }}"
+        secret_namespace: "{{ vault_recovery_namespace | default(omit, true) }}"
         wait_timeout: "{{ vault_recovery_wait_timeout }}"
       register: __vault_recovery_canaries
       failed_when: false
-      when: vault_recovery_canaries | length > 0
 
     - name: Fail if the login was refused
       ansible.builtin.fail:
@@ -58,28 +60,38 @@
       ansible.builtin.include_tasks: restart.yml
       when: __vault_recovery_read_failed
 
-    - name: Read every canary at every node again
+    - name: Read every canary on every node again
       custodes.security_dr.vault_secret_info:
         nodes: "{{ __vault_recovery_nodes }}"
         path: "{{ vault_recovery_canaries }}"
-        namespace: "{{ vault_recovery_namespace }}"
+        compare_nodes: true
+        invalid_token: "{{ __vault_recovery_temporary_token | default(omit, true) }}"
+        secret_namespace: "{{ vault_recovery_namespace | default(omit, true) }}"
         wait_timeout: "{{ vault_recovery_wait_timeout }}"
       register: __vault_recovery_canaries_retry
       when: __vault_recovery_read_failed
 
+    - name: Fail if a node serves outdated data
+      ansible.builtin.fail:
+        msg: >-
+          The recovery is not complete: {{ __vault_recovery_canaries_retry.stale_nodes | join(' ') }} Stop Vault on all
+          nodes, then start it on all nodes. Keep their data. Then run the playbook again: it continues with the canaries.
+      when: __vault_recovery_canaries_retry.stale_nodes | default([]) | length > 0
+
     - name: Record the results of the canaries
       custodes.security_dr.vault_recovery_record:
         state: step
-        step: Read the canaries at every node
+        step: Read the canaries on every node
         directory: "{{ __vault_recovery_directory }}"
         facts:
+          product: "{{ __vault_recovery_plan.product | default(none) }}"
           secrets: "{{ __vault_recovery_secrets }}"
 
     - name: Issue credentials from every dynamic canary
       custodes.security_dr.vault_secret_info:
         url: "{{ __vault_recovery_nodes | first }}"
         path: "{{ vault_recovery_dynamic_canaries }}"
-        namespace: "{{ vault_recovery_namespace }}"
+        secret_namespace: "{{ vault_recovery_namespace | default(omit, true) }}"
       register: __vault_recovery_dynamic_reads
       when: vault_recovery_dynamic_canaries | length > 0
 
@@ -97,7 +109,8 @@
       custodes.security_dr.vault_cluster_info:
         nodes: "{{ __vault_recovery_nodes }}"
         wait_for: redundant
-        wait_timeout: "{{ vault_recovery_redundancy_timeout }}"
+        # A token from a child namespace can never read the autopilot state.
+        wait_timeout: "{{ 0 if (__vault_recovery_options | combine(vault_recovery_auth)).namespace else vault_recovery_redundancy_timeout }}"
       register: __vault_recovery_redundant
       # The secrets are already readable, so a timeout is only a warning in the record.
       failed_when: false

@@ -35,8 +35,19 @@ __vault_recovery_origin_urls: >-
 __vault_recovery_leader: "{{ __vault_recovery_plan.leader or __vault_recovery_nodes | first }}"
 # Token of the cluster that is replaced: the operator's, or one that was generated from key shares.
 __vault_recovery_replace_token: "{{ vault_recovery_target_token | default(__vault_recovery_target_root.token, true) }}"
+__vault_recovery_restore_token: "{{ __vault_recovery_replace_token if __vault_recovery_plan.action == 'replace' else __vault_recovery_init.root_token }}"
+# With Shamir, the other nodes join after the restore, when they are unsealed.
+__vault_recovery_restore_nodes: "{{ __vault_recovery_nodes[:1] if __vault_recovery_plan.seal_type == 'shamir' else __vault_recovery_nodes }}"
 # Keys of the temporary cluster.
 __vault_recovery_init: "{{ lookup('ansible.builtin.file', __vault_recovery_plan.init_file) | from_json }}"
+# Root token of the temporary cluster. Empty if this recovery initialized none.
+__vault_recovery_temporary_token: >-
+  {{ __vault_recovery_init.root_token if __vault_recovery_plan.init_file | default('') is file
+  and (__vault_recovery_plan.action in ['initialize', 'continue'] or __vault_recovery_run.journal.temporary_cluster_id | default(none)) else '' }}
+__vault_recovery_has_stale_node: "{{ __vault_recovery_canaries.stale_nodes | default([]) | length > 0 }}"
+# `vault` or `openbao`, from the inventory, or else as the nodes report it.
+__vault_recovery_product: >-
+  {{ hostvars[__vault_recovery_hosts | first | default('localhost')].vault_product | default(__vault_recovery_plan.product) | default('vault', true) | lower }}
 # ID of the cluster that this recovery initialized, as its leader reports it.
 __vault_recovery_temporary_id: >-
   {{ __vault_recovery_temporary_cluster.nodes | selectattr('http_status', 'eq', 200) | map(attribute='cluster_id') | first | default('', true) }}
@@ -49,10 +60,12 @@ __vault_recovery_has_late_joiners: "{{ __vault_recovery_excluded_nodes | length 
 # Whether Vault has restarted since the restore. One restart is enough, unless a node missed the restored keys.
 __vault_recovery_restarted: >-
   {{ (__vault_recovery_restart is defined and __vault_recovery_restart is not skipped) or __vault_recovery_run.journal.restore | default('') == 'done' and
-  __vault_recovery_run.journal.steps | selectattr('name', 'match', 'Restart Vault on every node') | length > 0 }}
+  __vault_recovery_run.journal.steps | selectattr('name', 'match', 'Restart every node') | length > 0 }}
 # Why Vault must restart on every node after the restore. Empty if no restart is needed.
 __vault_recovery_restart_reason: >-
-  {{ 'a node missed the key change' if __vault_recovery_missed_keys else '' if __vault_recovery_restarted
+  {{ 'a node missed the key change' if __vault_recovery_missed_keys
+  else 'a node serves outdated data' if __vault_recovery_has_stale_node and __vault_recovery_plan.standby_reads | default(false)
+  else '' if __vault_recovery_restarted
   else 'standbys answer reads' if __vault_recovery_plan.standby_reads | default(false)
   else 'a node that was left out joins later' if __vault_recovery_has_late_joiners and __vault_recovery_plan.standby_reads is defined else '' }}
 __vault_recovery_ca: "{{ lookup('ansible.builtin.file', __vault_recovery_ca_cert) if vault_recovery_ca_cert | length > 0 else '' }}"

@@ -3,7 +3,7 @@
 # the role creates an AppRole.
 vault_snapshot_vault:
   url: "{{ vault_api_addr | default('') }}"
-  ca_cert: /etc/vault.d/ca.pem
+  ca_cert: "{{ '/etc/openbao' if vault_product | default('vault') == 'openbao' else '/etc/vault.d' }}/ca.pem"
 # Snapshot stores: the destination options of the vault_snapshot_backup module. The default folder is lost with its
 # host, so add a bucket.
 vault_snapshot_destinations:

@@ -135,7 +135,7 @@ argument_specs:
         type: str
         default: ""
       vault_snapshot_kubernetes_ca_configmap:
-        description: Name of a ConfigMap with Vault's CA certificate, which is mounted at C(/etc/vault.d).
+        description: Name of a ConfigMap with Vault's CA certificate, which is mounted at C(/etc/vault.d), or at C(/etc/openbao) for OpenBao.
         type: str
         default: ""
       vault_snapshot_kubernetes_claim:

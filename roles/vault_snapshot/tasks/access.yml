@@ -19,6 +19,8 @@
   become: false
   no_log: true
   register: __vault_snapshot_access
+  # OpenBao fails concurrent transactions on the same AppRole.
+  throttle: 1
   failed_when: false
 
 # no_log also hides the reason for the failure.

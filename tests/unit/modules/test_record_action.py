@@ -47,7 +47,7 @@ def test_records_a_recovery_that_fails_and_continues(folder: str) -> None:
     assert (failed["problem"], failed["failed_task"]) == ("It broke.", "Restore it")
     assert (failed["rto_objective_seconds"], failed["rpo_objective_seconds"]) == (60.0, 3600.0)
     assert run_task(directory=folder, state="started", nodes=NODES)["resumed"] is True
-    run_task(directory=folder, state="step", step="Read the canaries at every node")
+    run_task(directory=folder, state="step", step="Read the canaries on every node")
     finished = run_task(directory=folder, state="finished", versions={"ansible": "2.19"})
     assert read_json(Path(finished["record_files"][0]))["versions"] == {"ansible": "2.19"}
     assert not (Path(folder) / journals.JOURNAL_FILE).exists()

@@ -111,5 +111,5 @@ def test_returns_a_new_secret_id_only_to_a_task_with_no_log(access: Runner, vaul
     assert access()["secret_id"] is None
 
 
-def test_policy_allows_only_two_paths() -> None:
-    assert approle.SNAPSHOT_POLICY.count("path ") == 2
+def test_policy_allows_only_three_paths() -> None:
+    assert approle.SNAPSHOT_POLICY.count("path ") == 3

@@ -119,7 +119,7 @@ def test_successful_recovery() -> None:
     for expected in (
         "Vault recovery of prod",
         "2026-11-24 03:00:00 UTC by",
-        "✓ RECOVERED Every canary was readable at every node 10 s after the start. The snapshot was 1 h old.",
+        "✓ RECOVERED Every canary was readable on every node 10 s after the start. The snapshot was 1 h old.",
         "until every node could read every canary 10 s 15 min ✓ met",
         "changes in this period are lost 1 h 1 d 2 h ✓ met",
         "from the start of the first run until autopilot reported fault tolerance 20 s - ✓ yes",
@@ -208,7 +208,7 @@ def test_recovery_that_failed_before_its_first_step() -> None:
     )
     assert "before its first step ended" in text
     assert "No step ended." in text
-    assert "Vault recovery of a Vault cluster" in text
+    assert "Vault recovery of an unnamed cluster" in text
     assert "Snapshot No snapshot was chosen." in text
 
 
@@ -270,7 +270,7 @@ def test_lists_a_dynamic_canary_that_was_not_issued() -> None:
     secrets = [make_canary("database/creds/readonly", NODES[0], None, "the database refused")]
     text = render_text(secrets=secrets, dynamic_canaries=["/database/creds/readonly/"], readable_at=None)
     assert "database/creds/readonly https://vault-1:8200 ✗ not issued the database refused" in text
-    assert "Canaries at every node No canary was read." in text
+    assert "Canaries on every node No canary was read." in text
 
 
 def test_hides_secrets() -> None:

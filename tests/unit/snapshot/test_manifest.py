@@ -38,6 +38,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.mani
     Origin,
     build_manifest,
     check_manifest,
+    known_product,
     known_seal_type,
     manifest_path,
     parse_manifest,
@@ -78,6 +79,7 @@ def test_writes_all_fields(snapshot: Path) -> None:
         "product": None,
         "vault_version": "1.21.0",
         "seal_type": "awskms",
+        "audit_stanzas": None,
         "seal_key_id": None,
         "node": "https://vault-1:8200",
         "index": 4711,
@@ -229,3 +231,7 @@ def test_random_manifests_raise_only_documented_errors(changed: dict[str, Any]) 
         write_json(Path(folder, "record.json"), record)
         assert markdown(record).encode()
         assert html(record, folder).encode()
+
+
+def test_unknown_product_is_ignored() -> None:
+    assert known_product({"product": "x; id"}) is None

@@ -185,7 +185,9 @@ class TestUpload:
     @pytest.mark.parametrize("failure", [reset, silent, refused])
     def test_does_not_retry_the_upload(self, cluster: FakeVault, path: Path, clock: Clock, failure: Any) -> None:
         cluster.clear("POST", FORCE_API, OTHER).on("POST", FORCE_API, raises=failure(), at=OTHER)
-        with pytest.raises(VaultUnreachableError, match="It is unknown whether the snapshot was restored"):
+        listener = {"config": {"http_read_timeout": "9s"}}
+        cluster.on("GET", "sys/config/state/sanitized", {"data": {"listeners": [listener]}})
+        with pytest.raises(VaultUnreachableError, match=r"unknown whether the snapshot was restored.*timeout is 9s"):
             send(cluster, path, clock)
         assert len(cluster.sent("POST", FORCE_API)) == 1
 

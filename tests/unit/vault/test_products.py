@@ -7,7 +7,9 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import (
+    name_product,
     parse_version,
+    read_variable,
     refuses_generate_root,
 )
 
@@ -44,3 +46,14 @@ def test_default_for_root_tokens_depends_on_product_and_version(
     product: str | None, version: str | None, refuses: bool
 ) -> None:
     assert refuses_generate_root(product, version) is refuses
+
+
+def test_empty_bao_variable_overrides_the_vault_variable() -> None:
+    assert read_variable({"BAO_TOKEN": "", "VAULT_TOKEN": "other"}, "TOKEN") == ""
+    assert read_variable({"VAULT_TOKEN": "other"}, "TOKEN") == "other"
+
+
+def test_advice_names_the_product_but_other_text_is_unchanged() -> None:
+    message = "The snapshot is from Vault 1.21. Install Vault. See group 'vault'. Stop {}, and run '{} status'."
+    assert name_product(message.format("Vault", "vault"), "OpenBao") == message.format("OpenBao", "bao")
+    assert name_product("Stop Vault.", "Vault") == "Stop Vault."

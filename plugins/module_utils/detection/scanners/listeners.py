@@ -227,7 +227,7 @@ class _OwnerChecker:
         )
 
     def _get_program(self, pid: Optional[str]) -> tuple[str, set[str], dict[str, Any]]:
-        """Return the program with its container, if any; the process's user by name and number; and other evidence."""
+        """Return the program with its container, if any; the process's user name and UID; and other evidence."""
         if pid is None:
             return "an unknown program", set(), {}
         if pid not in self._programs:

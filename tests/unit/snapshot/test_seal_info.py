@@ -10,10 +10,10 @@ import tarfile
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.threshold import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.seal_info import (
     RECOVERY,
     SEAL,
-    key_threshold,
+    read_seal_info,
 )
 
 
@@ -43,4 +43,4 @@ def test_reads_the_threshold_of_the_seal_in_use(tmp_path: Path, state: bytes, ex
     member.size = len(state)
     with tarfile.open(tmp_path / "a.snap", "w:gz") as archive:
         archive.addfile(member, io.BytesIO(state))
-    assert key_threshold(str(tmp_path / "a.snap")) == expected
+    assert read_seal_info(str(tmp_path / "a.snap")).threshold == expected

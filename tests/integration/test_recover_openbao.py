@@ -1,0 +1,168 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the recovery with OpenBao's features: standby reads, audit stanzas, self-initialization and namespaces."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import pytest
+import requests
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.approle import SNAPSHOT_POLICY
+from integration.run_ansible import Ansible, task
+from lab import Lab
+from lab.playbook import FORKED_VAULT_MODULES, Origin, Playbook, make_origin, take_snapshot
+from lab.processes import wait_for
+from lab.vault import VaultNode, audit_stanza
+
+pytestmark = pytest.mark.openbao
+
+
+@pytest.fixture
+def lab() -> Iterator[Lab]:
+    """Give each test its own lab, which stops its clusters."""
+    with Lab() as running:
+        yield running
+
+
+def recovery(origin: Origin, folder: Path, **variables: Any) -> Playbook:
+    playbook = origin.playbook(folder, vault_recovery_redundancy_timeout=0, **variables)
+    return replace(playbook, env=FORKED_VAULT_MODULES)
+
+
+def serves_reads(node: VaultNode, token: str) -> bool:
+    headers = {"X-Vault-Token": token, "X-Vault-No-Request-Forwarding": "true"}
+    url = f"{node.address}/v1/auth/token/lookup-self"
+    return requests.get(url, headers=headers, verify=node.ca_file, allow_redirects=False, timeout=30).status_code == 200
+
+
+def test_recovery_does_not_succeed_while_a_standby_is_stale(lab: Lab, tmp_path: Path) -> None:
+    origin = make_origin(lab, database=False)
+    cluster = origin.cluster
+    cluster.configure(disable_standby_reads=None)
+    cluster.wipe_and_start()
+    playbook = recovery(origin, tmp_path, login=origin.seed.recovery)
+    run = playbook.start("-vvv", vault_recovery_stop_command="true", vault_recovery_start_command="true")
+    # A standby has the temporary cluster's mounts only if it was unsealed before the restore.
+    run.wait_for_task("Record the start of the restore")
+    run.pause()
+    cluster.wait_ready_all()
+    temporary_token = json.loads((playbook.directory / "init.json").read_text())["root_token"]
+    for node in cluster.nodes:
+        wait_for("it serves reads", partial(serves_reads, node, temporary_token))
+    run.resume()
+    failed = run.finish()
+    assert failed.record["status"] == "failed"
+    assert "Stop OpenBao on all nodes" in failed.record["problem"]
+    assert temporary_token not in failed.output
+    assert origin.seed.value["value"] not in failed.output
+
+    # The journal already lists a restart, so only the comparison of the nodes can cause another one.
+    finished = playbook.run()
+    assert finished.rc == 0, finished.output
+    assert finished.record_file.with_suffix(".md").read_text().startswith("# OpenBao recovery")
+    for node in cluster.nodes:
+        assert "kv1/" in node.client(origin.root_token).read("sys/internal/ui/mounts")["data"]["secret"]
+
+
+def test_nodes_need_the_audit_stanzas_and_no_self_initialization(lab: Lab, ansible: Ansible, tmp_path: Path) -> None:
+    origin = make_origin(lab, nodes=1, database=False)
+    cluster, client = origin.cluster, origin.cluster.client()
+    connection = {"url": cluster.addresses[0], "ca_cert": str(cluster.ca_file)}
+    refusal = ansible.one("vault_audit_file", **connection, token=origin.root_token, file_path="stdout")
+    assert "OpenBao needs an audit stanza" in refusal["msg"]
+    cluster.configure(audit=audit_stanza(tmp_path))
+    cluster.restart()
+    audit_hash = client.write("sys/audit-hash/main", input="x")["hash"]
+    client.sys.create_or_update_policy("backup", SNAPSHOT_POLICY)
+    token = client.auth.token.create(policies=["backup"], no_default_policy=True)["auth"]["client_token"]
+    snapshot = ansible.one("vault_raft_snapshot", **connection, token=token, dest=str(tmp_path))["path"]
+    without_manifest = take_snapshot(cluster, tmp_path / "bare", manifest=False)
+    playbook = recovery(origin, tmp_path, login=origin.seed.recovery, vault_recovery_snapshot=snapshot)
+
+    request = {"operation": "update", "path": "sys/mounts/new", "data": {"type": "kv"}}
+    cluster.configure(audit=None, initialize=[{"first": {"request": [{"mount": request}]}}])
+    cluster.wipe_and_start()
+    cluster.wait_active()
+    assert "remove the 'initialize' stanzas" in playbook.run().record["problem"]
+
+    cluster.configure(initialize=None)
+    cluster.wipe_and_start()
+    record = playbook.run().record
+    assert 'lacks these stanzas of the origin cluster: audit "file" "main"' in record["problem"]
+    assert record["restore"] is None
+    refusal, allowed = ansible.run(
+        [task("vault_raft_restore", check=True, allow_audit_removal=allow) for allow in (False, True)],
+        **connection,
+        path=str(without_manifest),
+        token=json.loads((playbook.directory / "init.json").read_text())["root_token"],
+    )
+    assert "has 0 audit stanzas, but the snapshot has 1" in refusal["msg"]
+    assert allowed["changed"] is True
+
+    cluster.configure(audit=audit_stanza(tmp_path))
+    cluster.restart()
+    finished = playbook.run()
+    assert finished.rc == 0, finished.output
+    assert client.write("sys/audit-hash/main", input="x")["hash"] == audit_hash
+
+
+def test_backup_login_and_canary_in_a_sealed_namespace(lab: Lab, ansible: Ansible, tmp_path: Path) -> None:
+    origin = make_origin(lab, nodes=1, database=False)
+    cluster, client = origin.cluster, origin.cluster.client()
+    created = client.write("sys/namespaces/team", seal='seal "shamir" { shares = 1, threshold = 1 }')
+    [key] = created["data"]["key_shares"]
+    client.write("sys/namespaces/team/unseal", key=key)
+    client.write("team/sys/mounts/kv", type="kv")
+    client.write("team/kv/canary", value="x")
+    client.write("team/sys/policies/acl/read", policy='path "kv/*" { capabilities = ["read"] }')
+    client.write("team/sys/auth/userpass", type="userpass")
+    client.write("team/auth/userpass/users/dr", password=origin.seed.password, policies="read")
+    settings = {
+        "ADDR": cluster.addresses[0],
+        "CACERT": str(cluster.ca_file),
+        "TOKEN": origin.root_token,
+        "NAMESPACE": "team",
+    }
+    backup, read = ansible.run(
+        [
+            task("vault_raft_snapshot", dest=str(tmp_path)),
+            task("vault_secret_info", path="kv/canary", namespace="", secret_namespace="team"),
+        ],
+        env={f"BAO_{name}": value for name, value in settings.items()}
+        | {f"VAULT_{name}": "wrong" for name in settings},
+    )
+    assert read["readable"] is True
+
+    cluster.wipe_and_start()
+    playbook = recovery(
+        origin,
+        tmp_path,
+        vault_recovery_snapshot=backup["path"],
+        vault_recovery_namespace="team",
+        vault_recovery_canaries=["kv/canary"],
+        vault_recovery_auth={"auth_method": "userpass", "username": "dr", "password": origin.seed.password},
+    )
+    assert "Run 'bao namespace unseal NAME'" in playbook.run().record["problem"]
+    client.write("sys/namespaces/team/unseal", key=key)
+    finished = playbook.run()
+    assert finished.rc == 0, finished.output
+    assert "ACTION REQUIRED: Namespaces with their own seal: 1." in finished.words
+
+
+def test_wrong_static_key_is_refused_before_the_restore(lab: Lab, tmp_path: Path) -> None:
+    origin = make_origin(
+        lab, nodes=1, database=False, seal={"static": {"current_key_id": "k1", "current_key": "11" * 32}}
+    )
+    origin.cluster.configure(seal={"static": {"current_key_id": "k1", "current_key": "22" * 32}})
+    origin.cluster.wipe_and_start()
+    failed = recovery(origin, tmp_path, login=origin.seed.recovery).run()
+    assert "Seal: static, key ID k1" in failed.words
+    assert "static seal cannot decrypt this snapshot" in failed.record["problem"]
+    assert origin.cluster.nodes[0].health() == 200

@@ -1,0 +1,54 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the escrow snapshot and the recovery of a cluster that another cluster unseals."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from integration.run_ansible import Ansible
+from lab import Lab
+from lab.playbook import FORKED_VAULT_MODULES, make_origin
+
+
+def test_transit_cluster_comes_first(ansible: Ansible, tmp_path: Path) -> None:
+    with Lab() as lab:
+        transit = lab.cluster("transit", nodes=1, awskms=False)
+        transit.initialize(wait_voters=False)
+        transit.client().sys.enable_secrets_engine("transit")
+        transit.client().write("transit/keys/seal")
+        options = {
+            "address": transit.addresses[0],
+            "mount_path": "transit",
+            "key_name": "seal",
+            "tls_ca_cert": str(transit.ca_file),
+        }
+        origin = make_origin(lab, nodes=1, database=False, seal={"transit": {**options, "token": transit.root_token}})
+        escrow = ansible.one(
+            "vault_escrow_snapshot",
+            snapshot=str(origin.snapshot),
+            key_shares=list(origin.keys),
+            seal_type="transit",
+            seal_options=options,
+            seal_credentials={"token": transit.root_token},
+            stores=[{"type": "filesystem", "path": str(tmp_path)}],
+            canaries=[origin.seed.canary],
+            vault_binary=str(transit.server.path),
+        )
+        assert escrow.get("changed") is True, escrow
+
+        origin.cluster.destroy()
+        transit.client().sys.seal()
+        playbook = origin.playbook(
+            tmp_path, login=origin.seed.recovery, vault_server_seal_type="transit", vault_server_seal_options=options
+        )
+        playbook.env = FORKED_VAULT_MODULES
+        assert "Recover or unseal the transit cluster first" in playbook.run().words
+        assert "If that cluster is lost too, recover it first" in playbook.run(vault_recovery_transit_url="").words
+
+        transit.unseal_all()
+        transit.wait_active()
+        origin.cluster.start()
+        finished = playbook.run()
+        assert finished.rc == 0, finished.output
