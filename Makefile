@@ -37,6 +37,9 @@ integration: setup ## real servers on loopback (the first run builds Loki, step-
 molecule: setup ## roles and playbooks on hosts with systemd: containers of this machine, which takes root or sudo
 	@$(LAYERS) loki molecule vault molecule-vault
 
+compat: setup ## backup, recovery and upgrades on four versions of Vault and OpenBao, and on VAULT_BIN (ONLY="NAME ...": some rows)
+	@$(PYTHON) -m compat $(ONLY)
+
 bench: setup ## side by side with what a user would do without us (needs Vault as well)
 	@$(LAYERS) vault bench
 
@@ -61,4 +64,4 @@ clean: ## remove .venv and every output in this folder (the cache of built serve
 	rm -rf .venv .venv.lock .ansible .mypy_cache .pytest_cache .ruff_cache .hypothesis build tests/output
 	find . -name __pycache__ -type d -not -path './.git/*' -prune -exec rm -rf {} +
 
-.PHONY: help demo drill test unit lint sanity integration molecule bench docs format setup lock clean
+.PHONY: help demo drill test unit lint sanity integration molecule compat bench docs format setup lock clean

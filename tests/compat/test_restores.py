@@ -1,0 +1,101 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test restores across versions and products, and two restore failures that users of OpenBao reported."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from lab import Lab
+from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_14, Program, binary
+from lab.playbook import FORKED_VAULT_MODULES, Finished, Origin, make_origin, take_snapshot
+from lab.processes import wait_for
+
+ROUNDS = 20
+
+
+@pytest.fixture
+def lab() -> Iterator[Lab]:
+    with Lab() as running:
+        yield running
+
+
+def switch_server(origin: Origin, program: Program) -> None:
+    origin.cluster.stop()
+    origin.cluster.configure(disable_mlock=True if program is VAULT else None)
+    for node in origin.cluster.nodes:
+        node.command = [str(binary(program)), *node.command[1:]]
+
+
+def recover(origin: Origin, folder: Path) -> Finished:
+    origin.cluster.wipe_and_start()
+    playbook = origin.playbook(folder, login=origin.seed.recovery, vault_recovery_redundancy_timeout=0)
+    return replace(playbook, env=FORKED_VAULT_MODULES).run()
+
+
+@pytest.mark.parametrize("target", [VAULT, OPENBAO], ids=lambda program: program.name)
+def test_snapshot_of_vault_1_14(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, target: Program) -> None:
+    monkeypatch.setenv("VAULT_BIN", str(binary(VAULT_1_14)))
+    origin = make_origin(lab, database=False)
+    monkeypatch.delenv("VAULT_BIN")
+    switch_server(origin, target)
+    finished = recover(origin, tmp_path)
+    assert finished.rc == 0, finished.output
+
+
+def test_snapshot_of_vault_1_21_is_refused_on_openbao(
+    lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("LAB_SERVER", "vault")
+    origin = make_origin(lab, nodes=1, database=False)
+    switch_server(origin, OPENBAO)
+    assert "runs OpenBao 2.6.2, but the snapshot is from Vault 1.21" in recover(origin, tmp_path).words
+
+
+def test_invalid_key_size_after_a_migration(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """OpenBao issue 1154: a node that was initialized with one share treats a 33-byte share as the whole key.
+
+    OpenBao 2.6.2 reloads the threshold, so the test reproduces the error on Vault 1.14, from which OpenBao was forked.
+    """
+    monkeypatch.setenv("VAULT_BIN", str(binary(VAULT_1_14)))
+    origin = make_origin(lab, nodes=1, awskms=False, database=False)
+    cluster, [node] = origin.cluster, origin.cluster.nodes
+    cluster.wipe_and_start()
+    cluster.initialize(shares=1, threshold=1, wait_voters=False)
+    node.request("POST", "sys/storage/raft/snapshot-force", token=cluster.root_token, data=origin.snapshot.read_bytes())
+    wait_for("the node seals itself", lambda: node.health() == 503)
+    assert "invalid key size 33" in node.request("PUT", "sys/unseal", json={"key": origin.keys[0]}).text
+    cluster.stop()
+    cluster.start()
+    cluster.unseal_all(origin.keys)
+    cluster.wait_active()
+
+    cluster.root_token = origin.root_token
+    switch_server(origin, OPENBAO)
+    cluster.start()
+    cluster.unseal_all(origin.keys)
+    cluster.wait_active()
+    origin = replace(origin, snapshot=take_snapshot(cluster, tmp_path / "migrated"))
+    finished = recover(origin, tmp_path)
+    assert finished.rc == 0, finished.output
+
+
+def test_every_node_has_the_snapshot_after_each_recovery(
+    lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """OpenBao issue 2455: the restore of another cluster's snapshot left out the active node."""
+    monkeypatch.setenv("VAULT_BIN", str(binary(OPENBAO_2_7)))
+    origin = make_origin(lab, database=False)
+    paths = ("sys/internal/ui/mounts", "sys/policy", "kv1/dr/canary")
+    expected = [origin.cluster.client().read(path)["data"] for path in paths]
+    origin.cluster.configure(disable_standby_reads=None)
+    for number in range(ROUNDS):
+        finished = recover(origin, tmp_path / str(number))
+        assert finished.rc == 0, f"round {number}: {finished.output}"
+        for node in origin.cluster.nodes:
+            assert [node.client(origin.root_token).read(path)["data"] for path in paths] == expected
+    print(f"Measured: all nodes had the snapshot's data after each of {ROUNDS} recoveries of {origin.cluster.server}")

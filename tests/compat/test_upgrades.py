@@ -1,0 +1,194 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Install, upgrade and recover each product with the playbooks, on hosts with systemd."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import secrets
+import tarfile
+import threading
+from collections.abc import Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import hvac
+import pytest
+import requests
+from lab import Lab
+from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_14, binary
+from lab.hosts import Hosts
+from lab.molecule import SCENARIOS, vault_inventory
+from lab.pki import write_private
+from lab.playbook import Finished, Playbook
+from lab.processes import wait_for
+
+PROGRAMS = {"vault": (VAULT_1_14, VAULT), "openbao": (OPENBAO, OPENBAO_2_7)}
+
+
+@dataclass
+class Site:
+    """Hosts with the old release in /srv/old and the new one in /srv/new. `variables` are those of the group vault."""
+
+    hosts: Hosts
+    lab: Lab
+    inventory: dict[str, Any]
+    variables: dict[str, Any]
+
+    def run(self, playbook: str, *arguments: str, rc: int = 0, **extra_variables: Any) -> Finished:
+        file = self.lab.folder / "inventory.json"
+        write_private(file, json.dumps(self.inventory).encode())
+        environment = {"ANSIBLE_PIPELINING": "true"}
+        run = Playbook(extra_variables, self.lab.folder / "recovery", file, f"playbooks/{playbook}.yml", environment)
+        finished = run.run(*arguments, timeout=1200)
+        assert finished.rc == rc, finished.output
+        return finished
+
+    def clients(self, token: str = "") -> list[hvac.Client]:
+        ca_file = str(self.lab.authority.ca_file)
+        clients = [hvac.Client(f"https://{host.address}:8200", token, verify=ca_file) for host in self.hosts.hosts]
+        for client in clients:
+            client.session.trust_env = False
+        return clients
+
+
+@contextmanager
+def create_site(folder: Path, product: str, nodes: int) -> Iterator[Site]:
+    old, new = map(binary, PROGRAMS[product])
+    mounts = {**SCENARIOS["default"].mounts(folder), old: "/srv/old", new: "/srv/new"}
+    with Hosts(folder, SCENARIOS["default"].names[:nodes], mounts) as hosts, Lab(address=hosts.gateway) as lab:
+        inventory = vault_inventory(hosts, lab, folder)
+        inventory["all"]["vars"]["vault_recovery_ca_cert"] = str(lab.authority.ca_file)
+        inventory["vault"]["vars"] = {
+            "vault_product": product,
+            "vault_server_install_method": "binary",
+            "vault_server_binary": "/srv/old",
+            "vault_server_binary_on_host": True,
+            "vault_server_tls_cert": "{{ lab_cert_file }}",
+            "vault_server_tls_key": "{{ lab_key_file }}",
+            "vault_server_audit_file": f"/var/log/{product}/audit.log",
+            "vault_server_seal_type": "awskms",
+            "vault_server_seal_options": {"endpoint": lab.moto.endpoint, "kms_key_id": lab.moto.key_id},
+            "vault_server_environment": {**lab.moto.environment, "SEAL_KEY": secrets.token_hex(32)},
+        }
+        yield Site(hosts, lab, inventory, inventory["vault"]["vars"])
+
+
+def can_read(clients: list[hvac.Client]) -> bool:
+    """Try each node once, as a load balancer does."""
+    for client in clients:
+        with suppress(hvac.exceptions.VaultError, requests.RequestException):
+            if client.read("kv/canary"):
+                return True
+    return False
+
+
+@contextmanager
+def keep_reading(clients: list[hvac.Client]) -> Iterator[list[Future[bool]]]:
+    """Start ten reads per second, even while earlier reads hang."""
+    reads: list[Future[bool]] = []
+    done = threading.Event()
+    with ThreadPoolExecutor(max_workers=300) as pool:
+
+        def start_reads() -> None:
+            while not done.wait(0.1):
+                reads.append(pool.submit(can_read, clients))
+
+        starter = pool.submit(start_reads)
+        try:
+            yield reads
+        finally:
+            done.set()
+            starter.result()
+
+
+@pytest.mark.parametrize("product", ["openbao", "vault"])
+def test_install_upgrade_and_recover(tmp_path: Path, product: str) -> None:
+    with create_site(tmp_path, product, 3) as site:
+        if product == "openbao":
+            site.variables["vault_server_seal_type"] = "static"
+            site.variables["vault_server_seal_options"] = {"current_key_id": "1", "current_key": "env://SEAL_KEY"}
+        site.run("deploy_vault")
+        login = {"token": site.clients()[0].sys.initialize(recovery_shares=1, recovery_threshold=1)["root_token"]}
+        clients = site.clients(login["token"])
+        first = clients[0]
+        wait_for("there is a leader", lambda: first.sys.read_health_status().status_code == 200)
+        wait_for(
+            "all nodes vote", lambda: len(first.read("sys/storage/raft/autopilot/state")["data"]["voters"]) == 3, 120
+        )
+        first.write("sys/mounts/kv", type="kv")
+        first.write("kv/canary", value="x")
+        old_version = first.seal_status["version"]
+
+        site.variables["vault_server_binary"] = "/srv/new"
+        with keep_reading(clients) as reads:
+            site.run("deploy_vault", vault_server_auth=login)
+        [new_version] = {client.seal_status["version"] for client in clients}
+        assert new_version != old_version
+        failed_reads = sum(not read.result() for read in reads)
+        print(f"Measured: {product} {old_version} to {new_version}: {failed_reads} of {len(reads)} reads failed")
+        assert can_read(clients)
+        if product == "vault":
+            return  # The Molecule scenario `default` recovers Vault.
+
+        audit_hash = first.write("sys/audit-hash/custodes", input="x")["hash"]
+        mistakes = {"vault_server_audit_file": "", "vault_server_environment": {"SEAL_KEY": "00" * 32}}
+        refused = site.run("deploy_vault", "--diff", "-vvv", "--limit=vault-1", rc=2, **mistakes).words
+        assert "would be changed or removed" in refused
+        assert "seal key would be replaced" in refused
+        assert site.variables["vault_server_environment"]["SEAL_KEY"] not in refused
+        moto = site.lab.moto
+        store = {
+            "type": "s3",
+            "bucket": "{{ lab_bucket }}",
+            "endpoint_url": moto.endpoint,
+            "region": moto.region,
+            "addressing_style": "path",
+            "access_key": moto.access_key,
+        }
+        secret_key = moto.environment["AWS_SECRET_ACCESS_KEY"]
+        site.run(
+            "deploy_vault_snapshots",
+            vault_snapshot_admin={**login, "ca_cert": "{{ lab_ca_file }}"},
+            vault_snapshot_destinations=[{**store, "kms_key_id": moto.key_id, "secret_key_credential": "s3"}],
+            vault_snapshot_credentials={"s3": secret_key},
+        )
+        for host in site.hosts.hosts:
+            site.hosts.run(host.name, "sh", "-c", "systemctl stop openbao && rm -r /opt/openbao/data")
+        site.run("deploy_vault")
+        finished = site.run(
+            "recover_vault",
+            vault_recovery_directory=str(site.lab.folder / "recovery"),
+            vault_recovery_snapshot="latest",
+            vault_recovery_store={**store, "secret_key": secret_key},
+            vault_recovery_auth=login,
+            vault_recovery_canaries=["kv/canary"],
+        )
+        assert (finished.record["product"], finished.record["redundant"]) == ("OpenBao", True)
+        assert first.write("sys/audit-hash/custodes", input="x")["hash"] == audit_hash
+
+
+def test_openbao_2_7_needs_a_working_kms_plugin(tmp_path: Path) -> None:
+    """The plugin is a stub. The server verifies its checksum and starts it, but no KMS plugin is tested."""
+    stub, archive = tmp_path / "stub", tmp_path / "plugin.tar.gz"
+    stub.write_text("#!/bin/sh\necho stub-was-started\n")
+    with tarfile.open(archive, "w:gz") as tar:
+        tar.add(stub, "kms-aws")
+    plugin = {
+        "archive": str(archive),
+        "checksum": f"sha256:{hashlib.sha256(archive.read_bytes()).hexdigest()}",
+        "command": "kms-aws",
+    }
+    with create_site(tmp_path, "openbao", 1) as site:
+        assert "WARNING: OpenBao 2.7 has no built-in awskms seal" in site.run("deploy_vault").words
+        assert "unsupported field typo" in site.run("deploy_vault", rc=2, vault_server_extra_config="typo = 1").words
+        site.variables["vault_server_binary"] = "/srv/new"
+        assert "only if its KMS plugin is installed" in site.run("deploy_vault", rc=2).words
+        site.run("deploy_vault", "--check", vault_server_kms_plugin=plugin)
+        assert "stub-was-started" in site.run("deploy_vault", rc=2, vault_server_kms_plugin=plugin).words
+        assert "v2.6." in site.hosts.run("vault-1", "bao", "version")
