@@ -122,7 +122,7 @@ raft_applied_index:
   type: int
   sample: 4211
 replication_problem:
-  description: Reason why backup and recovery refuse the node, if it is a replication secondary of Vault Enterprise.
+  description: If the node is a Vault Enterprise replication secondary, the reason it cannot be backed up or recovered.
   returned: success
   type: str
   sample: null

@@ -94,8 +94,9 @@ stale_nodes:
 secrets:
   description:
     - Result for each path and node, with C(node), C(readable), C(problem), C(kind) (V(kv1), V(kv2) or V(dynamic)),
-      C(fields), C(version) of a KV version 2 secret, C(lease_duration) (seconds) and C(lease_revoked) of a dynamic one.
-    - C(values) is V(null) without O(values).
+      and C(fields).
+    - KV version 2 secrets also have C(version). Dynamic secrets have C(lease_duration) in seconds and C(lease_revoked).
+    - C(values) is V(null) unless O(values=true).
   returned: success
   type: list
   elements: dict

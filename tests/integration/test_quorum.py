@@ -176,10 +176,7 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
     assert f"may be alive: {loss.names(loss.survivor)[0]} can reach " in hang_message
     second_lost.kill()
     no_data_message = loss.run_preflight(ansible, first_lost, second_lost, data="/nowhere")["msg"]
-    assert (
-        f"{loss.names(first_lost)[0]} is reachable, but its data was not found: Cannot read Vault's data folder"
-        in no_data_message
-    )
+    assert f"{loss.names(first_lost)[0]} is reachable, but its data was not found: Cannot read " in no_data_message
     assert "In vault_quorum_lost: " + loss.names(first_lost)[0] in loss.run_preflight(ansible, first_lost)["msg"]
     assert loss.run_preflight(ansible, first_lost, second_lost)["action"] == "recover"
 

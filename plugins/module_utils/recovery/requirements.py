@@ -106,8 +106,8 @@ def seal_startup_advice(seal_type: Optional[str], product: Optional[str]) -> str
     """Return sentences about the dependency that a server with this seal needs to start. Empty if there is none."""
     if seal_type == "transit":
         return (
-            " The snapshot has a transit seal. The nodes start only while the cluster with the transit key is "
-            "available. If that cluster is lost too, recover it first."
+            " The snapshot has a transit seal. The nodes start only while the cluster that holds the transit key "
+            "is available. If that cluster is lost too, recover it first."
         )
     if product == OPENBAO and seal_type not in (None, "shamir", "static", "kmip"):
         return f" OpenBao 2.7 and newer start with the {seal_type} seal only if its KMS plugin is installed."

@@ -45,8 +45,8 @@ ROOT_NAMESPACE_PATH = re.compile(
 """Paths of the whole cluster. With a namespace header, OpenBao returns 400 for most of them (tested with 2.7.2)."""
 
 _OPENBAO_WORDS = {
-    r"\b((?:[Ss]t(?:art|op)|[Rr]estart|If|log of) )Vault\b(?! \d)": r"\1OpenBao",
-    r"\bVault(?= (?:is|serves|runs|needs|aborts|seals)\b|'s data)": "OpenBao",
+    r"\b((?:[Ss]t(?:art|op)|[Rr]estart|install|If|log of) )Vault\b(?! \d)": r"\1OpenBao",
+    r"\bVault(?= (?:is|serves|runs|needs|aborts|seals)\b|'s (?:data|configuration))": "OpenBao",
     r"'vault (?=operator|status|login|audit)": "'bao ",
 }
 

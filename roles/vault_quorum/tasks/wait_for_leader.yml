@@ -22,7 +22,7 @@
 - name: Record that the survivors serve requests
   custodes.security_dr.vault_recovery_record:
     state: step
-    step: The survivors serve
+    step: The surviving nodes are serving requests
     directory: "{{ __vault_quorum_directory }}"
     facts:
       survivors_served: true
