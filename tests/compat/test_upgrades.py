@@ -90,10 +90,11 @@ def can_read(clients: list[hvac.Client]) -> bool:
 
 @contextmanager
 def keep_reading(clients: list[hvac.Client]) -> Iterator[list[Future[bool]]]:
-    """Start ten reads per second, even while earlier reads hang."""
+    """Queue ten reads per second until the block ends."""
     reads: list[Future[bool]] = []
     done = threading.Event()
-    with ThreadPoolExecutor(max_workers=300) as pool:
+    # A client keeps ten connections. More readers would flood a slow node with TLS handshakes.
+    with ThreadPoolExecutor(max_workers=11) as pool:
 
         def start_reads() -> None:
             while not done.wait(0.1):

@@ -186,7 +186,7 @@ def test_blind_spots_are_reported(tree: Tree, monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.setattr(Proc, "find_socket_owners", lambda *_arguments: Owners({}, True, True))
     result = scan(tree)
     assert result.findings[0].subject == "tcp 0.0.0.0:4444 an unknown program"
-    assert [text.partition(" ")[0].rpartition("/")[2] for text in result.blind_spots] == ["udp", "The", "Too"]
+    assert [text.partition(" ")[0].rpartition("/")[2] for text in result.blind_spots] == ["udp", "Cannot", "Cannot"]
 
 
 @pytest.mark.parametrize(
