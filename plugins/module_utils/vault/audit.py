@@ -44,7 +44,7 @@ def enable_file(client: VaultClient, path: str, file_path: str) -> None:
         raise VaultConfigError(
             f"Cannot enable the audit device: {error} Nothing was changed. OpenBao needs an audit stanza in the "
             "configuration of every node. The vault_server role writes one for vault_server_audit_file."
-        ) from error
+        ) from None
 
 
 def read_declared_devices(client: VaultClient) -> Optional[list[str]]:
