@@ -49,7 +49,8 @@ options:
     default: 5.0
   retries:
     description:
-      - Number of retries for a request that is safe to repeat. The module never repeats a restore or any other write.
+      - Number of retries for a request that is safe to repeat. The module repeats no write that Vault processed.
+      - Unless this is V(0), the module also repeats requests that a rate limit rejected, for up to 90 seconds each.
     type: int
     default: 2
   proxies:

@@ -19,13 +19,22 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Any, Optional, Union
 from urllib.parse import urlsplit
 
 from .encoding import CHUNK, decode_chunks
-from .errors import VaultAuthError, VaultConfigError, VaultError, VaultSealedError, VaultUnreachableError
+from .errors import (
+    VaultAuthError,
+    VaultConfigError,
+    VaultError,
+    VaultRateLimitError,
+    VaultSealedError,
+    VaultUnreachableError,
+)
 from .failures import describe_proxy, from_exception, from_response, is_transient
 from .products import ROOT_NAMESPACE_PATH
+from .rate_limit import send_with_backoff
 
 try:
     import requests
@@ -156,12 +165,15 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
         method = method.upper()
         if self._namespace and not ROOT_NAMESPACE_PATH.match(url):
             kwargs["headers"] = {**(kwargs.get("headers") or {}), "X-Vault-Namespace": self._namespace}
+        send = partial(RawAdapter.request, self, method, url, raise_exception=False, **kwargs)
+        if self._retries:
+            send = partial(send_with_backoff, send, self._sleep, kwargs.get("data"))
         attempt = 0
         while True:
             attempt += 1
             retries_left = self._retries - attempt + 1
             try:
-                response: requests.Response = RawAdapter.request(self, method, url, raise_exception=False, **kwargs)
+                response: requests.Response = send()
                 if response.status_code >= 300:
                     _unused = response.content  # read it here, so that a lost connection is not reported as a bug
             except (requests.RequestException, OSError) as caught:
@@ -175,13 +187,8 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
                     return response
                 error = from_response(response, method, self.endpoint, url)
                 # 412: the node lags behind. 429 and 502-504: the node is overloaded, or an election is in progress.
-                if (
-                    method not in SAFE_METHODS
-                    or response.status_code not in (412, 429, 502, 503, 504)
-                    or retries_left <= 0
-                ):
-                    raise error
-                if isinstance(error, VaultSealedError):
+                repeatable = method in SAFE_METHODS and response.status_code in (412, 429, 502, 503, 504)
+                if retries_left <= 0 or not repeatable or isinstance(error, (VaultSealedError, VaultRateLimitError)):
                     raise error
             self._sleep(min(0.2 * 2**attempt, 5.0))
 
@@ -371,7 +378,7 @@ class VaultClient:
             raise
 
     def upload(self, path: str, body: Any, timeout: float) -> None:
-        """Upload a file with a POST request. The request is never retried.
+        """Upload a file with a POST request. The request is repeated only if a rate limit rejected it.
 
         Args:
             path: path below ``/v1/``.

@@ -30,6 +30,10 @@ class VaultMissedRestoreError(VaultUnreachableError):
     """A node has the keys from before a restore, or cannot reach the leader because of them. Restart Vault."""
 
 
+class VaultRateLimitError(VaultUnreachableError):
+    """A rate limit rejected the request before Vault processed it."""
+
+
 class VaultAuthError(VaultError):
     """Vault refused the login or the token."""
 

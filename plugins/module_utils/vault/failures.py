@@ -18,15 +18,20 @@ from .errors import (
     VaultConfigError,
     VaultError,
     VaultPermissionError,
+    VaultRateLimitError,
     VaultSealedError,
     VaultUnreachableError,
 )
+from .rate_limit import QUOTA_EXCEEDED
 
 try:
     from requests import Response, exceptions, utils
     from urllib3 import exceptions as urllib3_exceptions
 except ImportError:
     pass
+
+NO_BACKEND = "backend is nil"
+"""Part of the error for a mount whose plugin could not be started."""
 
 _CREDENTIALS = re.compile(r"(?:(?<=://)|^(?!\w+://)).*@")
 
@@ -210,6 +215,20 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
             f"{label}: permission denied (HTTP 403: {message}). The token's policies do not allow this, or the token "
             "is expired or invalid."
         )
+    return _from_other_response(label, status, message, errors, response.headers.get("Retry-After"))
+
+
+def _from_other_response(
+    label: str, status: int, message: str, errors: list[str], retry_after: str | None
+) -> VaultError:
+    if status == 429 and (retry_after or QUOTA_EXCEEDED in message):
+        return VaultRateLimitError(
+            f"{label}: a rate limit rejected the request (HTTP 429: {message}; Retry-After: "
+            f"{(retry_after or 'not sent')[:40]}). The credentials were not checked. Wait and run this again, or use "
+            "another host: by default, Vault's quotas count requests per client address."
+        )
+    if status == 404 and NO_BACKEND in message:
+        return VaultApiError(f"{label}: the plugin of this mount is not running (HTTP 404: {message}).", status, errors)
     if status == 400 and "not initialized" in message:
         return VaultApiError(f"{label}: Vault is not initialized yet (HTTP 400: {message}).", status, errors)
     if "active cluster node not found" in message or "node not active" in message:

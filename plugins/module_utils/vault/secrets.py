@@ -11,6 +11,7 @@ from typing import Any, Optional
 
 from .client import VaultClient
 from .errors import VaultApiError, VaultError, VaultPermissionError
+from .failures import NO_BACKEND
 
 
 @dataclass(frozen=True)
@@ -72,7 +73,7 @@ def check_secret(client: VaultClient, path: str, values: bool = False, revoke_le
         if error.status == 307:
             # The standby has no connection to the leader yet, for example just after startup.
             raise
-        if error.status == 404:
+        if error.status == 404 and NO_BACKEND not in str(error):
             return SecretCheck(path, False, problem=f"The secret {path} does not exist at {client.connection.url}.")
         return SecretCheck(path, False, problem=str(error))
     data = response.get("data") or {}

@@ -10,8 +10,10 @@ import sys
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from datetime import datetime
+from functools import partial
 from typing import Any
 
+from ...times import parse_retry_after
 from ..errors import StoreError
 
 CONNECT_TIMEOUT = 5
@@ -112,7 +114,7 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
     try:
         session = Session(profile=options.get("profile"))
         session.get_component("response_parser_factory").set_parser_defaults(timestamp_parser=timestamp)
-        return session.create_client(
+        client = session.create_client(
             "s3",
             region_name=options.get("region"),
             endpoint_url=options.get("endpoint_url"),
@@ -124,6 +126,15 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
         )
     except (BotoCoreError, ValueError) as error:
         raise StoreError(f"Cannot use {label}: {error}. Correct the options of this destination.") from error
+    client.meta.events.register_first("needs-retry.s3", partial(_get_rate_limit_delay, retries))
+    return client
+
+
+def _get_rate_limit_delay(retries: int, response: Any, attempts: int, **_event: Any) -> float | None:
+    """Return the seconds until the retry after HTTP 429. botocore retries only the error codes that AWS uses."""
+    if response is None or response[0].status_code != 429 or attempts > retries:
+        return None
+    return float(min(max(1, parse_retry_after(response[0].headers.get("Retry-After", "")) or 2**attempts), 90))
 
 
 def timestamp(value: Any) -> datetime:
