@@ -15,7 +15,10 @@ action_groups:
     - vault_quorum_preflight
     - vault_raft_restore
     - vault_raft_snapshot
+    - vault_recovery_login
+    - vault_recovery_postcheck
     - vault_recovery_preflight
+    - vault_recovery_risk_info
     - vault_secret_info
     - vault_snapshot_access
     - vault_snapshot_backup
@@ -36,7 +39,11 @@ plugin_routing:
       action_plugin: custodes.security_dr.vault_cluster_info
     vault_raft_snapshot_find:
       action_plugin: custodes.security_dr.vault_cluster_info
+    vault_recovery_postcheck:
+      action_plugin: custodes.security_dr.vault_cluster_info
     vault_recovery_preflight:
+      action_plugin: custodes.security_dr.vault_cluster_info
+    vault_recovery_risk_info:
       action_plugin: custodes.security_dr.vault_cluster_info
     vault_secret_info:
       action_plugin: custodes.security_dr.vault_cluster_info

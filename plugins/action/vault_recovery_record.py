@@ -39,6 +39,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "rpo_objective": {"type": "float"},
     "problem": {"type": "str", "default": ""},
     "failed_task": {"type": "str", "default": ""},
+    "logs": {"type": "list", "elements": "dict", "default": []},
     "versions": {"type": "dict", "default": {}},
 }
 
@@ -84,6 +85,6 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             status = report.RECOVERED if options["state"] == "finished" else report.FAILED
             names = ("objective", "rpo_objective", "problem", "failed_task", "versions")
             details: dict[str, Any] = {name: options[name] if options[name] != "" else None for name in names}
-            return recovery.end(report.RunResult(status, **details), now)
+            return recovery.end(report.RunResult(status, **details), now, options["logs"])
         except (RecoveryError, FileError) as error:
             return {"failed": True, "msg": str(error), "error_type": type(error).__name__}

@@ -63,6 +63,11 @@ options:
             description:
               - Same as O(stores[].retention.daily), but for months.
             type: int
+          keep_key_generations:
+            description:
+              - Whether to keep the newest snapshot of each key generation. A rekey or a change of the seal key
+                starts a new generation.
+            type: bool
       path:
         description:
           - Path to the folder, for V(filesystem). The module creates it if its parent folder exists.

@@ -110,6 +110,21 @@ sha256:
   returned: success
   type: str
   sample: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
+passport:
+  description: Seal, key generation, versions, plugins, quotas and leases. See C(docs/reference/snapshot-manifest.md).
+  returned: success
+  type: dict
+  sample: {seal_type: shamir, shares: 5, threshold: 3, versions: [1.21.4], leases: {database/creds/readonly: 31}}
+rekey:
+  description: Sentence about a change of the keys after this snapshot. V(null) if no newer snapshot shows one.
+  returned: success
+  type: str
+  sample: null
+store_clock_offset:
+  description: Seconds by which the store's clock is ahead of this host's clock. V(null) for a folder.
+  returned: success
+  type: int
+  sample: null
 key_counts:
   description: Number of storage keys by prefix. The counts show which kinds of data the snapshot contains. The stored
     values are encrypted.

@@ -115,6 +115,12 @@ options:
       - Reason why the recovery failed.
     type: str
     default: ""
+  logs:
+    description:
+      - Results of M(custodes.security_dr.vault_server_log_info) that explain O(problem), each with its host in C(item).
+    type: list
+    elements: dict
+    default: []
   failed_task:
     description:
       - Name of the task that failed.

@@ -11,9 +11,8 @@ module: vault_snapshot_access
 short_description: Set up least-privilege Vault access for snapshots
 version_added: 1.0.0
 description:
-  - Writes an ACL policy that allows only C(read) on C(sys/storage/raft/snapshot) and C(sys/config/state/sanitized),
-    and the revocation of the token
-    itself.
+  - Writes an ACL policy that allows a token to take a snapshot, to read the configuration that the manifest records,
+    and to revoke itself. The policy allows no access to secrets and no change.
   - With O(role), it also enables AppRole if necessary, and writes an AppRole whose tokens have only that policy. For
     other auth methods, add O(policy) to your role.
 author: the custodes.security_dr authors (@custodes)
@@ -31,6 +30,11 @@ attributes:
     details:
       - O(new_secret_id) creates a new secret ID in each run.
 options:
+  recovery_role:
+    description:
+      - Path of the AppRole that a recovery uses, such as V(auth/approle/role/recovery).
+      - The policy then allows reading the metadata of its secret IDs.
+    type: str
   policy:
     description:
       - Name of the policy.
@@ -100,6 +104,7 @@ def main() -> None:
     module = SecurityDrModule(
         {
             "policy": {"type": "str", "default": "vault-snapshot"},
+            "recovery_role": {"type": "str"},
             "role": {"type": "str"},
             "approle_mount": {"type": "str", "default": "approle"},
             "bound_cidrs": {"type": "list", "elements": "str", "default": []},
@@ -123,7 +128,7 @@ def main() -> None:
 
 def _grant_access(module: SecurityDrModule, client: VaultClient) -> dict[str, object]:
     options, write = module.params, not module.check_mode
-    changed = approle.set_policy(client, options["policy"], approle.SNAPSHOT_POLICY, write)
+    changed = approle.set_policy(client, options["policy"], approle.snapshot_policy(options["recovery_role"]), write)
     role, mount = options["role"], options["approle_mount"]
     if not role:
         return {"changed": changed, "role_id": None, "secret_id": None}

@@ -80,6 +80,11 @@ options:
         run.
     type: bool
     default: false
+  recovery_role:
+    description:
+      - Path of the AppRole that a recovery uses, such as V(auth/approle/role/recovery).
+      - The manifest records the age and the expiry time of its secret IDs.
+    type: str
   seal_key_id:
     description:
       - ID of the seal's key, for the manifest. Vault does not report it.
@@ -167,6 +172,7 @@ OPTIONS = {
     "max_key_loss_percent": {"type": "float", "default": 50.0, "no_log": False},
     "read_back_every": {"type": "int", "default": 7},
     "accept_flagged": {"type": "bool", "default": False},
+    "recovery_role": {"type": "str"},
     "seal_key_id": {"type": "str", "no_log": False},
 }
 

@@ -145,6 +145,21 @@ index:
   returned: when verified
   type: int
   sample: 4102
+passport:
+  description: Seal, key generation, versions, plugins, quotas and leases. See C(docs/reference/snapshot-manifest.md).
+  returned: success
+  type: dict
+  sample: {seal_type: shamir, shares: 5, threshold: 3, versions: [1.21.4], leases: {database/creds/readonly: 31}}
+rekey:
+  description: Sentence about a change of the keys after this snapshot. V(null) if no newer snapshot shows one.
+  returned: success
+  type: str
+  sample: null
+store_clock_offset:
+  description: Seconds by which the store's clock is ahead of this host's clock. V(null) for a folder.
+  returned: success
+  type: int
+  sample: null
 key_counts:
   description: Number of storage keys by prefix.
   returned: when verified

@@ -160,6 +160,10 @@ def test_wrong_static_key_is_refused_before_the_restore(lab: Lab, tmp_path: Path
     origin = make_origin(
         lab, nodes=1, database=False, seal={"static": {"current_key_id": "k1", "current_key": "11" * 32}}
     )
+    origin.cluster.configure(seal={"static": {"current_key_id": "k2", "current_key": "22" * 32}})
+    origin.cluster.wipe_and_start()
+    plan = recovery(origin, tmp_path, login=origin.seed.recovery).run("--check")
+    assert "sealed with the key k1, but vault-1 has the key k2" in plan.words
     origin.cluster.configure(seal={"static": {"current_key_id": "k1", "current_key": "22" * 32}})
     origin.cluster.wipe_and_start()
     failed = recovery(origin, tmp_path, login=origin.seed.recovery).run()

@@ -40,6 +40,7 @@ STEPS = [
     "Restore the snapshot",
     "Read the canaries on every node",
     "Issue the dynamic canaries",
+    "Check the dependencies",
     "Tolerates the loss of a node",
 ]
 SKIP_REDUNDANCY_WAIT = {"vault_recovery_redundancy_timeout": 0}
@@ -241,7 +242,7 @@ def test_record_compares_the_times_with_the_objectives(total: TotalLossRecovery)
     started = datetime.fromisoformat(record["started_at"])
     taken_at = datetime.fromisoformat(record["snapshot"]["taken_at"])
     assert record["rpo_seconds"] == pytest.approx((started - taken_at).total_seconds(), abs=0.01)
-    canary_step = next(step for step in record["steps"] if step["name"] == steps(total)[-2])
+    canary_step = next(step for step in record["steps"] if step["name"] == steps(total)[-3])
     ended = (datetime.fromisoformat(canary_step["started_at"]) - started).total_seconds() + canary_step["seconds"]
     assert record["rto_seconds"] == pytest.approx(ended, abs=0.01)
     assert (record["rto_objective_seconds"], record["rto_met"]) == (900, True)

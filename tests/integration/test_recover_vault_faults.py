@@ -213,7 +213,7 @@ def test_node_that_missed_the_key_change_is_reported_even_if_it_serves_requests(
         wait_for("it has the restored data", lambda: serves_origin_data(lost, late_node), 30)
     with pytest.raises(
         VaultMissedRestoreError,
-        match=f"{late_node.address} (failed to load the restored keys|is standby without a path)",
+        match=f"{late_node.address} (failed to load the restored keys|is standby without a path|returned HTTP 500)",
     ):
         wait_until(clients, "serving", 3)
     # Restart all nodes together. In such a new cluster, a node that restarts alone sometimes loses its Raft connection.

@@ -42,6 +42,7 @@ _VARIABLE = re.compile(r"\b[a-z][a-z0-9]*(?:_[a-z0-9]+)+\b")
 UNCHECKED = {
     **dict.fromkeys(("grep", "last", "ls", "mountpoint", "mv", "tail", "python3"), "standard tool on every host"),
     **dict.fromkeys(("cd", "export", "source"), "shell builtin"),
+    **dict.fromkeys(("echo", "mkdir", "printf", "systemd-run", "tee"), "`make compat` runs these commands"),
     "git": "it needs the repository's public address",
     "kubectl": "its options depend on the cluster",
     ".venv/bin/pytest": "it is part of the project's environment",

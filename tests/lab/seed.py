@@ -77,12 +77,12 @@ def seed(cluster: VaultCluster, lab: Lab | None = None) -> Seed:
     client.secrets.kv.v1.create_or_update_secret("dr/canary", secret=seeded_value, mount_point="kv1")
     dynamic: tuple[str, ...] = ()
     if lab is not None and has_database(cluster):
-        _enable_database(client, lab.postgres)
+        enable_database(client, lab.postgres)
         dynamic = ("database/creds/readonly",)
     client.sys.enable_auth_method("approle")
     seeded = Seed(
-        recovery=_create_approle(client, "recovery", "recovery-verify", _RECOVERY_POLICY),
-        snapshot=_create_approle(client, "snapshot", "snapshot", _SNAPSHOT_POLICY),
+        recovery=create_approle(client, "recovery", "recovery-verify", _RECOVERY_POLICY),
+        snapshot=create_approle(client, "snapshot", "snapshot", _SNAPSHOT_POLICY),
         value=seeded_value,
         dynamic_canaries=dynamic,
     )
@@ -134,7 +134,8 @@ def _write_v2(client: hvac.Client, path: str, secret: dict[str, str]) -> None:
     wait_for("secret/ is upgraded to version 2", try_write)
 
 
-def _create_approle(client: hvac.Client, name: str, policy: str, rules: str) -> AppRole:
+def create_approle(client: hvac.Client, name: str, policy: str, rules: str) -> AppRole:
+    """Create a policy and an AppRole with it, and return its login."""
     client.sys.create_or_update_policy(policy, rules)
     client.auth.approle.create_or_update_approle(name, token_policies=[policy], token_ttl="1h")
     return AppRole(
@@ -143,7 +144,8 @@ def _create_approle(client: hvac.Client, name: str, policy: str, rules: str) -> 
     )
 
 
-def _enable_database(client: hvac.Client, postgres: Postgres) -> None:
+def enable_database(client: hvac.Client, postgres: Postgres) -> None:
+    """Connect the database engine to PostgreSQL, with the role `readonly`."""
     client.sys.enable_secrets_engine("database")
     client.secrets.database.configure(
         "postgres",

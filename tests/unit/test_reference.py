@@ -20,7 +20,7 @@ REFERENCE = ROOT / "docs" / "reference"
 def test_documented_metrics_match_the_exported_metrics() -> None:
     run_metrics, destination_metrics = (
         dict.fromkeys(snapshot._RUN_METRICS, 1),
-        dict.fromkeys(snapshot._DESTINATION_METRICS, 1),
+        {**dict.fromkeys(snapshot._DESTINATION_METRICS, 1), "previous_generations": [[ROOT / "old.snap"]]},
     )
     report = {
         "findings": [],

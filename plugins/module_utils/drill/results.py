@@ -39,7 +39,9 @@ def vault_result(record: Mapping[str, Any], file: str, attempts: int) -> Result:
         "findings": [
             f"Snapshot {os.path.basename(rejection['path'])} cannot be used: {rejection['problem']}"
             for rejection in record["rejected_snapshots"]
-        ],
+        ]
+        # Expired leases and sealed namespaces are normal in a drill.
+        + [action for action in record.get("required_actions", ()) if "audit device" in action or "plugin" in action],
     }
 
 

@@ -25,8 +25,9 @@ from typing import Any, Optional
 from ..host.files import FileError, explain
 from ..host.folders import Folder, open_folder
 from ..vault.client import Connection, VaultClient
-from ..vault.errors import VaultUnreachableError
+from ..vault.errors import VaultError, VaultUnreachableError
 from ..vault.health import read_health
+from ..vault.server_log import find_cause
 from .certificate import LOOPBACK, loopback_certificate
 from .errors import EscrowError
 
@@ -125,8 +126,13 @@ class EphemeralNode:
     def __enter__(self) -> EphemeralNode:
         return self
 
-    def __exit__(self, *_unused: object) -> None:
+    def __exit__(self, _kind: object, error: Optional[BaseException], _trace: object) -> None:
         self.kill()
+        # The log is deleted with the node, so the operator cannot read it.
+        if isinstance(error, (EscrowError, VaultError)) and self._log.exists():
+            found = find_cause(self._log.read_text(errors="replace"))
+            if found["cause"]:
+                error.args = (f"{error} {found['cause']} Log of the ephemeral node on this host: '{found['line']}'.",)
         shutil.rmtree(self.folder, ignore_errors=True)
 
     @property

@@ -15,7 +15,7 @@ from typing import Any
 from ..report import charts
 from ..report.charts import Bar, duration
 from ..report.page import Page, svg_markup
-from .report import RECOVERED, required_actions, step_detail, verdict
+from .report import RECOVERED, step_detail, verdict
 
 REDUNDANCY_STEP = "Tolerates the loss of a node"
 """Name of the step that waits until the cluster tolerates the loss of a node."""
@@ -110,7 +110,7 @@ def _describe_snapshot_age(record: Record) -> str:
 
 
 def _collect_warnings(record: Record, manifest: Mapping[str, Any]) -> list[str]:
-    messages = required_actions(record)
+    messages = list(record["required_actions"])
     if record["rto_met"] is False:
         messages.append("The recovery time objective was missed.")
     if record["rpo_met"] is False:
@@ -137,6 +137,8 @@ def _collect_warnings(record: Record, manifest: Mapping[str, Any]) -> list[str]:
 def _list_skipped_checks(record: Record, dynamic: Sequence[Record]) -> list[str]:
     unchecked = [check for check in record["checks"] if check["result"] == "not checked"]
     messages = [f"Not checked: {check['name']} ({check['detail']})" for check in unchecked]
+    messages += [f"Not checked: {subject}" for subject in record["postcheck"]["unchecked"]]
+    messages += [risk["message"] for risk in record["risks"] if risk["message"].startswith("Not checked")]
     if not dynamic:
         messages.append(_explain_no_dynamic_canaries(record))
     if record["redundant"] is None:

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from datetime import datetime
 from typing import Any
 
+from ..snapshot.passport import get_passport
 from .origin import NOT_CHECKED
 from .preflight import Plan, PlanInputs
 from .report import duration
@@ -27,8 +28,11 @@ PERMISSIONS = (
 def describe_plan(inputs: PlanInputs, plan: Plan, now: datetime) -> list[str]:
     """Return the plan as lines for the terminal."""
     lines = list(_describe_snapshot(inputs.snapshot, now))
-    if inputs.seal.key_id:
-        lines.append(f"Seal: {inputs.seal.seal_type}, key ID {inputs.seal.key_id}")
+    passport = get_passport(inputs.snapshot)
+    if passport["key_id"]:
+        lines.append(f"Seal: {passport['seal_type']}, key ID {passport['key_id']}")
+    if passport["leases"]:
+        lines.append(f"Leases: {', '.join(f'{count} at {path}' for path, count in passport['leases'].items())}")
     if stanzas := (inputs.snapshot.get("manifest") or {}).get("audit_stanzas"):
         lines.append(f"Audit devices: every node needs the origin's stanzas {', '.join(stanzas)}")
     lines += [f"Node {node['url']}: {node['state']}, {_describe_server(node)}" for node in inputs.nodes]
@@ -60,6 +64,7 @@ def _describe_snapshot(snapshot: Mapping[str, Any], now: datetime) -> Iterator[s
         yield f"Taken: {taken_at}, {_format_age(taken_at, now)} ago. Data written since then will be lost."
     if snapshot.get("verified") is False:
         yield "Check mode does not download the snapshot. If it is damaged, the recovery uses an older one."
+        yield "The facts below are from the manifest. The recovery reads them from the snapshot."
     megabytes = (snapshot.get("size") or (snapshot.get("manifest") or {}).get("size") or 0) / 1e6
     if megabytes > READ_TIMEOUT:
         yield (

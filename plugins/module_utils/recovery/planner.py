@@ -13,12 +13,13 @@ from pathlib import Path
 from typing import Any
 
 from ..host.files import FileError, explain, read_json
-from ..snapshot.seal_info import read_seal_info
+from ..snapshot.passport import get_passport
 from ..vault.client import VaultClient
 from ..vault.cluster import read_cluster
+from ..vault.errors import VaultError
 from ..vault.generate_root import is_allowed
 from ..vault.health import NodeHealth
-from ..vault.operator import is_token_valid
+from ..vault.operator import is_token_valid, unseal
 from ..vault.products import name_product
 from .errors import RecoveryError
 from .journal import ABANDONED_AFTER, INIT_FILE, Journal
@@ -63,6 +64,8 @@ def plan_recovery(
     # Keys that this recovery did not create belong to another cluster, which may be running.
     owns_keys = bool(journal and (journal.data.get("initializing") or journal.data.get("temporary_cluster_id")))
     root_token = _read_root_token(init_file) if owns_keys else None
+    if root_token and restore == "begun" and writes:
+        _try_temporary_keys(clients[0], init_file)
     nodes = _wait_for_leader(clients, settle_timeout if root_token or restore else 0.0, sleep, monotonic)
     temporary_token_valid = None
     leader = next((client for client, node in zip(clients, nodes) if node.http_status == 200), None)
@@ -85,7 +88,6 @@ def plan_recovery(
         recovered_cluster_id=last_record["cluster_id"]
         if {n.url for n in nodes} == {*last_record.get("nodes", ())}
         else None,
-        seal=read_seal_info(snapshot.get("path") or "", "namespaces" in (snapshot.get("key_counts") or {})),
         confirm=confirm,
         free_bytes=free_bytes,
         generate_root=is_allowed(leader) if leader and needs_root_token else None,
@@ -106,6 +108,8 @@ def plan_recovery(
                 snapshot=None,
                 readable_at=None,
                 secrets=[],
+                risks=None,
+                postcheck=None,
                 redundant=None,
                 temporary_cluster_id=None,
                 restored_cluster_id=None,
@@ -114,7 +118,7 @@ def plan_recovery(
     is_rerun = decision.action == NOTHING
     summary = describe_recovered(last_record, now()) if is_rerun else describe_plan(inputs, decision, now())
     needs_shares = not is_rerun and (decision.seal_type == "shamir" or inputs.verify_with_key_shares)
-    shares = (inputs.seal.threshold or 1) if needs_shares else 0
+    shares = (get_passport(snapshot)["threshold"] or 1) if needs_shares else 0
     if shares:
         summary.append(f"Key shares: the playbook needs at least {shares}.")
     return {
@@ -150,6 +154,13 @@ def _read_root_token(init_file: Path) -> str | None:
     except OSError as error:
         raise FileError(f"Cannot read {init_file}: {explain(error)}.") from error
     return str(read_json(init_file).get("root_token") or "") or None
+
+
+def _try_temporary_keys(node: VaultClient, init_file: Path) -> None:
+    """Unseal the node if it is still the temporary cluster. With Shamir, both a restore and a restart seal a node."""
+    if keys := read_json(init_file).get("unseal_keys_b64"):
+        with suppress(VaultError):
+            unseal(node, keys, reset=True)
 
 
 def _wait_for_leader(

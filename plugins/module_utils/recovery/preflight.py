@@ -10,11 +10,11 @@ from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from ..snapshot.manifest import known_product, known_seal_type
-from ..snapshot.seal_info import SealInfo
+from ..snapshot.passport import get_passport
 from ..vault import generate_root
-from ..vault.products import common_product, serves_reads_on_standby
+from ..vault.products import common_product, parse_version, serves_reads_on_standby
 from .origin import FAILED, NOT_CHECKED, PASSED
-from .requirements import check_namespaces, check_seal, check_space, check_version, login_problems, seal_startup_advice
+from .requirements import check_seal, check_space, check_version, login_problems, seal_startup_advice
 
 INITIALIZE, CONTINUE, REPLACE, VERIFY, NOTHING = "initialize", "continue", "replace", "verify", "nothing"
 """Actions of a plan.
@@ -30,9 +30,7 @@ STEPS = {
     INITIALIZE: ["initialize a temporary cluster on the fresh nodes"],
     CONTINUE: ["continue with the temporary cluster that a previous run initialized"],
     REPLACE: ["take a safety snapshot of the cluster being replaced"],
-    VERIFY: [
-        ("skip the restore: a previous run completed it (to restore again, first move journal.json to another folder)")
-    ],
+    VERIFY: [("skip the restore: a previous run completed it (to restore again, start nodes with empty data folders)")],
 }
 
 
@@ -61,7 +59,6 @@ class PlanInputs:
         login_method, login_options: see `requirements.login_problems`.
         allow_other_product: the operator accepts a snapshot of Vault on OpenBao, or the reverse.
         recovered_cluster_id: ID of the cluster that a finished recovery recently restored from this snapshot.
-        seal: the seals, as read from the snapshot itself.
     """
 
     nodes: Sequence[Mapping[str, Any]]
@@ -84,7 +81,6 @@ class PlanInputs:
     login_options: Mapping[str, bool] = field(default_factory=dict)
     allow_other_product: bool = False
     recovered_cluster_id: str | None = None
-    seal: SealInfo = field(default_factory=SealInfo)
 
 
 @dataclass(frozen=True)
@@ -134,8 +130,10 @@ def plan(inputs: PlanInputs) -> Plan:
 
     nodes = inputs.nodes
     problems += [node["replication_problem"] for node in nodes if node.get("replication_problem")][:1]
-    manifest = inputs.snapshot.get("manifest") or {}
-    snapshot_seal = inputs.seal.seal_type or known_seal_type(manifest)
+    passport = get_passport(inputs.snapshot)
+    newest_version = max(passport["versions"], key=parse_version, default=None)
+    manifest = inputs.snapshot.get("manifest") or {"vault_version": newest_version}
+    snapshot_seal = passport["seal_type"] or known_seal_type(manifest)
     connection_errors = [
         str(node["problem"] or (f"{node['url']} is not responding")).rstrip(".")
         for node in nodes
@@ -168,8 +166,6 @@ def plan(inputs: PlanInputs) -> Plan:
     seals = [node["seal"] or {} for node in reachable]
     seal_types = {str(seal["type"]) for seal in seals if seal.get("type")}
     check(*check_seal(reachable, snapshot_seal))
-    if inputs.seal.sealed_namespaces:
-        check(*check_namespaces(inputs.seal.sealed_namespaces))
     check(*check_space(inputs.free_bytes, inputs.snapshot.get("state_size")))
     action = None
     if not unreachable:

@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import secrets
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 from ..host import playbook_lock as lock
 from ..host.files import FileError, explain, new_file, write_json
+from .diagnosis import explain_failure
 from .errors import RecoveryError
 from .journal import Journal
 from .page import html
@@ -117,10 +118,11 @@ class Recovery:
             journal.add(name, detail, now)
         return {"changed": self.writes, "journal": journal.data}
 
-    def end(self, run_result: RunResult, now: datetime) -> dict[str, Any]:
+    def end(self, run_result: RunResult, now: datetime, logs: Sequence[Mapping[str, Any]] = ()) -> dict[str, Any]:
         """Write the record and its page, and release the lock. The journal is kept if the recovery failed.
 
-        If the page cannot be written, the result has a warning, and the recovery does not fail.
+        If the page cannot be written, the result has a warning, and the recovery does not fail. For `logs`, see
+        `explain_failure`.
 
         Raises:
             FileError: the record cannot be written.
@@ -128,6 +130,10 @@ class Recovery:
         journal = self._journal(now)
         if run_result.status == RECOVERED and self.writes:
             self._require_canary_step(journal)
+        if run_result.problem:
+            run_result = replace(
+                run_result, problem=explain_failure(run_result.problem, journal.data.get("snapshot"), logs)
+            )
         record = build_record(journal, run_result, now)
         result = {"changed": self.writes, "journal": journal.data, "record": record, "summary": summary_lines(record)}
         # Only a run with this folder can resume the recovery.

@@ -13,11 +13,11 @@ from typing import Any
 
 from ..host.user import user_name
 from ..snapshot.manifest import known_product
-from ..vault.products import OPENBAO, VAULT, name_product
+from ..vault.products import VAULT, name_product
 from .journal import Journal
-from .requirements import NAMESPACES_CHECK
 
 RECOVERED, FAILED = "recovered", "failed"
+RUNBOOK = "See docs/runbooks/disasters/vault-restore-problems.md."
 SNAPSHOT_FIELDS = ("path", "store", "taken_at", "index", "sha256", "size", "manifest")
 """Fields of the snapshot in the record."""
 
@@ -85,6 +85,9 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> dict
         "rto_met": rto <= run_result.objective if rto is not None else False if late and not recovered else None,
         "redundant": data.get("redundant"),
         "checks": data.get("checks") or [],
+        "required_actions": [name_product(message, product) for message in _list_actions(data)],
+        "risks": data.get("risks") or [],
+        "postcheck": data.get("postcheck") or {"problems": [], "unchecked": [], "leases": []},
         "secrets": data.get("secrets") or [],
         "dynamic_canaries": data.get("dynamic_canaries") or [],
         "steps": data["steps"],
@@ -151,18 +154,25 @@ def _format_measurement(record: Mapping[str, Any], name: str) -> str:
     return f"{duration(measured)} ({limit}, {outcome})" if limit else duration(measured)
 
 
-def required_actions(record: Mapping[str, Any]) -> list[str]:
-    """Return the steps that the operator must take before all data is available."""
-    if record["product"] == OPENBAO and record["status"] == RECOVERED and not record["snapshot"]["path"]:
-        # A quorum recovery has no snapshot that lists the namespaces.
-        return ["If a namespace has its own seal, it is now sealed. Run 'bao namespace unseal NAME'."]
-    return [check["detail"] for check in record["checks"] if check["name"] == NAMESPACES_CHECK]
+def _list_actions(journal: Mapping[str, Any]) -> list[str]:
+    """Return a message for each part of the recovered cluster that does not work."""
+    # The API shows neither a socket that refuses audit records, nor a plugin that only a standby lacks.
+    node_problems = [
+        f"Found before the restore: {risk['message']}"
+        for risk in journal.get("risks") or []
+        if risk["message"].startswith(("The audit device", "The plugin"))
+    ]
+    if journal.get("generate_root_enabled"):
+        node_problems.append("Remove the setting that allows root token generation without a token, and restart Vault.")
+    return [*(journal.get("postcheck") or {}).get("problems", ()), *node_problems]
 
 
 def _build_verdict_rows(record: Mapping[str, Any]) -> list[tuple[str, str]]:
     snapshot = record["snapshot"]
+    actions = record["required_actions"]
+    status = record["status"] + (", ACTION REQUIRED" if actions and record["status"] == RECOVERED else "")
     rows = [
-        ("Status", record["status"] + (f": {record['problem']}" if record["problem"] else "")),
+        ("Status", status + (f": {record['problem']}" if record["problem"] else "")),
         ("Snapshot", "{path}, taken {taken_at}".format(**snapshot) if snapshot["path"] else "no snapshot was chosen"),
         ("Age of the snapshot (RPO)", _format_measurement(record, "rpo")),
         ("Recovery time (RTO)", _format_measurement(record, "rto")),
@@ -175,7 +185,10 @@ def _build_verdict_rows(record: Mapping[str, Any]) -> list[tuple[str, str]]:
             "NONE: list canary secrets in vault_recovery_canaries" if record["status"] == RECOVERED else "none yet"
         )
         rows.append(("Canaries read", placeholder))
-    rows += [("ACTION REQUIRED", action) for action in required_actions(record)]
+    rows += [("ACTION REQUIRED", action) for action in actions]
+    rows += [("Not checked", subject) for subject in record["postcheck"]["unchecked"]]
+    if record["status"] == RECOVERED and snapshot["path"]:
+        rows.append(("Security", "Repeat every revocation and rekey since the snapshot. The restore has undone them."))
     if record["safety_snapshot"]:
         rows.append(("Safety snapshot of the replaced cluster", record["safety_snapshot"]))
     rows += [(f"Rejected snapshot {item['path']}", item["problem"]) for item in record["rejected_snapshots"]]
@@ -230,4 +243,5 @@ def markdown(record: Mapping[str, Any]) -> str:
         f"| {_escape_cell(item['name'])} | {item['result']} | {_escape_cell(item['detail'])} |"
         for item in record["checks"]
     ]
+    lines += [f"| {risk['kind']} | risk | {_escape_cell(risk['message'])} |" for risk in record["risks"]]
     return "\n".join(lines) + "\n"

@@ -19,7 +19,6 @@ During a restore, the disk holds the restored database, the uploaded snapshot an
 """
 
 NO_ANSWER = "no node is responding"
-NAMESPACES_CHECK = "every namespace is unsealed"
 UNKNOWN_SEAL = "an auto-unseal"
 
 Nodes = Sequence[Mapping[str, Any]]
@@ -68,7 +67,7 @@ def check_version(nodes: Nodes, manifest: Mapping[str, Any], allow_other_product
         for node in nodes
         if node["version"] and parse_version(node["version"]) < parse_version(version)
     ]
-    skip_reason = None if product else f"the manifest records version {version}, but not the product"
+    skip_reason = None if product else f"the snapshot is from version {version}, but its product is unknown"
     return Check(name, problems, skip_reason if nodes else NO_ANSWER, source)
 
 
@@ -112,16 +111,6 @@ def seal_startup_advice(seal_type: Optional[str], product: Optional[str]) -> str
     if product == OPENBAO and seal_type not in (None, "shamir", "static", "kmip"):
         return f" OpenBao 2.7 and newer start with the {seal_type} seal only if its KMS plugin is installed."
     return ""
-
-
-def check_namespaces(count: int) -> Check:
-    """Report the namespaces that have their own seal. The recovery does not have their key shares."""
-    reason = (
-        f"Namespaces with their own seal: {count}. They are sealed after the restore, although the cluster is healthy. "
-        "Find them with 'bao namespace list' and 'bao namespace seal-status NAME'. Run 'bao namespace unseal NAME' "
-        "with the key shares of each one."
-    )
-    return Check(NAMESPACES_CHECK, skip_reason=reason)
 
 
 def check_space(free_bytes: Mapping[str, int], state_size: Optional[int]) -> Check:

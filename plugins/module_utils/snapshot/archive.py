@@ -49,7 +49,7 @@ class SnapshotInfo:
     ``index`` and ``term`` are the Raft index and term. ``version`` and ``snapshot_id`` are the Raft SnapshotVersion and
     ID. ``state_size`` and ``state_sha256`` describe state.bin. ``size`` (bytes) and ``sha256`` describe the stored
     archive. ``key_counts`` is the number of keys by prefix. ``sealed`` is True if the archive contains the sealed
-    checksums.
+    checksums. ``passport`` has the fields of `passport.SCHEMA`.
     """
 
     index: int
@@ -62,6 +62,7 @@ class SnapshotInfo:
     sha256: str
     key_counts: dict[str, int]
     sealed: bool
+    passport: dict[str, Any]
 
     def to_dict(self) -> dict[str, Any]:
         """Return the fields as JSON-serializable values."""
@@ -117,6 +118,7 @@ class SnapshotReader:
             sha256=self._archive_hash.hexdigest(),
             key_counts=self._key_counts,
             sealed=SEALED in self._seen,
+            passport=self._entries.passport.finish(),
         )
 
     def _guard(self, step: Callable[..., None], *args: bytes) -> None:

@@ -25,7 +25,8 @@ from .archive import SnapshotInfo, SnapshotReader
 from .catalog import Copy, find_future_dated, iter_valid_copies
 from .download import SNAPSHOT_API, file_name
 from .errors import SnapshotCorruptError, SnapshotError, StoreError
-from .manifest import Origin, build_manifest
+from .generations import MAX_REPORTED, describe_previous, read_generations
+from .manifest import Origin
 from .retention import Retention, select_for_deletion
 from .stores.base import Store, StoredSnapshot
 
@@ -71,6 +72,7 @@ class Upload:
         kept: number of snapshots in the destination, or None if unknown.
         pruned: names of the snapshots that this run deleted.
         prune_problem: reason why old snapshots could not be deleted.
+        previous_generations: the kept snapshots that need other keys than the newest one.
     """
 
     def __init__(self, destination: Destination) -> None:
@@ -84,6 +86,7 @@ class Upload:
         self.kept: int | None = None
         self.pruned: list[str] = []
         self.prune_problem: str | None = None
+        self.previous_generations: list[list[StoredSnapshot]] = []
         self.entries: list[StoredSnapshot] = []
         self.last_good: dict[str, Any] | None = None
         self.unexpected_error: Exception | None = None
@@ -173,15 +176,37 @@ class Upload:
         try:
             self.entries = self.store.list_snapshots()
             self.kept = len(self.entries)
-            if self.destination.retention is None:
+            rule = self.destination.retention
+            if rule is None:
                 return
-            for entry in select_for_deletion(self.entries, now, self.destination.retention, self._is_valid):
+            generations = read_generations(self._list_copies() if rule.keep_key_generations else ())
+            protected = {*generations.pop(None, ()), *(snapshots[0] for snapshots in generations.values())}
+            for entry in select_for_deletion(self.entries, now, rule, self._is_valid):
+                if entry in protected:
+                    continue
                 self.store.delete(entry.name)
                 self.pruned.append(entry.name)
                 self.kept -= 1
         except FileError as error:
             self.prune_problem = str(error)
             self.warnings.append(f"Cannot delete old snapshots from {self.label}: {error}")
+
+    def report_generations(self) -> None:
+        """Warn about the kept snapshots that need previous key shares or a previous seal key."""
+        current = self._manifest["passport"]["key_generation"]
+        generations = read_generations(
+            self._list_copies()[:MAX_REPORTED] if current else (), self._manifest["cluster_id"]
+        )
+        self.previous_generations = [entries for name, entries in generations.items() if name not in (None, current)]
+        self.warnings += [describe_previous(entries, self.label) for entries in self.previous_generations]
+        if unknown := generations.get(None):
+            self.warnings.append(
+                f"Cannot read {len(unknown)} manifests in {self.label}, such as {unknown[0].name}.json."
+            )
+
+    def _list_copies(self) -> list[Copy]:
+        pruned = set(self.pruned)
+        return [Copy(self.store, entry) for entry in self.entries if entry.name not in pruned]
 
     def _is_valid(self, entry: StoredSnapshot) -> bool:
         manifest = self.store.read_manifest(entry.name)
@@ -265,7 +290,7 @@ def store_snapshot(
     uploads: Sequence[Upload],
     taken_at: datetime,
     first_byte_timeout: float,
-    flag_reason_for: Callable[[SnapshotInfo], str | None],
+    describe: Callable[[str, SnapshotInfo, datetime], dict[str, Any]],
     read_back: bool,
 ) -> VerifiedSnapshot:
     """Store a snapshot in every destination that has not failed yet.
@@ -273,7 +298,7 @@ def store_snapshot(
     Args:
         taken_at: time of the snapshot, UTC. It is advanced one second at a time until the name is unique.
         first_byte_timeout: seconds to wait for the first byte. The server reads its whole database first.
-        flag_reason_for: function that returns the reason to flag a valid snapshot, or None.
+        describe: function that returns the manifest for the name, the metadata and the time of the snapshot.
         read_back: as for `verify_copy`.
 
     Raises:
@@ -294,7 +319,7 @@ def store_snapshot(
         upload.start(name, read_back)
     try:
         info = _stream(leader, running, first_byte_timeout)
-        manifest = build_manifest(name, info, origin, taken_at, flag_reason_for(info))
+        manifest = describe(name, info, taken_at)
         for upload in running:
             upload.commit(manifest)
         for upload in running:

@@ -12,6 +12,7 @@ by Vault's barrier.
 from __future__ import annotations
 
 from .errors import SnapshotCorruptError
+from .passport import KEY_ENTRIES, MAX_KEY_ENTRY_BYTES, PREFIXES, PassportCollector
 
 # physical/raft/snapshot.go reads with NewDelimitedReader(file, math.MaxInt32); bolt's MaxKeySize bounds the key.
 MAX_ENTRY = 2**31 - 1
@@ -28,8 +29,8 @@ class EntryCounter:
     """Read state.bin in chunks and count its entries by the first part of their keys.
 
     A prefix is a key's first path segment, or the first two under ``sys`` (``core``, ``logical``, ``sys/token``). At
-    most ``MAX_PREFIXES`` are counted separately. The rest count as ``other``. The memory usage is bounded by the
-    maximum length of a key.
+    most ``MAX_PREFIXES`` are counted separately. The rest count as ``other``. The same pass fills `passport`. The
+    memory usage does not depend on the size of state.bin.
 
     Args:
         size: length of state.bin in bytes, used to detect an oversized entry from its header.
@@ -42,6 +43,7 @@ class EntryCounter:
         self._carry = b""
         self._counts: dict[bytes, int] = {}
         self._other = 0
+        self.passport = PassportCollector()
 
     @property
     def entries(self) -> int:
@@ -111,6 +113,8 @@ class EntryCounter:
                 head = key.partition(b"/")[0]
                 if head == b"sys":
                     head = b"/".join(key.split(b"/", 2)[:2])
+                if head in PREFIXES:
+                    self._add_to_passport(key, data, key_end, stop)
                 if head in counts:
                     counts[head] += 1
                 else:
@@ -138,6 +142,15 @@ class EntryCounter:
         if self._other:
             counts[OTHER] = counts.get(OTHER, 0) + self._other
         return dict(sorted(counts.items()))
+
+    def _add_to_passport(self, key: bytes, data: bytes, start: int, stop: int) -> None:
+        """Raise IndexError if the passport needs a value that is not complete yet."""
+        if key not in KEY_ENTRIES:
+            self.passport.add_name(key)
+        elif stop - start <= MAX_KEY_ENTRY_BYTES:
+            if stop > len(data):
+                raise IndexError
+            self.passport.add_entry(key, data[start:stop])
 
     def _new_prefix(self, prefix: bytes) -> None:
         if len(self._counts) < MAX_PREFIXES and len(prefix) <= MAX_PREFIX_LENGTH:

@@ -31,5 +31,5 @@ def describe(path: Path) -> dict[str, Any]:
         "problem": None,
         "taken_at": (manifest or {}).get("taken_at") or timestamp.isoformat(timespec="seconds"),
         "manifest": manifest,
-        **{name: facts[name] for name in ("index", "term", "size", "state_size", "sha256", "key_counts")},
+        **{name: facts[name] for name in ("index", "term", "size", "state_size", "sha256", "key_counts", "passport")},
     }

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
 from typing import Any
@@ -18,7 +18,9 @@ from ..vault.client import VaultClient
 from ..vault.errors import VaultConfigError
 from ..vault.health import read_health
 from ..vault.products import detect_product, has_declarative_audit
+from ..vault.survey import Survey
 from .archive import SnapshotInfo, SnapshotReader
+from .dependencies import read_dependencies
 from .errors import SnapshotCorruptError, SnapshotError
 from .fetch import find
 from .manifest import Origin, remove_stale_manifest, write_manifest
@@ -126,6 +128,7 @@ def take_snapshot(
             f"The snapshot from {leader.connection.url} is incomplete or damaged: {error}. It was deleted. Existing "
             "snapshots are unchanged. Check the leader's log around this time, then run this again."
         ) from error
+    origin = replace(origin, dependencies=read_dependencies(Survey(leader), info.passport))
     try:
         manifest = write_manifest(path, info, origin, taken_at)
     except FileError as error:

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -16,6 +17,7 @@ from ..host.files import FileError, explain, new_file, write_json
 from .archive import SnapshotInfo, SnapshotReader, verify_file
 from .catalog import Copy, list_copies, sort_newest_first
 from .errors import SnapshotError, StoreError
+from .generations import describe_later_rekey
 from .manifest import manifest_path, read_manifest, remove_stale_manifest, verify
 from .names import SUFFIX, taken_at
 from .stores.base import Store, StoredSnapshot, is_valid_name
@@ -45,6 +47,7 @@ class FetchResult:
         rejected: newer copies that are invalid, with ``name``, ``store`` and ``problem``.
         unreachable: stores that could not be read, with ``store`` and ``problem``.
         warnings: concerns about a snapshot that the operator requested by name.
+        rekey: sentence about a later change of the keys, or None if no newer snapshot shows one.
     """
 
     copy: Copy
@@ -55,6 +58,7 @@ class FetchResult:
     rejected: list[dict[str, str]] = field(default_factory=list)
     unreachable: list[dict[str, str]] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
+    rekey: str | None = None
 
     def to_dict(self) -> dict[str, Any]:
         """Return the result of the module."""
@@ -67,6 +71,9 @@ class FetchResult:
             "taken_at": self.copy.entry.taken_at.isoformat(timespec="seconds"),
             "verified": self.info is not None,
             "manifest": self.manifest,
+            "passport": (facts or self.manifest or {}).get("passport"),
+            "rekey": self.rekey,
+            "store_clock_offset": getattr(self.copy.store, "clock_offset", None),
             "rejected": self.rejected,
             "unreachable": self.unreachable,
             **{name: facts[name] for name in ("size", "state_size", "sha256", "index", "term", "key_counts") if facts},
@@ -92,7 +99,7 @@ def fetch(
         candidates: maximum number of snapshots to try. Each may have copies in several stores. A snapshot that is
             requested by name is the only candidate.
         now: current time on this host.
-        check: choose without downloading.
+        check: write no file, and read the snapshot only if its manifest has no passport.
         seal_type: consider only snapshots whose manifest has this seal type.
 
     Raises:
@@ -115,6 +122,7 @@ def fetch(
     )
     if fetched is None:
         raise SnapshotError(_not_found_message(name, copies, rejected, unreachable))
+    fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, copies)
     return fetched
 
 
@@ -155,6 +163,9 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
     fetched, rejected = _find_first_usable(chosen, load_copy, candidates, by_name=not is_folder, seal_type=seal_type)
     if fetched is None:
         raise SnapshotError(_not_found_message(str(path), copies, rejected, []))
+    with suppress(FileError):
+        neighbors = copies if is_folder else [Copy(store, entry) for entry in store.list_snapshots()]
+        fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, neighbors)
     return fetched
 
 
@@ -256,6 +267,9 @@ def _download_if_needed(fetched: FetchResult, check: bool) -> None:
             info = verify_file(path)
             if info.sha256 == manifest.get("sha256"):
                 fetched.info, fetched.changed = info, not manifest_path(path).is_file()
+    if check and fetched.info is None and not (manifest or {}).get("passport"):
+        with Path(os.devnull).open("wb") as sink:
+            fetched.info = _receive(fetched.copy, path, sink)
     if check or not fetched.changed:
         return
     if fetched.info is None:
@@ -309,6 +323,8 @@ def _not_found_message(
     reasons += [f"{entry['store']} could not be read: {entry['problem']}" for entry in unreachable]
     if not reasons:
         reasons.append("there is no snapshot that matches" if copies else "there is no snapshot")
+        if not all(copy.entry.has_manifest for copy in copies):
+            reasons.append("a snapshot without a manifest is used only if you request it by name")
     untried = sorted({copy.entry.name for copy in copies} - {entry["name"] for entry in rejected}, reverse=True)
     advice = (
         f" Not tried: {', '.join(untried[:5])}{' and more' if untried[5:] else ''}; you can request any of them by "

@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 from datetime import datetime, timedelta, timezone
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -24,13 +25,15 @@ from ..vault import auth
 from ..vault.client import Connection, VaultClient
 from ..vault.errors import VaultConfigError
 from ..vault.products import replication_problem
+from ..vault.survey import Survey
 from . import backup, metrics
 from .archive import SnapshotInfo
 from .backup import Upload
 from .catalog import MAX_CLOCK_SKEW
+from .dependencies import read_dependencies
 from .download import read_origin
 from .errors import SnapshotError, StoreError
-from .manifest import Origin
+from .manifest import Origin, build_manifest
 from .settings import Settings
 from .state import State, load, save
 
@@ -187,17 +190,33 @@ class _Run:
                 self.uploads,
                 self.started,
                 self.settings.first_byte_timeout,
-                lambda info: self._get_flag_reason(info, origin),
+                partial(self._build_manifest, leader_client, origin),
                 self.state.read_back_is_due(self.settings.read_back_every),
             )
         finally:
             client.logout()
         self.report.snapshot = snapshot.manifest
         self._set_result(snapshot)
-        if self.report.ok:
-            for upload in self.uploads:
-                if upload.verified:
+        for upload in self.uploads:
+            if upload.verified:
+                if self.report.ok:
                     upload.prune(self.started)
+                upload.report_generations()
+
+    def _build_manifest(
+        self, leader: VaultClient, origin: Origin, name: str, info: SnapshotInfo, taken_at: datetime
+    ) -> dict[str, Any]:
+        # These requests follow the download, so that they cannot use up a rate limit quota before it.
+        dependencies = read_dependencies(Survey(leader), info.passport, self.settings.recovery_role)
+        # A recovery can list the mounts itself, and only a cluster with an audit salt has audit devices.
+        unneeded = {"mounts"} if "audit" in info.key_counts else {"mounts", "audit_devices"}
+        self.report.warnings += [
+            f"The snapshot is complete, but its manifest lacks '{section}', which a recovery checks. {reason}"
+            for section, reason in dependencies["unreadable"].items()
+            if section not in unneeded
+        ]
+        origin = replace(origin, dependencies=dependencies)
+        return build_manifest(name, info, origin, taken_at, self._get_flag_reason(info, origin))
 
     def _skip(self, reason: str) -> None:
         self.report.result, self.report.skipped = "skipped", reason
@@ -314,7 +333,7 @@ def _write_metrics(report: Report, state: State, uploads: list[Upload], path: Pa
     }
     by_destination: list[tuple[str, Mapping[str, Any]]] = []
     for upload in uploads:
-        stats: dict[str, Any] = {"kept": upload.kept}
+        stats: dict[str, Any] = {"kept": upload.kept, "previous_generations": upload.previous_generations}
         if report.result != "skipped":
             stats.update(verified=upload.verified, destination_success=upload.verified and not upload.prune_problem)
             stats.update(pruned=len(upload.pruned))

@@ -17,24 +17,36 @@ from typing import IO, Any
 
 from ..host.files import damaged_file_error, parse_json, read_json, write_json
 from ..host.user import user_name
+from ..schema import sanitize
 from ..vault.products import OPENBAO, VAULT, detect_product, reports_seal_type
 from .archive import SnapshotInfo, verify_file
 from .errors import SnapshotMismatchError
 
 FORMAT = 1
 MAX_LENGTH = 1024 * 1024
-"""Maximum size of a manifest in bytes. With 256 key counts and the longest names, a manifest is 50,000 bytes."""
+"""Maximum size of a manifest in bytes. A typical one has 3,000."""
 _MAX_TEXT_LENGTH = 4096
 """Maximum length of a string. Python does not convert numbers with more than 4300 digits."""
 _MAX_DEPTH = 8
 """Maximum depth of nested values, for later formats."""
+
+DEPENDENCIES: Mapping[str, Any] = {
+    "audit_devices": [dict.fromkeys(("path", "type", "file_path", "mode", "address", "socket_type"), str)],
+    "plugins": [dict.fromkeys(("type", "name", "version", "command", "sha256", "oci_image"), str)],
+    "mounts": [dict.fromkeys(("path", "type", "plugin_version", "running_sha256"), str)],
+    "quotas": [{"name": str, "path": str, "rate": int, "interval": int, "block_interval": int}],
+    "recovery_login": {"role": str, "secret_ids": int, "newest_created": int, "last_expiry": int},
+    "lease_expiry": {str: [int]},
+    "unreadable": {str: str},
+}
+"""Schema of the field ``dependencies``. An invalid value in it does not make the snapshot unusable."""
 
 
 @dataclass(frozen=True)
 class Origin:
     """The cluster that a snapshot was taken from. Unknown values are None.
 
-    Vault does not report the ID of its seal's key, so the operator sets seal_key_id.
+    The operator sets seal_key_id. `dependencies` has the fields of DEPENDENCIES.
     """
 
     cluster_name: str | None = None
@@ -45,6 +57,7 @@ class Origin:
     seal_key_id: str | None = None
     product: str | None = None
     audit_stanzas: list[str] | None = None
+    dependencies: dict[str, Any] | None = None
 
 
 def manifest_path(snapshot: Path) -> Path:
@@ -79,6 +92,8 @@ def build_manifest(
         "size": info.size,
         "sha256": info.sha256,
         "key_counts": info.key_counts,
+        "passport": info.passport,
+        "dependencies": origin.dependencies,
         "flagged": flagged,
     }
 
@@ -99,6 +114,16 @@ def known_product(manifest: Mapping[str, Any]) -> str | None:
     if manifest.get("product") in (VAULT, OPENBAO):
         return str(manifest["product"])
     return VAULT if detect_product(manifest.get("vault_version"), {}) == VAULT else None
+
+
+def known_dependencies(manifest: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the fields of DEPENDENCIES. ``unreadable`` also lists those that are missing or invalid."""
+    recorded = manifest.get("dependencies")
+    dependencies: dict[str, Any] = sanitize(recorded, DEPENDENCIES)
+    for name, schema in DEPENDENCIES.items():
+        if not (isinstance(recorded, dict) and isinstance(recorded.get(name), type(schema))):
+            dependencies["unreadable"][name] = "No manifest records this field."
+    return dependencies
 
 
 def known_seal_type(manifest: Mapping[str, Any]) -> str | None:

@@ -36,7 +36,8 @@ def render(result: str, values: Mapping[str, Any], destinations: Sequence[tuple[
         result: one of RESULTS.
         values: values, keyed as in _RUN_METRICS, and ``product`` and ``version``.
             Values that are None or missing are omitted.
-        destinations: label and values of each destination, keyed as in _DESTINATION_METRICS.
+        destinations: label and values of each destination, keyed as in _DESTINATION_METRICS, and
+            ``previous_generations``.
     """
     families: list[Family] = [(name, text, [({}, values.get(name))]) for name, text in _RUN_METRICS.items()]
     result_samples = [({"result": outcome}, int(outcome == result)) for outcome in RESULTS]
@@ -46,4 +47,10 @@ def render(result: str, values: Mapping[str, Any], destinations: Sequence[tuple[
         families.append(("server_info", "Product and version that created the last snapshot.", [(server, 1)]))
     for name, text in _DESTINATION_METRICS.items():
         families.append((name, text, [({"destination": label}, stats.get(name)) for label, stats in destinations]))
+    previous = [
+        ({"destination": label, "oldest": snapshots[-1].name, "newest": snapshots[0].name}, len(snapshots))
+        for label, stats in destinations
+        for snapshots in stats.get("previous_generations", ())
+    ]
+    families.append(("with_previous_keys", "Number of snapshots that need previous key shares or seal keys.", previous))
     return render_gauges("vault_snapshot_", families)

@@ -13,7 +13,14 @@ from pathlib import Path
 
 from ..vault.audit import SERVER_CONFIG, read_declared_devices
 from ..vault.client import VaultClient
-from ..vault.errors import VaultApiError, VaultConfigError, VaultError, VaultSealedError, VaultUnreachableError
+from ..vault.errors import (
+    VaultApiError,
+    VaultConfigError,
+    VaultError,
+    VaultRateLimitError,
+    VaultSealedError,
+    VaultUnreachableError,
+)
 from ..vault.health import NodeHealth, read_health
 from ..vault.products import VAULT, has_declarative_audit
 from .archive import SnapshotInfo
@@ -153,7 +160,7 @@ def restore(
     nodes: Sequence[VaultClient] = (),
     check: Callable[[], None] = lambda: None,
 ) -> RestoreResult:
-    """Replace all data of the cluster with a snapshot. The snapshot is sent only once, without retries.
+    """Replace all data of the cluster with a snapshot. Only a rate limit causes a second upload.
 
     Args:
         cluster_id: ID of the only cluster whose data may be replaced. It is checked immediately before the upload.
@@ -181,6 +188,8 @@ def restore(
     except VaultApiError as error:
         hint = _explain_seal_mismatch(before) if "snapshot-force" in " ".join(error.errors) else ""
         raise VaultApiError(f"The leader refused the snapshot: {error}{hint}", error.status, error.errors) from error
+    except VaultRateLimitError as error:
+        raise VaultRateLimitError(f"The leader refused the snapshot: {error}") from error
     except VaultUnreachableError as error:
         raise VaultUnreachableError(
             f"The upload of {path} ({info.size / 1e6:.0f} MB) to {leader.connection.url} ended after "
@@ -194,7 +203,7 @@ def restore(
     # Vault sends its response and locks its state for the restore at the same time. On a busy cluster, the index alone
     # would not show whether the restore is done.
     sleep(0.2)
-    sealed = _wait_reloaded(anonymous_client, before, reload_timeout, sleep, monotonic)
+    sealed = _wait_reloaded(anonymous_client, before, reload_timeout, 30 + info.state_size / 8e6, sleep, monotonic)
     timestamps.append(monotonic())
     seconds = {
         step: round(end - start, 3)
@@ -208,6 +217,7 @@ def _wait_reloaded(
     leader: VaultClient,
     before: NodeHealth,
     timeout: float,
+    standby_timeout: float,
     sleep: Callable[[float], None],
     monotonic: Callable[[], float],
 ) -> bool:
@@ -215,8 +225,10 @@ def _wait_reloaded(
 
     The POST returns before the snapshot is applied. Raft gives a restored snapshot an index above all others
     (hashicorp/raft, restoreUserSnapshot), and while it is applied sys/leader waits for the same lock.
+    A node that cannot use the restored data stays a standby forever, so that state has a shorter timeout.
     """
-    deadline = monotonic() + timeout
+    start_time = monotonic()
+    deadline = start_time + timeout
     new_leader: str | None = None
     problem = "it did not respond"
     while True:
@@ -233,9 +245,7 @@ def _wait_reloaded(
             raise VaultSealedError(
                 f"{leader.connection.url} received the snapshot and sealed itself. Its API does not report the reason "
                 f"(sys/health: {health.http_status}, seal type {(health.seal or {}).get('type')}). Check the Vault log "
-                "on that host. Known causes: the KMS cannot decrypt the keys in the snapshot (another KMS key, or no "
-                "permission), the KMS is unreachable, an audit stanza differs from the origin cluster's, or the "
-                "node lost its leadership during the restore."
+                "on that host."
             )
         if health.sealed:
             return True
@@ -245,6 +255,8 @@ def _wait_reloaded(
             return False
         else:
             problem = f"it is {health.state}, raft index {health.raft_applied_index}"
+            if health.standby:
+                deadline = min(deadline, monotonic() + standby_timeout)
             # While it loads the snapshot, it may report its own address but not be the leader yet.
             leader_changed = not health.is_leader and health.leader_address not in (
                 before.leader_address,
@@ -261,8 +273,8 @@ def _wait_reloaded(
             "again if it is missing."
         )
     raise VaultUnreachableError(
-        f"{leader.connection.url} received the snapshot, but has not loaded it after {timeout:g} s: {problem}. Read "
-        "its log before you restore again. Vault seals itself if it cannot use the snapshot."
+        f"{leader.connection.url} received the snapshot, but has not loaded it after {deadline - start_time:.0f} s: "
+        f"{problem}. Read its log before you restore again."
     )
 
 

@@ -35,6 +35,7 @@ class Retention:
         daily: number of days (UTC) for which the newest valid snapshot is kept. Days without one do not count.
         weekly: same as `daily`, but for ISO weeks.
         monthly: same as `daily`, but for months.
+        keep_key_generations: keep the newest valid snapshot of each key generation. `Upload.prune` applies this rule.
     """
 
     max_age_days: float
@@ -42,8 +43,11 @@ class Retention:
     daily: int = 0
     weekly: int = 0
     monthly: int = 0
+    keep_key_generations: bool = False
 
     def __post_init__(self) -> None:
+        if self.keep_key_generations not in (True, False):
+            raise ConfigError(f"retention: keep_key_generations is {self.keep_key_generations!r}, not true or false.")
         for name, minimum in (("max_age_days", 0), ("min_count", 1), ("daily", 0), ("weekly", 0), ("monthly", 0)):
             value = getattr(self, name)
             valid_type = name == "max_age_days" or isinstance(value, int)
@@ -63,7 +67,8 @@ class Retention:
                 f"Unknown retention option '{unknown[0]}'" if unknown else f"Missing retention option '{missing[0]}'"
             )
             raise ConfigError(
-                f"{problem}. Required options: max_age_days, min_count. Optional: daily, weekly, monthly."
+                f"{problem}. Required options: max_age_days, min_count. "
+                "Optional: daily, weekly, monthly, keep_key_generations."
             )
         return cls(**values)
 

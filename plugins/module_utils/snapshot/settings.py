@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from ..errors import ConfigError
+from ..vault.approle import check_role_path
 from ..vault.client import Connection
 from ..vault.products import read_variable
 from .backup import Destination
@@ -34,6 +35,7 @@ _KNOWN_OPTIONS = {
     "only_on_leader",
     "accept_flagged",
     "seal_key_id",
+    "recovery_role",
     *_NUMERIC_OPTIONS,
 }
 
@@ -55,6 +57,7 @@ class Settings:
             the run is skipped.
         accept_flagged: accept a snapshot that would be flagged, for a single run.
         seal_key_id: ID of the seal's key, for the manifest. Vault does not report it.
+        recovery_role: path of the AppRole that a recovery uses. The manifest records the age of its secret IDs.
     """
 
     vault: Mapping[str, Any]
@@ -69,6 +72,7 @@ class Settings:
     min_interval: float
     accept_flagged: bool
     seal_key_id: str | None
+    recovery_role: str | None
 
     @classmethod
     def from_config(cls, config: Mapping[str, Any], environ: Mapping[str, str]) -> Settings:
@@ -97,6 +101,7 @@ class Settings:
             only_on_leader=bool(config.get("only_on_leader")),
             accept_flagged=bool(config.get("accept_flagged")),
             seal_key_id=config.get("seal_key_id"),
+            recovery_role=check_role_path(config["recovery_role"]) if config.get("recovery_role") else None,
             **{name: _read_number(config, name) for name in _NUMERIC_OPTIONS},
         )
 

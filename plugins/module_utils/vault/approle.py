@@ -5,27 +5,49 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from typing import Any, Optional
 
 from .client import VaultClient
-from .errors import VaultApiError
+from .errors import VaultApiError, VaultConfigError
 
 SNAPSHOT_POLICY = """\
-# Allows a backup to take a snapshot, to list the server's audit stanzas, and to revoke its own token.
-path "sys/storage/raft/snapshot" {
-  capabilities = ["read"]
-}
-path "sys/config/state/sanitized" {
-  capabilities = ["read"]
-}
-path "auth/token/revoke-self" {
-  capabilities = ["update"]
-}
+# Take a snapshot, and revoke the token.
+path "sys/storage/raft/snapshot" { capabilities = ["read"] }
+path "auth/token/revoke-self" { capabilities = ["update"] }
+# Record the dependencies of the cluster in the manifest.
+path "sys/config/state/sanitized" { capabilities = ["read"] }
+path "sys/audit" { capabilities = ["read", "sudo"] }
+path "sys/mounts" { capabilities = ["read"] }
+path "sys/auth" { capabilities = ["read"] }
+path "sys/plugins/catalog" { capabilities = ["read"] }
+path "sys/plugins/catalog/*" { capabilities = ["read", "sudo"] }
+path "sys/quotas/rate-limit/*" { capabilities = ["read"] }
+path "sys/leases/lookup" { capabilities = ["update"] }
+path "sys/leases/lookup/*" { capabilities = ["list", "sudo"] }
 """
 
 TOKEN_TTL, TOKEN_MAX_TTL = 3600, 4 * 3600
 """Token TTLs in seconds. Vault checks the token only when a request starts, and each run revokes its token."""
+
+
+def check_role_path(path: str) -> str:
+    """Return the path of an AppRole without outer slashes. Raises VaultConfigError if it is invalid."""
+    if not re.fullmatch(r"/?auth(/\w[\w.-]*)+/role/\w[\w.-]*/?", str(path)):
+        raise VaultConfigError(f"{path!r} is not the path of an AppRole. Use the form auth/approle/role/NAME.")
+    return path.strip("/")
+
+
+def snapshot_policy(recovery_role: Optional[str] = None) -> str:
+    """Return the policy of a backup. With the path of an AppRole, it can read the metadata of its secret IDs."""
+    if not recovery_role:
+        return SNAPSHOT_POLICY
+    role = check_role_path(recovery_role)
+    return SNAPSHOT_POLICY + (
+        f'path "{role}/secret-id" {{ capabilities = ["list"] }}\n'
+        f'path "{role}/secret-id-accessor/lookup" {{ capabilities = ["update"] }}\n'
+    )
 
 
 def _read(client: VaultClient, path: str) -> Optional[dict[str, Any]]:

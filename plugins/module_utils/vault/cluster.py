@@ -99,7 +99,9 @@ def unmet_conditions(state: ClusterState, goal: str) -> list[str]:
     if goal == "unsealed" or missing:
         return missing
     missing = _report_stale_keys(state) or [
-        f"{node.url} is {node.state}, leader {node.leader_address}" for node in state.nodes if not node.serving
+        f"{node.url} is {node.state}, leader {node.leader_address or 'unknown'}"
+        for node in state.nodes
+        if not node.serving
     ]
     if not missing and state.leader_address is None:
         missing = ["the nodes report different leaders"]
@@ -182,17 +184,15 @@ def wait_for(
             return state
         elapsed, stale = monotonic() - start_time, _has_stale_node(state)
         if elapsed >= timeout or (elapsed >= KEY_RELOAD_TIMEOUT and stale):
-            advice = (
-                "Read the logs of these nodes, fix the cause, and run this again. If a log contains 'tls: unrecognized "
-                "name', first restart Vault on all nodes simultaneously: that node has lost its Raft connection."
-            )
+            advice = "Read the logs of these nodes, fix the cause, and run this again."
             if goal == "redundant" and not unmet_conditions(state, "serving"):
                 advice = (
                     "The nodes are already serving requests. Run 'vault operator raft autopilot state' until it "
                     "reports a healthy cluster."
                 )
             raise (VaultMissedRestoreError if stale or _has_isolated_node(state) else VaultUnreachableError)(
-                f"The cluster is not {goal} after {elapsed:.0f} s: {'; '.join(state.waiting_for).rstrip('.')}. {advice}"
+                f"The cluster is not {goal}{f' after {elapsed:.0f} s' if timeout else ''}: "
+                f"{'; '.join(state.waiting_for).rstrip('.')}. {advice}"
             )
         sleep(interval)
 

@@ -26,6 +26,11 @@ def read_stanzas(config: str) -> dict[str, dict[str, str]]:
     return {" ".join(header.split()).replace('/"', '"'): _read_assignments(body) for header, body in stanzas}
 
 
+def read_settings(config: str) -> dict[str, str]:
+    """Return the last value of every option, regardless of its stanza."""
+    return _read_assignments(_COMMENT.sub(lambda match: match[1] or "", config))
+
+
 def find_harmful_changes(old_config: str, old_environment: str, config: str, environment: str) -> Iterator[str]:
     """Yield a description of each harmful change, without secrets. The arguments are the contents of the files."""
     old, new = read_stanzas(old_config), read_stanzas(config)

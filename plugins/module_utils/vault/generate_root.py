@@ -89,7 +89,7 @@ def generate_root(client: VaultClient, key_shares: Sequence[str], cancel_existin
             raise VaultApiError(
                 f"Cannot generate a root token: another attempt is in progress at {client.connection.url} "
                 f"({attempt.get('progress')} of {attempt.get('required')} key shares sent). Check with the other "
-                "operators, or cancel the attempt with cancel_existing.",
+                "operators, or cancel the attempt with cancel_existing (in recover_vault_login: vault_login_cancel).",
                 400,
             )
         client.request("DELETE", ATTEMPT)

@@ -32,7 +32,7 @@ REMOVED = 530
 """Status code of sys/health on a node that was removed from its cluster."""
 
 CANNOT_DECRYPT = 500
-"""Status code of sys/health on an OpenBao node that cannot decrypt its data (tested with 2.6.2)."""
+"""Status code of sys/health on a node that cannot decrypt its data (tested with OpenBao 2.6.2 and Vault 1.14)."""
 
 PERMANENT_NON_VOTERS = frozenset({"non-voter", "read-replica", "zone-standby"})
 """Autopilot node types that never vote. A new node that will vote later has the type ``voter``."""
@@ -97,7 +97,7 @@ def read_health(client: VaultClient) -> NodeHealth:
                 reachable=False,
                 http_status=status,
                 problem=(
-                    f"sys/health at {url} returned HTTP {status}. OpenBao returns this status if it cannot decrypt its "
+                    f"sys/health at {url} returned HTTP {status}. A node returns this status if it cannot decrypt its "
                     "data, for example because the node failed to load the restored keys. Check the node's log."
                 ),
             )

@@ -132,7 +132,7 @@ def unseal(
             raise VaultConfigError(
                 f"{client.connection.url} refused key share {number} of {len(key_shares)} ({format_errors(error)}). "
                 "Check that the key shares belong to this cluster and to the node's current seal, and that you "
-                "supplied enough distinct shares."
+                "supplied enough distinct shares. Restored data needs the shares from the time of its snapshot."
             ) from None
         # Vault resets the progress to 0 when it has enough key shares. A joining node stays sealed for another
         # second, and another key share would start a new round.

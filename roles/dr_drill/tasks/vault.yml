@@ -55,6 +55,8 @@
   vars:
     vault_recovery_nodes: "{{ __dr_drill_vault_nodes }}"
     vault_recovery_directory: "{{ __dr_drill_folder }}"
+    __vault_recovery_hosts: "{{ dr_drill_vault_hosts }}"
+    __vault_recovery_is_drill: true
   block:
     - name: Check that there is a snapshot
       ansible.builtin.include_role:
@@ -73,6 +75,12 @@
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: plan
+        rolespec_validate: false
+
+    - name: Check the DR cluster's audit targets, plugins and keys
+      ansible.builtin.include_role:
+        name: custodes.security_dr.vault_recovery
+        tasks_from: check_risks
         rolespec_validate: false
 
 - name: Check whether a killed drill left restored data behind
@@ -102,6 +110,7 @@
     __vault_recovery_hosts: "{{ dr_drill_vault_hosts }}"
     # The drill deletes the restored data when it finishes, so it does not keep the lock.
     __vault_recovery_keeps_lock: false
+    __vault_recovery_is_drill: true
     # Each drill uses a new recovery folder. All drills share one lock ID, so a killed drill's lock does not block the next drill.
     __vault_recovery_lock_id: "{{ lookup('ansible.builtin.password', __dr_drill_folder ~ '/lock-id', length=8, chars=['digits']) }}"
     __vault_recovery_lock_hosts: "{{ dr_drill_vault_hosts }}"

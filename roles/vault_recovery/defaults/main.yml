@@ -68,3 +68,13 @@ vault_recovery_stop_command: systemctl stop {{ __vault_recovery_product }}
 vault_recovery_start_command: systemctl start {{ __vault_recovery_product }}
 # Vault's data folder. The preflight checks its free space on nodes that are hosts of the inventory group `vault`.
 vault_recovery_data_path: /opt/{{ __vault_recovery_product }}/data
+# Kinds of risks that do not stop the recovery. The kinds are audit, seal_key, key_shares, leases and clock.
+vault_recovery_accept_risks: []
+# Missing log folders of audit devices that the playbook may create. The preflight lists them.
+vault_recovery_create_folders: []
+# Folders below which the playbook may create log folders.
+vault_recovery_folder_prefixes: [/var/log]
+# Name of the server's systemd unit. The default is vault or openbao. A host variable overrides it.
+vault_recovery_service: "{{ __vault_recovery_product }}"
+# Command that prints the server's log instead of journalctl. It runs on each node, or on the controller without an inventory.
+vault_recovery_log_command: ""

@@ -180,6 +180,32 @@ argument_specs:
           - Address of the cluster that holds the key of a transit seal. The preflight checks from the controller that it is unsealed.
           - The default is C(address) in the nodes' C(vault_server_seal_options). An empty string skips the check.
         type: str
+      vault_recovery_accept_risks:
+        description: Kinds of risks that do not stop the recovery. The kinds are audit, seal_key, key_shares, leases and clock.
+        type: list
+        elements: str
+        default: []
+      vault_recovery_create_folders:
+        description: Missing log folders of audit devices that the playbook may create. The preflight lists them.
+        type: list
+        elements: str
+        default: []
+      vault_recovery_folder_prefixes:
+        description: Folders below which the playbook may create log folders.
+        type: list
+        elements: str
+        default: [/var/log]
+      vault_recovery_service:
+        description: Name of the server's systemd unit. The default is vault or openbao. A host variable overrides it.
+        type: str
+      vault_recovery_log_command:
+        description: Command that prints the server's log instead of journalctl. It runs on each node, or on the controller without an inventory.
+        type: str
+        default: ""
+  check_risks:
+    short_description: Compare the dependencies of the snapshot with the nodes
+    description: A step of the rehearsal in C(playbooks/dr_drill.yml).
+    options: *options
   lock:
     short_description: Lock the nodes for this recovery
     description: A step of C(playbooks/recover-vault.yml).

@@ -1,4 +1,15 @@
 ---
+# Otherwise, the next run would take a sealed node for a restored one.
+- name: Record that the snapshot was not restored
+  custodes.security_dr.vault_recovery_record:
+    state: step
+    step: The restore did not start
+    directory: "{{ __vault_recovery_directory }}"
+    facts:
+      restore: null
+      snapshot: null
+  when: __vault_recovery_restored.msg | default('') is search('^The leader refused the snapshot|No snapshot was sent')
+
 # After the restore, the failed task may only show a symptom. The state of each node shows the cause.
 - name: Read the state of every node
   custodes.security_dr.vault_cluster_info:
@@ -7,7 +18,18 @@
     wait_timeout: 0
   register: __vault_recovery_state
   failed_when: false
-  when: __vault_recovery_restored.leader is defined or __vault_recovery_plan.action | default('') == 'verify'
+  when:
+    - __vault_recovery_restored.leader is defined or __vault_recovery_plan.action | default('') == 'verify'
+      or __vault_recovery_restored.msg | default('') is search('received the snapshot|during the restore')
+    # In these cases, the cause is known.
+    - not __vault_recovery_risks.problem | default('') and __vault_recovery_failure is not search('key share')
+
+# A cluster whose audit devices are blocked reports good health, and fails every request with an internal error.
+- name: Read the logs if the cluster does not serve requests
+  ansible.builtin.include_tasks: read_logs.yml
+  when:
+    - __vault_recovery_state is not skipped
+    - __vault_recovery_state.msg is defined or __vault_recovery_failure is search('internal error|failed to audit')
 
 - name: Write the record of a recovery that failed
   custodes.security_dr.vault_recovery_record:
@@ -17,6 +39,7 @@
     rpo_objective: "{{ vault_recovery_rpo }}"
     failed_task: "{{ ansible_failed_task.name | default(omit) }}"
     problem: "{{ __vault_recovery_problems | unique | join(' ') | trim }}"
+    logs: "{{ __vault_recovery_node_logs.results | default([]) + __vault_recovery_controller_logs.results | default([]) }}"
     versions:
       ansible: "{{ ansible_version.full }}"
   register: __vault_recovery_record
@@ -25,7 +48,8 @@
     __vault_recovery_results: "{{ __vault_recovery_task_results | selectattr('failed') | list }}"
     __vault_recovery_messages: "{{ __vault_recovery_results | map(attribute='msg', default='') | list }}"
     __vault_recovery_output: "{{ __vault_recovery_results | map(attribute='stderr', default='') | map('trim') | list }}"
-    __vault_recovery_problems: "{{ [__vault_recovery_messages, __vault_recovery_output, __vault_recovery_state.msg | default('')] | flatten }}"
+    __vault_recovery_problems: "{{ [__vault_recovery_messages, __vault_recovery_output, __vault_recovery_node_states] | flatten }}"
+    __vault_recovery_node_states: "{{ '' if 'is not serving' in __vault_recovery_failure else __vault_recovery_state.msg | default('') }}"
 
 - name: Fail with the reason and the next step
   ansible.builtin.fail:

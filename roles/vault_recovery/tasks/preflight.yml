@@ -29,3 +29,7 @@
   when:
     - vault_recovery_key_shares | unique(case_sensitive=true) | length < __vault_recovery_plan.key_threshold
     - not ansible_check_mode or vault_recovery_key_shares | length > 0
+
+- name: Check the dependencies of the snapshot
+  ansible.builtin.import_tasks: check_risks.yml
+  when: __vault_recovery_plan.action != 'nothing'

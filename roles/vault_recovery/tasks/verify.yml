@@ -86,6 +86,7 @@
         facts:
           product: "{{ __vault_recovery_plan.product | default(none) }}"
           secrets: "{{ __vault_recovery_secrets }}"
+      register: __vault_recovery_canary_step
 
     - name: Issue credentials from every dynamic canary
       custodes.security_dr.vault_secret_info:
@@ -104,6 +105,29 @@
           dynamic_canaries: "{{ vault_recovery_dynamic_canaries }}"
           secrets: "{{ __vault_recovery_secrets }}"
       when: vault_recovery_dynamic_canaries | length > 0
+
+    - name: Check the audit devices, namespaces, plugins, leases and database connections
+      custodes.security_dr.vault_recovery_postcheck:
+        url: "{{ __vault_recovery_nodes | first }}"
+        snapshot: "{{ __vault_recovery_canary_step.journal.snapshot | default({}, true) }}"
+        started_at: "{{ __vault_recovery_canary_step.journal.started_at }}"
+        check_databases: "{{ not __vault_recovery_is_drill }}"
+      register: __vault_recovery_postcheck
+      # The record lists a failure as a check that did not run.
+      failed_when: false
+
+    - name: Record the parts of the cluster that do not work
+      custodes.security_dr.vault_recovery_record:
+        state: step
+        step: Check the dependencies
+        directory: "{{ __vault_recovery_directory }}"
+        facts:
+          generate_root_enabled: "{{ vault_recovery_generate_root_enabled | bool }}"
+          risks: "{{ __vault_recovery_risks.risks | default([]) }}"
+          postcheck:
+            problems: "{{ __vault_recovery_postcheck.problems | default([]) }}"
+            leases: "{{ __vault_recovery_postcheck.leases | default([]) }}"
+            unchecked: "{{ __vault_recovery_postcheck.unchecked | default(['all dependencies: ' ~ __vault_recovery_postcheck.msg | default('')]) }}"
 
     - name: Wait until the cluster tolerates the loss of a node
       custodes.security_dr.vault_cluster_info:
@@ -136,4 +160,5 @@
         msg: >-
           Vault serves the recovered data, but not every canary is readable:
           {{ __vault_recovery_secrets | map(attribute='problem') | select | join(' ') }}
+          {{ __vault_recovery_postcheck.problems | default([]) | join(' ') }}
       when: not __vault_recovery_readable

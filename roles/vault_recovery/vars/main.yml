@@ -19,6 +19,11 @@ __vault_recovery_from_store: "{{ vault_recovery_store | length > 0 and '/' not i
 # The chosen snapshot, with the snapshots that were rejected before it.
 __vault_recovery_chosen_snapshot: "{{ __vault_recovery_fetched if __vault_recovery_from_store else __vault_recovery_found }}"
 __vault_recovery_task_results: "{{ ansible_failed_result.results | default([ansible_failed_result]) }}"
+__vault_recovery_failure: "{{ __vault_recovery_task_results | map(attribute='msg', default='') | join(' ') }}"
+__vault_recovery_accepted_risks: >-
+  {{ [vault_recovery_accept_risks, 'leases' if __vault_recovery_is_drill else ''] | flatten | join(',') | split(',') | select | list }}
+# The nodes of a drill cannot reach the databases, so they can neither revoke leases nor open connections.
+__vault_recovery_is_drill: false
 # Relative paths are relative to the folder in which ansible-playbook was started. Modules would use the playbook's
 # folder.
 __vault_recovery_directory: "{{ vault_recovery_directory | custodes.security_dr.controller_path }}"

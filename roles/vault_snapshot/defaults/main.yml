@@ -23,6 +23,8 @@ vault_snapshot_read_back_every: 7
 vault_snapshot_first_byte_timeout: 600
 # Seal key ID to record in the manifests. Vault does not report it.
 vault_snapshot_seal_key_id: ""
+# AppRole that a recovery uses, such as auth/approle/role/recovery. The manifests record the age of its secret IDs.
+vault_snapshot_recovery_role: ""
 
 # Credentials (Vault module options) used to create the policy and the AppRole. If empty, the role does not manage the
 # policy or the AppRole.

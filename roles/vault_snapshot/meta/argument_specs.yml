@@ -46,6 +46,10 @@ argument_specs:
         description: Seal key ID to record in the manifests. Vault does not report it.
         type: str
         default: ""
+      vault_snapshot_recovery_role:
+        description: AppRole that a recovery uses, such as C(auth/approle/role/recovery). The manifests record the age of its secret IDs.
+        type: str
+        default: ""
       vault_snapshot_admin:
         description: >-
           Credentials used on the controller to create the policy and the AppRole. Accepts the same options as the Vault

@@ -8,6 +8,7 @@
   custodes.security_dr.vault_snapshot_access:
     policy: "{{ vault_snapshot_policy }}"
     role: "{{ vault_snapshot_approle if __vault_snapshot_creates_approle else omit }}"
+    recovery_role: "{{ vault_snapshot_recovery_role | default(omit, true) }}"
     approle_mount: "{{ vault_snapshot_approle_mount }}"
     bound_cidrs: "{{ vault_snapshot_bound_cidrs }}"
     new_secret_id: "{{ __vault_snapshot_creates_approle and not __vault_snapshot_secret_id.stat.exists }}"

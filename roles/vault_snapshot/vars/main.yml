@@ -32,6 +32,7 @@ __vault_snapshot_config:
   first_byte_timeout: "{{ vault_snapshot_first_byte_timeout | int }}"
   max_key_loss_percent: "{{ vault_snapshot_max_key_loss_percent | int }}"
   read_back_every: "{{ vault_snapshot_read_back_every | int }}"
+  recovery_role: "{{ vault_snapshot_recovery_role | default(none, true) }}"
   seal_key_id: "{{ vault_snapshot_seal_key_id | default(none, true) }}"
 # node_exporter cannot read the files of a pod, and there is only one pod. All other options are the same as on hosts.
 __vault_snapshot_kubernetes_config: "{{ __vault_snapshot_config | combine({'metrics_file': none, 'only_on_leader': false}) }}"

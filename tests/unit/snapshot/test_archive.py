@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
+from unittest.mock import ANY
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import archive
@@ -85,6 +86,7 @@ class TestValid:
             sha256=hashlib.sha256(VALID_ARCHIVE).hexdigest(),
             key_counts={"auth": 3, "core": 1, "logical": 4, "sys/expire": 4, "sys/token": 4},
             sealed=True,
+            passport=ANY,
         )
 
     @pytest.mark.parametrize("chunk", [1, 7, 65536, 2**30])

@@ -17,6 +17,8 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import Report
 from lab import archives
 from unit.snapshot.world import NOW, World
 from unit.vault.fake import OTHER, URL, Answer, FakeVault, Stream, errors, node, reset
@@ -519,3 +521,45 @@ def test_archive_of_the_simulated_vault_is_valid() -> None:
     reader = SnapshotReader()
     reader.feed(VALID_ARCHIVE)
     assert reader.finish().index == 4711
+
+
+class TestKeyGenerations:
+    def run_nights(self, world: World, keys: str, **retention: int) -> Report:
+        """Run one backup per letter, with that letter as the encrypted key. Return the last report."""
+        rule = {"max_age_days": 0, "min_count": 1, **retention} if retention else None
+        for key in keys:
+            world.now += DAY
+            state = archives.encode_entry("core/recovery-key", key.encode())
+            serve(world.vault, archives.archive(archives.members(state)))
+            report = world.run(destinations=[{"type": "filesystem", "path": "a", "retention": rule}])
+        return report
+
+    def test_finds_a_generation_that_a_restore_has_ended(self, world: World) -> None:
+        [warning] = self.run_nights(world, "AABBBAA").warnings
+        assert "prod-20261127T020000Z.snap to prod-20261129T020000Z.snap" in warning
+
+    @pytest.mark.parametrize(("keep", "days"), [(False, ["30"]), (True, ["26", "28", "30"])])
+    def test_retention_keeps_the_newest_of_each(self, world: World, keep: bool, days: list[str]) -> None:
+        report = self.run_nights(world, "AABBCC", keep_key_generations=keep)
+        assert [name[11:13] for name in world.store("a").data] == days
+        assert len(report.warnings) == len(days) - 1
+
+    def test_other_manifests_do_not_affect_a_generation(self, world: World) -> None:
+        self.run_nights(world, "AB")
+        world.store("a").add(world.now + DAY / 2, cluster_id=None, key_counts={})
+        self.run_nights(world, "B", keep_key_generations=True)
+        assert [name[11:13] for name in world.store("a").data] == ["25", "27"]
+
+    def test_recovery_names_the_period_of_the_rekey(self, world: World) -> None:
+        self.run_nights(world, "AAABBC")
+        fetched = fetch([world.store("a")], "prod-20261125T020000Z.snap", world.folder, 1, world.now, check=True)
+        assert "between 2026-11-27 02:00:00 UTC and 2026-11-28 02:00:00 UTC" in str(fetched.rekey)
+        assert fetch([world.store("a")], "latest", world.folder, 1, world.now).rekey is None
+
+
+@pytest.mark.parametrize("devices", [{"a/": 1}, {"a/": {}}, [1], {"a/": {"type": "http", "options": {"uri": "//["}}}])
+def test_unexpected_response_does_not_cost_the_snapshot(world: World, devices: object) -> None:
+    world.vault.on("GET", "sys/audit", {"data": devices})
+    report = world.run()
+    assert report.ok
+    assert "audit_devices" in report.snapshot["dependencies"]["unreadable"]

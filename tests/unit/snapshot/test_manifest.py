@@ -87,6 +87,8 @@ def test_writes_all_fields(snapshot: Path) -> None:
         "size": snapshot.stat().st_size,
         "sha256": info.sha256,
         "key_counts": info.key_counts,
+        "passport": info.passport,
+        "dependencies": None,
         "flagged": None,
     }
 

@@ -139,6 +139,9 @@ class FakeVault:
             if queue:
                 script = queue.pop(0) if len(queue) > 1 else queue[0]
                 return script if isinstance(script, Answer) else script(received)
+        if received.path.startswith(("sys/audit", "sys/mounts")):
+            # Every backup tries to read these paths for its manifest.
+            return Answer(403, errors("permission denied"))
         raise AssertionError(f"unexpected request: {received.method} {received.url}")
 
 

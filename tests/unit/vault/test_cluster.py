@@ -71,7 +71,7 @@ def test_no_goal_is_met_with_an_unreachable_node(goal: str) -> None:
         ("unsealed", {"nodes": [ACTIVE, STANDBY, SEALED]}, f"{THIRD} is sealed"),
         ("unsealed", {"nodes": [ACTIVE, STANDBY, FRESH]}, f"{THIRD} is not initialized"),
         ("serving", {"nodes": [ACTIVE, STANDBY, SEALED]}, f"{THIRD} is sealed"),
-        ("serving", {"nodes": [ACTIVE, replace(STANDBY, leader_address=None)]}, f"{OTHER} is standby, leader None"),
+        ("serving", {"nodes": [ACTIVE, replace(STANDBY, leader_address=None)]}, f"{OTHER} is standby, leader unknown"),
         (
             "serving",
             {"nodes": [ACTIVE, replace(ACTIVE, url=OTHER, leader_address=OTHER)]},

@@ -50,6 +50,7 @@ BACKUP_OPTIONS: dict[str, dict[str, Any]] = {
             "daily": {"type": "int"},
             "weekly": {"type": "int"},
             "monthly": {"type": "int"},
+            "keep_key_generations": {"type": "bool"},
         },
     },
 }

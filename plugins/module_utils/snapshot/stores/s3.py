@@ -14,6 +14,7 @@ from io import BytesIO
 from typing import Any
 from urllib.parse import quote, urlencode
 
+from ...times import seconds_until
 from ..errors import StoreError
 from ..manifest import MAX_LENGTH, parse_manifest
 from ..names import taken_at
@@ -48,6 +49,8 @@ class S3Store:
         self._now = now
         self._written: dict[str, UploadedObject] = {}
         self.label = self._bucket.label
+        self.clock_offset: int | None = None
+        """Seconds by which the clock of the service was ahead of this host's clock in the last listing."""
 
     @contextmanager
     def writer(self, name: str) -> Iterator[Upload]:
@@ -76,6 +79,7 @@ class S3Store:
         for page in self._bucket.pages(
             "list_objects_v2", "list the snapshots", Prefix=self._bucket.prefix, Delimiter="/"
         ):
+            self.clock_offset = seconds_until(page.get("ResponseMetadata", {}).get("HTTPHeaders", {}).get("date"))
             for entry in page.get("Contents", ()):
                 objects[entry["Key"][len(self._bucket.prefix) :]] = entry
         return sort_newest_first(

@@ -1,0 +1,65 @@
+---
+# Create a new credential from key shares, if a restored cluster accepts none of your credentials.
+#
+#   ansible-playbook custodes.security_dr.recover_vault_login -e @recovery.yml \
+#     -e vault_login_url=https://vault-1:8200 -e vault_login_role=auth/approle/role/recovery
+#
+# vault_login_url  Address of the leader.
+# vault_login_role  AppRole that gets a new secret ID.
+# vault_login_policies  Instead of a role: policies of a new token, which expires after one hour.
+# vault_login_cancel  Set to true to cancel an attempt to generate a root token that is in progress.
+# vault_login_file  New variables file with the credential. Default: login.json.
+# vault_recovery_ca_cert, vault_recovery_key_shares  As for recover_vault. Without key shares, the playbook prompts for them.
+
+- name: Check that --limit includes all required hosts
+  hosts: all:localhost
+  strategy: ansible.builtin.linear
+  gather_facts: false
+  tasks:
+    - name: Check the selected hosts and tags
+      ansible.builtin.import_tasks: tasks/check_limit.yml
+      tags: always
+      vars:
+        __check_limit_any_host_in: [localhost]
+
+- name: Create a Vault login from key shares
+  hosts: localhost
+  strategy: ansible.builtin.linear
+  connection: local
+  gather_facts: false
+  vars:
+    ansible_python_interpreter: "{{ ansible_playbook_python }}"
+    ansible_pipelining: true
+  tasks:
+    - name: Fail if a variable is missing
+      ansible.builtin.fail:
+        msg: "Cannot create a login: set vault_login_url, and either vault_login_role or vault_login_policies. Nothing was changed."
+      when: vault_login_url is undefined or (vault_login_role is defined) == (vault_login_policies is defined)
+
+    - name: Prompt for the key shares
+      ansible.builtin.pause:
+        prompt: Enter the key shares from the time of the snapshot, on one line, separated by spaces
+        echo: false
+      no_log: true
+      register: __vault_login_prompt
+      when: not ansible_check_mode and vault_recovery_key_shares | default([]) | length == 0
+
+    - name: Create the credential with a temporary root token
+      custodes.security_dr.vault_recovery_login:
+        url: "{{ vault_login_url }}"
+        ca_cert: "{{ vault_recovery_ca_cert | default('') | custodes.security_dr.controller_path | default(omit, true) }}"
+        namespace: ""
+        key_shares: "{{ vault_recovery_key_shares | default(__vault_login_prompt.user_input | default('') | split, true) }}"
+        role: "{{ vault_login_role | default(omit) }}"
+        policies: "{{ vault_login_policies | default(omit) }}"
+        cancel_existing: "{{ vault_login_cancel | default(false) }}"
+        dest: "{{ vault_login_file | default('login.json') | custodes.security_dr.controller_path }}"
+      register: __vault_login
+
+    - name: Show the next step
+      ansible.builtin.debug:
+        msg: >-
+          {{ __vault_login.path }} contains
+          {{ 'a new secret ID' if vault_login_role is defined else 'a token that is valid for one hour, with the policies ' ~ vault_login_policies }}.
+          The temporary token that created it is revoked. Run recover_vault again, with -e @{{ __vault_login.path }} as its last option.
+      when: not ansible_check_mode

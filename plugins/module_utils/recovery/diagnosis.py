@@ -1,0 +1,55 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Explain a failure after the restore, from the logs of the nodes and the time of the snapshot."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from ..snapshot.manifest import known_dependencies
+from ..times import format_time, parse_time
+from ..vault.server_log import ADVICE
+from .report import RUNBOOK
+from .risks import audit_target, explain_key_shares
+
+POSSIBLE_CAUSES = (
+    "Possible causes: an audit device cannot reach its folder, socket or syslog; the seal cannot use the snapshot's "
+    "key; a disk is full; the nodes cannot reach each other; with OpenBao, an audit stanza differs from the origin's."
+)
+_REFUSED_LOGIN = re.compile(r"Login with auth_method|the token is not valid|permission denied \(HTTP 403")
+
+
+def explain_failure(problem: str, snapshot: Mapping[str, Any] | None, logs: Sequence[Mapping[str, Any]]) -> str:
+    """Return the problem with its cause, if that is known.
+
+    Args:
+        problem: message of the task that failed.
+        snapshot: the snapshot that was sent to the cluster, or None.
+        logs: results of vault_server_log_info, each with its host in ``item``. Empty if the cluster serves requests.
+    """
+    if snapshot and "refused key share" in problem:
+        return f"{problem} {explain_key_shares(snapshot)} {RUNBOOK}"
+    if snapshot and _REFUSED_LOGIN.search(problem):
+        return (
+            "The restored cluster knows only the credentials and policies that existed at "
+            f"{format_time(parse_time(snapshot.get('taken_at')))}. Use a credential that is older and has not expired, "
+            f"or create one from the key shares with the playbook custodes.security_dr.recover_vault_login. "
+            f"See docs/runbooks/disasters/vault-login-lost.md. Symptom: {problem}"
+        )
+    if not logs:
+        return problem
+    for cause in ADVICE:
+        if log := next((log for log in logs if log.get("cause") == cause), None):
+            return f"{cause} Log of {log['item']}: '{log['line']}'. Symptom: {problem} {RUNBOOK}"
+    details = [
+        f"Last error in the log of {log['item']}: '{log['line'] or 'none'}'."
+        if "line" in log
+        else f"The log of {log['item']} was not read: {log.get('msg') or 'set vault_recovery_log_command.'}"
+        for log in logs
+    ]
+    devices = known_dependencies((snapshot or {}).get("manifest") or {})["audit_devices"]
+    targets = [f"The audit device {device['path']} logs to {audit_target(device)}." for device in devices]
+    return " ".join([problem, "The cause was not recognized.", *details, POSSIBLE_CAUSES, *targets, RUNBOOK])

@@ -1,0 +1,175 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Check on a node that it has the audit targets, the plugins and the seal key that a snapshot needs.
+
+Paths and addresses come from a manifest and are not trusted. The checks run as the server's user. They write to no
+file and send no data to these addresses.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import http.client
+import os
+import re
+import socket
+import ssl
+import stat
+from collections.abc import Mapping, Sequence
+from contextlib import closing, suppress
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+from ..host.files import FileError, explain
+from ..host.folders import open_folder
+from ..times import seconds_until
+from .server_config import ServerConfig, read_config
+from .server_process import ServerProcess, run_as_server
+
+MAX_AUDIT_DEVICES = 16
+"""Limits the connections that a forged manifest can cause."""
+
+MIN_FREE_BYTES = 16 * 2**20
+CONNECT_TIMEOUT = 3.0
+SYSLOG_SOCKETS = ("/dev/log", "/var/run/syslog", "/var/run/log")
+"""The sockets that Go's log/syslog tries."""
+
+
+def check_node(server: ServerProcess, seal_type: str, dependencies: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the result of the module vault_recovery_node_check. Raises RecoveryError."""
+
+    def check() -> dict[str, Any]:
+        config = read_config(server, seal_type)
+        uses_proxy = any(name.lower() in ("https_proxy", "http_proxy") for name in server.environment)
+        return {
+            "audit_devices": [check_audit_device(item) for item in dependencies["audit_devices"][:MAX_AUDIT_DEVICES]],
+            "plugins": [check_plugin(plugin, config) for plugin in dependencies["plugins"]],
+            "key_ids": config.key_ids,
+            "kms": _check_kms(config.kms_url) if config.kms_url and not uses_proxy else {},
+        }
+
+    result = run_as_server(server, check)
+    return {name: result[name] for name in ("audit_devices", "plugins", "key_ids", "kms")}
+
+
+def check_audit_device(device: Mapping[str, str]) -> str | None:
+    """Return the reason why the device cannot log. Empty if it can, and None if that cannot be checked."""
+    try:
+        if device["type"] == "file" and device["file_path"]:
+            is_stream = device["file_path"].lower() in ("stdout", "discard", "/dev/stdout", "/dev/stderr")
+            return "" if is_stream else _check_file(Path(device["file_path"]).absolute(), device["mode"])
+        if device["type"] == "syslog":
+            return "" if any(map(_unix_socket_accepts, SYSLOG_SOCKETS)) else "no syslog daemon listens on /dev/log"
+        if device["socket_type"].startswith("unix"):
+            return "" if _unix_socket_accepts(device["address"]) else "the socket accepts no connection"
+        if device["address"]:
+            host, _colon, port = device["address"].rpartition(":")
+            address = (host.strip("[]") or "localhost", int(port))
+            if device["socket_type"].startswith("udp"):
+                socket.getaddrinfo(*address)
+                return None
+            socket.create_connection(address, CONNECT_TIMEOUT).close()
+            return ""
+    except PermissionError as error:
+        return f"{error.strerror} for the server (user ID {os.geteuid()})"
+    except (OSError, ValueError, OverflowError) as error:
+        return str(getattr(error, "strerror", None) or error)
+    return None
+
+
+def _check_file(path: Path, mode: str) -> str | None:
+    existing = next(item for item in (path, *path.parents) if item.exists())
+    status, file_system = existing.stat(), os.statvfs(existing)
+    if stat.S_ISDIR(status.st_mode) == (existing == path):
+        return f"{existing} is {'' if existing == path else 'not '}a folder"
+    if existing == path and not stat.S_ISREG(status.st_mode):
+        return None
+    missing = "" if existing in (path, path.parent) else f"{path.parent} does not exist, and "
+    if file_system.f_flag & os.ST_RDONLY:
+        return f"{missing}{existing} is read-only for the server (with systemd, add the log folder to ReadWritePaths)"
+    # The server would create the folder with the mode of the file, 0600, and only root can enter such a folder.
+    if missing and os.geteuid() != 0:
+        return f"{path.parent} does not exist"
+    if not os.access(existing, os.W_OK):
+        return f"the server (user ID {os.geteuid()}) cannot write to {existing} (owner {status.st_uid})"
+    if existing == path and os.geteuid() not in (0, status.st_uid) and set(mode) != {"0"}:
+        return f"the server (user ID {os.geteuid()}) cannot set the mode of the file (owner {status.st_uid})"
+    free = file_system.f_bavail * file_system.f_frsize
+    return f"{existing} has only {free // 2**20} MiB free" if file_system.f_blocks and free < MIN_FREE_BYTES else ""
+
+
+def _unix_socket_accepts(path: str) -> bool:
+    for kind in (socket.SOCK_DGRAM, socket.SOCK_STREAM):
+        with suppress(OSError), socket.socket(socket.AF_UNIX, kind) as connection:
+            connection.settimeout(CONNECT_TIMEOUT)
+            connection.connect("\0" + path[1:] if path.startswith("@") else path)
+            return True
+    return False
+
+
+def check_plugin(plugin: Mapping[str, str], config: ServerConfig) -> str | None:
+    """Return the reason why the plugin cannot start. Empty if it can, and None if that cannot be checked."""
+    command = Path(plugin["command"])
+    if (
+        not config.readable
+        or plugin["oci_image"]
+        or not command.parts
+        or command.is_absolute()
+        or ".." in command.parts
+    ):
+        return None
+    if not config.plugin_directory:
+        return "the server's configuration has no plugin_directory"
+    path, checksum = config.plugin_directory / command, hashlib.sha256()
+    try:
+        if not stat.S_ISREG(path.stat().st_mode) or not os.access(path, os.X_OK):
+            return f"the server cannot execute {path}"
+        with path.open("rb") as file:
+            while chunk := file.read(2**20):
+                checksum.update(chunk)
+    except OSError as error:
+        return f"{path}: {error.strerror}"
+    return "" if checksum.hexdigest() == plugin["sha256"] else f"{path} has another checksum"
+
+
+def _check_kms(url: str) -> dict[str, Any]:
+    """Return whether the seal's service responds, and its clock offset. The request has no credentials."""
+    try:
+        parts = urlsplit(url if "://" in url else f"https://{url}")
+        connection_type = http.client.HTTPConnection if parts.scheme == "http" else http.client.HTTPSConnection
+        with closing(connection_type(parts.hostname or "", parts.port, timeout=CONNECT_TIMEOUT)) as connection:
+            connection.request("HEAD", "/")
+            return {"clock_offset": seconds_until(connection.getresponse().getheader("Date"))}
+    except ssl.SSLError as error:
+        # The server may have its own CA or client certificate. OpenSSL's codes 9 and 10 are about the validity period.
+        return {"problem": str(error)} if getattr(error, "verify_code", 0) in (9, 10) else {}
+    except (OSError, ValueError, http.client.HTTPException) as error:
+        return {"problem": getattr(error, "strerror", None) or type(error).__name__}
+
+
+def creatable_folders(devices: Sequence[Mapping[str, str]], prefixes: Sequence[str]) -> list[str]:
+    """Return the missing folders of file audit devices that are below one of the prefixes."""
+    folders = {Path(device["file_path"]).parent for device in devices[:MAX_AUDIT_DEVICES] if device["type"] == "file"}
+    return sorted(
+        str(folder)
+        for folder in folders
+        # The operator pastes these names into a shell and an Ansible variable.
+        if re.fullmatch(r"/[A-Za-z0-9_./-]+", str(folder)) and ".." not in folder.parts and not os.path.lexists(folder)
+        if any(Path(prefix) in folder.parents for prefix in prefixes)
+    )
+
+
+def create_folder(path: str, server: ServerProcess) -> None:
+    """Create a folder that only the server's user can open. New parents belong to this user. Raises FileError."""
+    try:
+        for folder in [*reversed(Path(path).parents), Path(path)]:
+            if not os.path.lexists(folder):
+                with open_folder(folder.parent) as parent, parent.create(folder.name) as created:
+                    if folder == Path(path):
+                        os.fchown(created.handle, server.uid, server.groups[0])
+                    else:
+                        os.fchmod(created.handle, 0o755)
+    except OSError as error:
+        raise FileError(f"Cannot create {path}: {explain(error)}. Create the folder yourself.") from error

@@ -1,0 +1,258 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Compare the dependencies of a snapshot with the nodes, the key shares and the time of the recovery."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
+
+from ..schema import sanitize
+from ..snapshot.key_check import shares_match
+from ..snapshot.manifest import known_dependencies
+from ..snapshot.passport import get_passport, secret_leases
+from ..times import format_time, parse_time
+from .report import RUNBOOK, duration
+
+STOPPING_RISKS = ("audit", "seal_key", "key_shares", "leases", "clock")
+"""Kinds of risks that can stop a recovery until the operator accepts them."""
+
+CLOCK_WARNING, CLOCK_LIMIT = 60, 300
+"""Clock offsets in seconds. Vault allows 60 for JWT logins by default, and AWS allows 300 for signatures."""
+
+LEASE_MARGIN = 300
+"""A lease that expires within this number of seconds may expire before the recovery ends."""
+
+Hosts = Mapping[str, Mapping[str, Any]]
+"""Result of vault_recovery_node_check by host. For a node that was not checked, ``msg`` has the reason."""
+
+
+class Risk(NamedTuple):
+    """A difference between the needs of the snapshot and the situation. If `stops` is False, it is a warning."""
+
+    kind: str
+    message: str
+    stops: bool = False
+
+
+def find_risks(snapshot: Mapping[str, Any], hosts: Hosts, clocks: Mapping[str, int], now: float) -> list[Risk]:
+    """Return all risks of restoring the snapshot, except those of `check_key_shares`.
+
+    Args:
+        snapshot: result of vault_snapshot_fetch or vault_raft_snapshot_find.
+        hosts: see `Hosts`.
+        clocks: seconds by which the clock of each node is ahead of the controller's clock.
+        now: Unix time on the controller.
+    """
+    manifest, passport = snapshot.get("manifest") or {}, get_passport(snapshot)
+    dependencies, taken_at = known_dependencies(manifest), parse_time(snapshot.get("taken_at"))
+    has_audit_salt = "audit" in (snapshot.get("key_counts") or manifest.get("key_counts") or {})
+    node_time = now + max(clocks.values(), default=0)
+    return [
+        *_check_audit_devices(dependencies, has_audit_salt, hosts),
+        *_check_plugins(passport, dependencies, hosts),
+        *_check_seal_key(passport, hosts),
+        *_check_clocks(clocks, hosts, snapshot.get("store_clock_offset"), taken_at - now),
+        *_check_leases(passport, dependencies["lease_expiry"], taken_at, node_time),
+        *_check_static_roles(dependencies),
+        *_check_access(passport, dependencies, node_time),
+        *([Risk("key_shares", snapshot["rekey"])] if snapshot.get("rekey") else []),
+    ]
+
+
+def summarize(risks: Sequence[Risk], accepted: Sequence[str]) -> dict[str, Any]:
+    """Return the result of the module vault_recovery_risk_info. Risks of the accepted kinds are only notes."""
+    stopping = [risk for risk in risks if risk.stops and risk.kind not in accepted]
+    kinds = ",".join(sorted({*accepted, *(risk.kind for risk in stopping)}))
+    reasons = "".join(f"- {risk.message}\n" for risk in stopping)
+    problem = (
+        f"Cannot recover from this snapshot yet:\n{reasons}{RUNBOOK} To continue anyway, set "
+        f"vault_recovery_accept_risks to {kinds}. That fixes none of these problems."
+    )
+    return {
+        "risks": [risk._asdict() for risk in risks],
+        "notes": [risk.message for risk in risks if risk not in stopping],
+        "problem": problem if stopping else "",
+    }
+
+
+def check_key_shares(snapshot: Mapping[str, Any], key_shares: Sequence[str]) -> Iterator[Risk]:
+    """Yield a risk if the key shares cannot unseal a snapshot with a Shamir seal."""
+    passport = get_passport(snapshot)
+    matches = shares_match(key_shares, passport["key_check"]) if key_shares else None
+    if matches is None and passport["seal_type"] == "shamir":
+        yield Risk("key_shares", "Not checked: the key shares must be those from the time of the snapshot.")
+    elif matches is False:
+        yield Risk("key_shares", f"The key shares do not unseal this snapshot. {explain_key_shares(snapshot)}", True)
+
+
+def explain_key_shares(snapshot: Mapping[str, Any]) -> str:
+    """Return sentences about the key shares that a snapshot needs."""
+    passport = get_passport(snapshot)
+    return snapshot.get("rekey") or (
+        f"The snapshot needs {passport['threshold']} of the {passport['shares']} key shares that were valid at "
+        f"{format_time(parse_time(snapshot.get('taken_at')))}. Possible causes: the cluster was rekeyed later, a share "
+        "is mistyped, or a share belongs to another cluster."
+    )
+
+
+def audit_target(device: Mapping[str, str]) -> str:
+    """Return the file, the address or the service to which an audit device of a manifest logs."""
+    return device["file_path"] or device["address"] or device["type"]
+
+
+def _group_results(hosts: Hosts, section: str, index: int) -> dict[str | None, str]:
+    """Return the names of the hosts by their problem with one item. The problem is None if it was not checked."""
+    groups: dict[str | None, list[str]] = {}
+    for host, result in hosts.items():
+        problem = next(iter(result.get(section, [])[index:]), None)
+        reason = f" ({sanitize(result.get('msg'), str).rstrip('.')})" if section not in result else ""
+        groups.setdefault(problem, []).append(host + reason)
+    return {problem: ", ".join(names) for problem, names in groups.items() if problem != ""}
+
+
+def _check_audit_devices(dependencies: Mapping[str, Any], has_salt: bool, hosts: Hosts) -> Iterator[Risk]:
+    if has_salt and "audit_devices" in dependencies["unreadable"]:
+        yield Risk(
+            "audit",
+            "Not checked: the cluster has or had audit devices, but no manifest lists them. Every node needs their "
+            "log folders, sockets and syslog. Without a working device, Vault serves no request.",
+        )
+    elif has_salt and not dependencies["audit_devices"]:
+        yield Risk("audit", "The cluster once had an audit device. According to the manifest, none is enabled.")
+    for index, device in enumerate(dependencies["audit_devices"]):
+        target = audit_target(device)
+        for problem, names in _group_results(hosts, "audit_devices", index).items():
+            if problem:
+                message = f"The audit device {device['path']} cannot log to {target} on {names}: {problem}."
+                yield Risk("audit", message, True)
+            else:
+                requirement = f"the server must be able to log to {target} for the audit device {device['path']}"
+                yield Risk("audit", f"Not checked on {names}: {requirement}.")
+    failing = [result for result in hosts.values() if any(result.get("audit_devices", ()))]
+    if folders := sorted({folder for result in failing for folder in result["creatable_folders"]}):
+        offer = f"To let the playbook create the folders, set vault_recovery_create_folders to {','.join(folders)}."
+        yield Risk("audit", offer, True)
+
+
+def _check_plugins(passport: Mapping[str, Any], dependencies: Mapping[str, Any], hosts: Hosts) -> Iterator[Risk]:
+    if len(passport["plugins"]) > len(dependencies["plugins"]):
+        yield Risk("plugins", f"Not checked: every node needs the external plugins {', '.join(passport['plugins'])}.")
+    for index, plugin in enumerate(dependencies["plugins"]):
+        name = f"{plugin['name']} {plugin['version']}".strip()
+        mounts = [
+            mount["path"] for mount in dependencies["mounts"] if mount["running_sha256"] == plugin["sha256"] != ""
+        ]
+        requirement = f"{plugin['oci_image'] or plugin['command']} with the SHA-256 {plugin['sha256']}"
+        impact = f" Until then, these mounts are unavailable: {', '.join(mounts)}." if mounts else ""
+        for problem, names in _group_results(hosts, "plugins", index).items():
+            message = f"The plugin {name} cannot start on {names}: {problem}. Install {requirement}.{impact}"
+            yield Risk(
+                "plugins", message if problem else f"Not checked on {names}: the plugin {name} needs {requirement}."
+            )
+
+
+def _check_seal_key(passport: Mapping[str, Any], hosts: Hosts) -> Iterator[Risk]:
+    key_id, is_static = passport["key_id"], passport["seal_type"] == "static"
+    unchecked = []
+    for host, result in hosts.items():
+        # Only the KMS can resolve an alias.
+        keys = [key for key in result.get("key_ids", ()) if "alias/" not in key or key == key_id]
+        # A KMS reports the full resource name of a key, and a configuration may have only the last part.
+        matches = key_id in keys if is_static else any(key.split("/")[-1] in key_id.split("/") for key in keys)
+        if not keys:
+            unchecked.append(host)
+        elif key_id and not matches:
+            advice = (
+                "Configure the snapshot's key as current_key or previous_key, with its ID, and restart the node."
+                if is_static
+                else "The restore works only if the node may still decrypt with the snapshot's key."
+            )
+            difference = f"This snapshot was sealed with the key {key_id}, but {host} has the key {', '.join(keys)}."
+            yield Risk("seal_key", f"{difference} {advice}", is_static)
+        if problem := result.get("kms", {}).get("problem"):
+            yield Risk("seal_key", f"{host} cannot reach the service of its {passport['seal_type']} seal: {problem}.")
+    if key_id and unchecked:
+        yield Risk("seal_key", f"Not checked on {', '.join(unchecked)}: the seal needs access to the key {key_id}.")
+
+
+def _check_clocks(nodes: Mapping[str, int], hosts: Hosts, store: int | None, snapshot: float) -> Iterator[Risk]:
+    comparisons = [
+        *((node, "the controller", offset) for node, offset in nodes.items()),
+        *(("the KMS", host, result.get("kms", {}).get("clock_offset")) for host, result in hosts.items()),
+        ("the snapshot store", "the controller", store),
+    ]
+    for name, reference, offset in comparisons:
+        if offset and abs(offset) > CLOCK_WARNING:
+            yield Risk(
+                "clock",
+                f"The clock of {name} is {duration(abs(offset))} {'ahead of' if offset > 0 else 'behind'} the clock of "
+                f"{reference}. A wrong clock makes leases and tokens expire at the wrong time, and can invalidate "
+                "certificates and signed requests. Synchronize the clocks.",
+                abs(offset) > CLOCK_LIMIT and name != "the snapshot store",
+            )
+    # Raft's certificates are valid from 30 seconds before their creation.
+    if nodes and (spread := max(nodes.values()) - min(nodes.values())) > 30:
+        yield Risk(
+            "clock", f"The clocks of the nodes differ by {spread} s, so they may reject each other's certificates."
+        )
+    if snapshot > CLOCK_WARNING:
+        yield Risk("clock", f"The snapshot is dated {duration(snapshot)} in the future. Check the controller's clock.")
+
+
+def _check_leases(passport: Mapping[str, Any], expiry: Mapping[str, Any], taken_at: int, now: float) -> Iterator[Risk]:
+    leases = secret_leases(passport)
+    estimates, any_expired = [], False
+    for path, count in leases.items():
+        times = expiry.get(path, [])
+        expired = sum(time <= now + LEASE_MARGIN for time in times)
+        any_expired = any_expired or expired > 0
+        estimate = (
+            f"{'about ' if len(times) < count else ''}{round(count * expired / len(times))}" if times else "unknown"
+        )
+        estimates.append(f"{path}: {estimate} of {count}")
+    if leases:
+        # A lease also ends with the token that created it. The manifest does not have those times.
+        yield Risk(
+            "leases",
+            f"The snapshot is {duration(max(0, now - taken_at))} old and lacks all later lease renewals. The restored "
+            "cluster immediately revokes each expired lease and each lease of an expired token, even if an application "
+            f"still uses the credentials. Leases that are expired or about to expire: {'; '.join(estimates)}. To keep "
+            "the credentials valid, block the nodes' access to the databases and other target systems first "
+            "(on every node: ip rule add to ADDRESS dport PORT prohibit).",
+            any_expired or now - taken_at > LEASE_MARGIN,
+        )
+
+
+def _check_static_roles(dependencies: Mapping[str, Any]) -> Iterator[Risk]:
+    if paths := [mount["path"] for mount in dependencies["mounts"] if mount["type"] in ("database", "openldap")]:
+        yield Risk(
+            "static_roles",
+            f"Not checked: static roles at {', '.join(paths)}. The restored cluster rotates overdue passwords "
+            "immediately, and returns an outdated password for a role that was rotated manually after the snapshot.",
+        )
+
+
+def _check_access(passport: Mapping[str, Any], dependencies: Mapping[str, Any], now: float) -> Iterator[Risk]:
+    login = dependencies["recovery_login"]
+    if login["role"]:
+        if not login["secret_ids"]:
+            state = "has no secret ID in this snapshot"
+        elif 0 < login["last_expiry"] < now:
+            state = (
+                f"has no valid secret ID in this snapshot: the last one expired at {format_time(login['last_expiry'])}"
+            )
+        else:
+            state = f"accepts only secret IDs that were issued by {format_time(login['newest_created'])}"
+        yield Risk("login", f"The AppRole {login['role']} {state}.")
+    quotas = [
+        f"{item['path'] or 'all paths'}: {item['rate']} per {item['interval']} s" for item in dependencies["quotas"]
+    ]
+    if names := "; ".join(quotas or passport["quotas"]):
+        yield Risk("quotas", f"The snapshot has rate limit quotas ({names}). They can slow down the verification.")
+    if count := passport["sealed_namespaces"]:
+        yield Risk(
+            "namespaces",
+            f"Namespaces with their own seal: {count}. They are sealed after the restore. Call their key holders.",
+        )

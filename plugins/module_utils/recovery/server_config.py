@@ -1,0 +1,71 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read the seal and the plugin folder from the configuration of a running server, without its secrets."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from ..vault.config_changes import read_settings, read_stanzas
+from ..vault.products import read_variable
+from .server_process import ServerProcess
+
+_KEY_OPTIONS = {
+    "awskms": {"kms_key_id": "AWSKMS_SEAL_KEY_ID"},
+    "gcpckms": {"crypto_key": "GCPCKMS_SEAL_CRYPTO_KEY"},
+    "static": {"current_key_id": "STATIC_SEAL_CURRENT_KEY_ID", "previous_key_id": "STATIC_SEAL_PREVIOUS_KEY_ID"},
+}
+"""Options that name a key as a snapshot does, and the environment variables that override them."""
+
+
+class ServerConfig(NamedTuple):
+    """Settings of a server. Unknown values are empty. `readable` is False if a file could not be read."""
+
+    readable: bool
+    plugin_directory: str = ""
+    key_ids: Sequence[str] = ()
+    kms_url: str = ""
+
+
+def read_config(server: ServerProcess, seal_type: str) -> ServerConfig:
+    """Return the settings from the HCL or JSON files in the server's ``-config`` arguments. Raises nothing."""
+    settings: dict[str, Any] = {}
+    seal: dict[str, Any] = {}
+    with suppress(OSError, ValueError, TypeError, AttributeError, RecursionError):
+        for text in _read_files(server.arguments):
+            if text.lstrip().startswith("{"):
+                settings.update(json.loads(text))
+                seal.update(_merge(_merge(settings.get("seal")).get(seal_type)))
+            else:
+                settings.update(read_settings(text))
+                seal.update(read_stanzas(text).get(f'seal "{seal_type}"', {}))
+        options = _KEY_OPTIONS.get(seal_type, {}).items()
+        key_ids = [str(read_variable(server.environment, name) or seal.get(option, "")) for option, name in options]
+        if any("://" in key_id for key_id in key_ids):
+            key_ids = []
+        url = server.environment.get("AWS_KMS_ENDPOINT") or seal.get("endpoint") or seal.get("address")
+        region = seal.get("region") or server.environment.get("AWS_REGION")
+        if not url and region and seal_type == "awskms":
+            url = f"https://kms.{region}.amazonaws.com"
+        return ServerConfig(
+            bool(settings), str(settings.get("plugin_directory", "")), [*filter(None, key_ids)], url or ""
+        )
+    return ServerConfig(readable=False)
+
+
+def _read_files(arguments: Sequence[str]) -> Iterator[str]:
+    for path in map(Path, re.findall("\0--?config[=\0]([^\0]+)", "\0".join(arguments))):
+        files = sorted(file for file in path.iterdir() if file.suffix in (".hcl", ".json")) if path.is_dir() else [path]
+        yield from (file.read_text(encoding="utf-8") for file in files)
+
+
+def _merge(block: Any) -> dict[str, Any]:
+    """Return a block of HCL's JSON form, which is an object or a list of objects."""
+    parts = block if isinstance(block, list) else [block or {}]
+    return {name: value for part in parts for name, value in part.items()}

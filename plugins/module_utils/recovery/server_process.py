@@ -1,0 +1,144 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the server process on a node, and run checks with its user and its view of the host. Source: proc(5)."""
+
+from __future__ import annotations
+
+import ctypes
+import json
+import os
+import select
+import signal
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from .errors import RecoveryError
+
+_TIMEOUT = 90
+"""Seconds until a check is killed, for example on a file system that hangs."""
+
+
+class ServerProcess(NamedTuple):
+    """A running Vault or OpenBao server. `groups` begins with its primary group."""
+
+    pid: int
+    uid: int
+    groups: list[int]
+    arguments: list[str]
+    environment: dict[str, str]
+
+
+def find_server(main_pid: int, port: int) -> ServerProcess:
+    """Return the main process of the server's unit, or else the server that listens on the port.
+
+    Raises:
+        RecoveryError: there is no such process, or this user cannot inspect it.
+    """
+    server = _read_process(main_pid) or next(
+        filter(None, map(_read_process, filter(_is_trusted, _find_listeners(port)))), None
+    )
+    if server is None:
+        raise RecoveryError(
+            f"Cannot find the server process by its unit (vault_recovery_service) or by its port {port}."
+        )
+    return server
+
+
+def run_as_server(server: ServerProcess, check: Callable[[], Any]) -> Any:
+    """Return the JSON-compatible result of a function that runs with the server's user, mounts and network.
+
+    The function must not import modules, because the server may not see them. Raises RecoveryError.
+    """
+    reader, writer = os.pipe()
+    child = os.fork()
+    if child == 0:
+        try:
+            # The server's user controls this process, so it must not keep Ansible's channels.
+            null = os.open(os.devnull, os.O_RDWR)
+            for handle in {int(entry.name) for entry in Path("/proc/self/fd").iterdir()} - {writer}:
+                os.dup2(null, handle)
+            with os.fdopen(writer, "w") as output:
+                try:
+                    _enter_sandbox(server)
+                    json.dump({"result": check()}, output)
+                except OSError as error:
+                    json.dump({"error": str(error)}, output)
+        finally:
+            os._exit(0)
+    os.close(writer)
+    response = _read_response(reader)
+    os.kill(child, signal.SIGKILL)
+    os.waitpid(child, os.WNOHANG)
+    if "result" not in response:
+        reason = response.get("error") or f"the check crashed, or took more than {_TIMEOUT} s"
+        raise RecoveryError(f"Cannot run the checks in the sandbox of process {server.pid}: {reason}.")
+    return response["result"]
+
+
+def _read_response(reader: int) -> dict[str, Any]:
+    data, deadline = b"", time.monotonic() + _TIMEOUT
+    with os.fdopen(reader, "rb", buffering=0) as pipe, suppress(ValueError):
+        while len(data) < 2**20 and select.select([pipe], [], [], max(0, deadline - time.monotonic()))[0]:
+            if not (chunk := pipe.read(2**16)):
+                return dict(json.loads(data))
+            data += chunk
+    return {}
+
+
+def _enter_sandbox(server: ServerProcess) -> None:
+    proc = Path("/proc", str(server.pid))
+    # Name resolution imports this codec.
+    "localhost".encode("idna")
+    if not (proc / "ns/net").samefile("/proc/self/ns/net"):
+        with (proc / "ns/net").open("rb") as namespace:
+            # os.setns needs Python 3.12.
+            if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), 0):
+                raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    os.chdir(proc / "cwd")
+    if not (proc / "ns/mnt").samefile("/proc/self/ns/mnt"):
+        os.chroot(proc / "root")
+    if server.uid != os.geteuid():
+        os.setgroups(server.groups)
+        os.setgid(server.groups[0])
+        os.setuid(server.uid)
+
+
+def _read_process(pid: int) -> ServerProcess | None:
+    with suppress(OSError):
+        status, arguments, environment = (
+            os.fsdecode(Path("/proc", str(pid), name).read_bytes()) for name in ("status", "cmdline", "environ")
+        )
+        fields = {line.partition(":")[0]: line.split()[1:] for line in status.split("\n")}
+        if arguments.split("\0")[1:2] == ["server"]:
+            groups = [int(group) for group in (fields["Gid"][0], *fields["Groups"])]
+            variables = dict(item.partition("=")[::2] for item in environment.split("\0"))
+            return ServerProcess(pid, int(fields["Uid"][0]), groups, arguments.split("\0"), variables)
+    return None
+
+
+def _is_trusted(pid: int) -> bool:
+    """Return False for a process that any local user could have started to attract the checks into its own mounts."""
+    with suppress(OSError):
+        proc = Path("/proc", str(pid))
+        is_installed = (proc / "exe").stat().st_uid in (0, os.geteuid())
+        is_server = (proc / "exe").readlink().name.startswith(("vault", "bao", "openbao"))
+        return is_installed and is_server and (proc / "ns/user").samefile("/proc/self/ns/user")
+    return False
+
+
+def _find_listeners(port: int) -> list[int]:
+    """Return the ID of the process that listens on the port. Empty if there are several, on different addresses."""
+    rows = [line.split() for table in Path("/proc/net").glob("tcp*") for line in table.read_text().splitlines()[1:]]
+    sockets = {f"socket:[{row[9]}]" for row in rows if row[3] == "0A" and row[1].endswith(f":{port:04X}")}
+    pids = set()
+    for process in Path("/proc").iterdir():
+        with suppress(OSError):
+            for handle in (process / "fd").iterdir() if process.name.isdigit() else ():
+                with suppress(OSError):
+                    if str(handle.readlink()) in sockets:
+                        pids.add(int(process.name))
+    return list(pids) if len(pids) == 1 else []

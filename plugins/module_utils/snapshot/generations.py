@@ -1,0 +1,78 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the snapshots that need previous key shares or a previous seal key.
+
+A *key generation* lasts until the next rekey or change of the seal key.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any
+
+from ..host.files import FileError
+from ..times import format_time
+from .catalog import Copy
+from .passport import get_passport
+from .stores.base import StoredSnapshot
+
+MAX_REPORTED = 2000
+"""Number of snapshots that a message considers. Each one needs a request."""
+
+
+def read_generations(copies: Iterable[Copy], cluster_id: str | None = None) -> dict[str | None, list[StoredSnapshot]]:
+    """Return the valid snapshots by their generation, newest first. None lists those with an unreadable manifest.
+
+    Args:
+        copies: the snapshots. Escrow snapshots and manifests without a passport are left out.
+        cluster_id: consider only the snapshots of this cluster.
+    """
+
+    def read(copy: Copy) -> str | None:
+        try:
+            manifest = (copy.manifest() if copy.entry.has_manifest else None) or {}
+        except FileError:
+            return None
+        is_other_cluster = cluster_id not in (None, manifest.get("cluster_id"))
+        return "" if is_other_cluster or manifest.get("flagged") else _get_generation(manifest)
+
+    newest_first = sorted(copies, key=lambda copy: copy.entry.taken_at, reverse=True)
+    generations: dict[str | None, list[StoredSnapshot]] = {}
+    with ThreadPoolExecutor(max_workers=8) as pool:
+        for copy, generation in zip(newest_first, pool.map(read, newest_first)):
+            if generation != "":
+                generations.setdefault(generation, []).append(copy.entry)
+    return generations
+
+
+def describe_previous(snapshots: Sequence[StoredSnapshot], store: str) -> str:
+    """Return the warning about the snapshots of a previous generation, which are sorted newest first."""
+    names = snapshots[0].name if len(snapshots) == 1 else f"{snapshots[-1].name} to {snapshots[0].name}"
+    return (
+        f"The keys of the cluster changed after {format_time(snapshots[0].taken_at.timestamp())} (a rekey or a new "
+        f"seal key). Snapshots in {store} that need the previous keys: {names}. Keep the previous key shares and seal "
+        "key as long as you keep these snapshots."
+    )
+
+
+def describe_later_rekey(chosen: Copy, manifest: Mapping[str, Any], copies: Iterable[Copy]) -> str | None:
+    """Return a sentence if a later snapshot of the cluster has other keys than the chosen one. Otherwise None."""
+    own = _get_generation(manifest)
+    newer = [copy for copy in copies if own and copy.entry.taken_at > chosen.entry.taken_at]
+    generations = read_generations(newer[:MAX_REPORTED], manifest.get("cluster_id"))
+    before = generations.pop(own, [chosen.entry])[0].taken_at
+    changed = [entry.taken_at for name, entries in generations.items() if name for entry in entries]
+    after = min((time for time in changed if time > before), default=None)
+    if after is None:
+        return None
+    return (
+        f"This snapshot is from before the rekey or seal key change between {format_time(before.timestamp())} and "
+        f"{format_time(after.timestamp())}. It needs the key shares and the seal key from before that change."
+    )
+
+
+def _get_generation(manifest: Mapping[str, Any]) -> str:
+    # Every escrow snapshot has its own generation, because of the seal migration.
+    return "" if manifest.get("escrow_of") else str(get_passport(manifest)["key_generation"])

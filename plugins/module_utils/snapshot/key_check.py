@@ -1,0 +1,68 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Check Shamir key shares against a snapshot, without a server.
+
+Vault encrypts its root key as the JSON text ``["<base64>="]`` with AES-GCM, using the key that the shares combine to.
+Five bytes of that text are always the same. Their ciphertext and the nonce are the *key check value*: it identifies the
+correct key, and contains no part of the root key. Sources: Vault's vault/seal.go and shamir/shamir.go.
+"""
+
+from __future__ import annotations
+
+import base64
+import re
+from collections.abc import Sequence
+
+_NONCE, _TAG, _KEY = 12, 16, 32
+_TEMPLATE = b'["' + bytes(43) + b'="]'
+
+
+def key_check_value(ciphertext: bytes) -> str:
+    """Return the key check value (hex) of an encrypted root key. Empty if the ciphertext has an unknown format."""
+    if len(ciphertext) != _NONCE + len(_TEMPLATE) + _TAG:
+        return ""
+    return (ciphertext[: _NONCE + 2] + ciphertext[-_TAG - 3 : -_TAG]).hex()
+
+
+def shares_match(key_shares: Sequence[str], key_check: str) -> bool | None:
+    """Return whether all key shares (hex or base64) belong to the key. None if that cannot be checked."""
+    try:
+        from cryptography.hazmat.primitives.ciphers.aead import AESGCM  # noqa: PLC0415 - backups do not need it
+    except ImportError:
+        return None
+    if not re.fullmatch("[0-9a-f]{34}", key_check):
+        return None
+    nonce = bytes.fromhex(key_check)[:_NONCE]
+    try:
+        key = _combine(list({_decode(share.strip()) for share in key_shares}))
+    except ValueError:
+        return False
+    return key_check_value(nonce + AESGCM(key).encrypt(nonce, _TEMPLATE, None)) == key_check
+
+
+def _decode(share: str) -> bytes:
+    return bytes.fromhex(share) if len(share) >= 2 * _KEY else base64.b64decode(share, validate=True)
+
+
+def _combine(shares: Sequence[bytes]) -> bytes:
+    """Interpolate the key in GF(256). The last byte of a share is its x coordinate. Raises ValueError."""
+    if [len(share) for share in shares] == [_KEY]:
+        return shares[0]
+    if {len(share) for share in shares} != {_KEY + 1} or len({share[-1] for share in shares}) < len(shares):
+        raise ValueError("these are not shares of one key")
+    key = bytes(_KEY)
+    for share in shares:
+        weight = 1
+        for other_x in (other[-1] for other in shares if other is not share):
+            quotient = next(value for value in range(256) if _multiply(value, share[-1] ^ other_x) == other_x)
+            weight = _multiply(weight, quotient)
+        key = bytes(total ^ _multiply(byte, weight) for total, byte in zip(key, share))
+    return key
+
+
+def _multiply(left: int, right: int) -> int:
+    product = 0
+    for bit in range(7, -1, -1):
+        product = (product << 1) ^ (product >> 7) * 0x11B ^ (right >> bit & 1) * left
+    return product

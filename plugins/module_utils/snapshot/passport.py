@@ -1,0 +1,156 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The passport of a snapshot: the facts that are readable without a token, a key or a manifest.
+
+The names of all storage entries, the seal configuration and the ID of the seal key are not encrypted (tested with
+Vault 1.21, OpenBao 2.6 and 2.7). docs/reference/snapshot-manifest.md describes the fields.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import io
+import json
+import re
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import IO, Any
+
+from ..schema import MAX_ITEMS, sanitize
+from .key_check import key_check_value
+
+SCHEMA = {
+    "seal_type": str,
+    "shares": int,
+    "threshold": int,
+    "key_id": str,
+    "key_generation": str,
+    "key_check": str,
+    "versions": [str],
+    "plugins": [str],
+    "quotas": [str],
+    "leases": {str: int},
+    "sealed_namespaces": int,
+}
+
+SEAL, RECOVERY, STORED_KEYS = b"core/seal-config", b"core/recovery-config", b"core/hsm/barrier-unseal-keys"
+_SHAMIR_KEY, _RECOVERY_KEY = b"core/shamir-kek", b"core/recovery-key"
+KEY_ENTRIES = frozenset({SEAL, RECOVERY, STORED_KEYS, _SHAMIR_KEY, _RECOVERY_KEY})
+"""Entries whose values the passport needs."""
+
+MAX_KEY_ENTRY_BYTES = 2**20
+"""Larger entries are ignored. This is Vault's default limit."""
+
+PREFIXES = frozenset({b"core", b"namespaces", b"sys/expire", b"sys/quotas"})
+"""Prefixes of the entries whose names the passport needs."""
+
+OTHER = "other"
+_MAX_NAME_BYTES = 160
+_LISTS = {b"core/versions/": "versions", b"core/plugin-catalog/": "plugins", b"sys/quotas/rate-limit/": "quotas"}
+_NAMESPACE = re.compile(rb"(?:namespaces/[^/]+/)*")
+_LEASES = b"sys/expire/id/"
+_TOKEN_HASH = re.compile(rb"h[0-9a-f]{64}")
+
+
+class PassportCollector:
+    """Collect the passport while a snapshot is read. The memory usage does not depend on the size of the snapshot."""
+
+    def __init__(self) -> None:
+        self._entries: dict[bytes, bytes] = {}
+        self._lists: dict[str, list[str]] = {name: [] for name in _LISTS.values()}
+        self._leases: dict[bytes, int] = {}
+        self._sealed_namespaces = 0
+
+    def add_entry(self, key: bytes, value_field: bytes) -> None:
+        """Keep one of KEY_ENTRIES. `value_field` is the part of the protobuf message after the key."""
+        self._entries[key] = value_field
+
+    def add_name(self, key: bytes) -> None:
+        """Count an entry with one of PREFIXES."""
+        match = _NAMESPACE.match(key)
+        namespace = match[0] if match else b""
+        name = key[len(namespace) :]
+        if name.startswith(_LEASES):
+            self._count_lease(namespace, name[len(_LEASES) :])
+        elif namespace:
+            self._sealed_namespaces += name == SEAL
+        else:
+            for prefix, field in _LISTS.items():
+                if name.startswith(prefix) and len(self._lists[field]) < MAX_ITEMS:
+                    self._lists[field].append(name[len(prefix) :][:_MAX_NAME_BYTES].decode(errors="replace"))
+
+    def _count_lease(self, namespace: bytes, lease_id: bytes) -> None:
+        path, _slash, suffix = lease_id.rpartition(b"/")
+        overflow, limit = b"auth/other", MAX_ITEMS // 4
+        if path.startswith(b"auth/"):
+            # The rest of a login's path can contain the user name.
+            path = b"/".join(path.split(b"/")[:2])
+        elif _TOKEN_HASH.match(suffix):
+            # The lease of a response-wrapping token has the path of the wrapped request.
+            path = overflow
+        else:
+            path, overflow, limit = namespace + path, OTHER.encode(), MAX_ITEMS - 2
+        if path not in self._leases and (len(self._leases) >= limit or len(path) > _MAX_NAME_BYTES):
+            path = overflow
+        self._leases[path] = self._leases.get(path, 0) + 1
+
+    def finish(self) -> dict[str, Any]:
+        """Return the passport, with the fields of SCHEMA. Values that cannot be read are empty or zero."""
+        entries = self._entries
+        passport: dict[str, Any] = {**self._lists, "sealed_namespaces": self._sealed_namespaces}
+        passport["leases"] = {path.decode(errors="replace"): count for path, count in self._leases.items()}
+        with suppress(LookupError, TypeError, ValueError, RecursionError):
+            passport["seal_type"] = json.loads(_read_field(entries[SEAL], 2))["type"]
+            config = json.loads(_read_field(entries[SEAL if passport["seal_type"] == "shamir" else RECOVERY], 2))
+            passport.update(threshold=config["secret_threshold"], shares=config.get("secret_shares"))
+        with suppress(LookupError, ValueError):
+            # The value is a BlobInfo of go-kms-wrapping: field 1 is the ciphertext, and field 5.3 is the key ID.
+            if passport.get("seal_type") == "shamir":
+                passport["key_check"] = key_check_value(_read_field(entries[STORED_KEYS], 2, 1))
+            else:
+                passport["key_id"] = _read_field(entries[STORED_KEYS], 2, 5, 3).decode()
+        # With an auto-unseal, a rekey changes only the recovery key, and a new root key needs no other shares.
+        names = (STORED_KEYS, _SHAMIR_KEY) if passport.get("seal_type") == "shamir" else (_RECOVERY_KEY,)
+        if keys := b"".join(entries.get(name, b"") for name in names) + passport.get("key_id", "").encode():
+            passport["key_generation"] = hashlib.sha256(keys).hexdigest()[:16]
+        return dict(sanitize(passport, SCHEMA))
+
+
+def get_passport(source: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the passport in a manifest or in the description of a snapshot. Unknown values are empty or zero."""
+    return dict(sanitize(source.get("passport"), SCHEMA))
+
+
+def secret_leases(passport: Mapping[str, Any]) -> dict[str, int]:
+    """Return the number of leases by path, without the leases of tokens."""
+    return {path: count for path, count in passport["leases"].items() if not path.startswith("auth/")}
+
+
+def is_root_lease_path(path: str) -> bool:
+    """Return whether the API of the root namespace knows this lease path of a passport."""
+    return path not in ("", OTHER) and not path.startswith("namespaces/")
+
+
+def _read_field(message: bytes, *numbers: int) -> bytes:
+    """Return a nested, length-delimited protobuf field. Raises IndexError if it is missing, and ValueError."""
+    for number in numbers:
+        stream = io.BytesIO(message)
+        while (tag := _read_varint(stream)) != number << 3 | 2:
+            (_read_delimited if tag & 7 else _read_varint)(stream)
+        message = _read_delimited(stream)
+    return message
+
+
+def _read_delimited(stream: IO[bytes]) -> bytes:
+    return stream.read(_read_varint(stream))
+
+
+def _read_varint(stream: IO[bytes]) -> int:
+    number = 0
+    for shift in range(0, 35, 7):
+        byte = stream.read(1)[0]
+        number |= (byte & 0x7F) << shift
+        if byte < 0x80 and number <= MAX_KEY_ENTRY_BYTES:
+            return number
+    raise ValueError("the number is too large")

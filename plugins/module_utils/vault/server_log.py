@@ -1,0 +1,101 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Recognize in a server's log why the server does not serve requests.
+
+The patterns are from the logs of Vault 1.21, OpenBao 2.6 and OpenBao 2.7, in the text or the JSON format.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from contextlib import suppress
+
+from ..schema import sanitize
+
+_CAUSES = (
+    (
+        "failed to setup audit table",
+        "failed to create audit entry|sanity check failed|syslog",
+        (
+            "An audit device of the snapshot cannot be opened, so no node can become the leader. Make its target "
+            "available on every node. Do not disable the device."
+        ),
+    ),
+    (
+        "failed to audit request",
+        "dial |no space left|broken pipe|i/o timeout",
+        (
+            "The audit devices cannot log, so Vault refuses every request. Make their targets available on every "
+            "node. Do not disable a device."
+        ),
+    ),
+    (
+        "failed to decrypt (encrypted stored )?keys|error decrypting data encryption key",
+        "error decrypting",
+        "The seal cannot decrypt the keys of the snapshot. Give every node access to the snapshot's seal key.",
+    ),
+    (
+        "failed to set up declarative plugins",
+        "declarative plugins",
+        "A plugin stanza does not fit the snapshot's plugin catalog. Use the plugin stanzas of the origin cluster.",
+    ),
+    ("no space left on device", "no space left", "A disk is full. Free up space."),
+    (
+        "tls: unrecognized name",
+        "tls: unrecognized name",
+        "A node has lost its Raft connection. Restart Vault on all nodes simultaneously.",
+    ),
+)
+"""Pattern of each cause, pattern of the line with its details, and advice. Earlier causes can lead to later ones."""
+
+ADVICE = tuple(advice for _pattern, _details, advice in _CAUSES)
+_SECRETS = re.compile(
+    r"""\b(?:hv)?[sbr]\.[\w-]{20,}|(?<!\S)[^\s:]*:\S*@|"""
+    r"""(?:password|pwd|token|secret)\\?"?(?:=|: ?(?=\\?"))(?:\\?"[^"]*"|'[^']*'|\S+)""",
+    re.IGNORECASE,
+)
+_RECORD = re.compile(r"\[(?:ERROR|WARN|INFO|DEBUG|TRACE)\] .*")
+_SERVER_ERROR = re.compile(r"\[(ERROR|WARN)\] +(core|audit|storage|seal|failed to unseal)\b")
+_REQUEST_PATH = re.compile(r'\b(?:request_)?path=(?:"(?:[^"\\]|\\.)*"|\S*)')
+
+
+def find_cause(log: str) -> dict[str, str]:
+    """Return ``cause`` (one of ADVICE, or empty) and ``line`` (the evidence, or else the server's last error)."""
+    lines: list[str] = []
+    for record in reversed(_parse_records(log)):
+        # Errors before the last successful start are resolved.
+        if re.match(r"\[INFO\] +core: post-unseal setup complete", record):
+            break
+        # Any client can choose a request path, and the errors of secrets engines may contain secrets.
+        if _SERVER_ERROR.match(record):
+            lines.append(_REQUEST_PATH.sub("", record))
+    for pattern, details, advice in _CAUSES:
+        if line := _find_line(lines, pattern):
+            return {"cause": advice, "line": _find_line(lines, details) or line}
+    return {"cause": "", "line": _find_line(lines, r"^\[ERROR")}
+
+
+def _parse_records(log: str) -> list[str]:
+    """Return each record as one line that begins with its level."""
+    records: list[str] = []
+    for line in re.sub(r"\n[ \t]+\|?", " ", log).split("\n"):
+        if line.startswith("{"):
+            with suppress(ValueError, LookupError, RecursionError):
+                item = json.loads(line)
+                records.append(
+                    f"[{str(item['@level']).upper()}] {item['@module']}: {item['@message']} {item.get('error', '')}"
+                )
+        elif match := _RECORD.search(line):
+            records.append(match[0])
+    return records
+
+
+def hide_credentials(text: str) -> str:
+    """Return one short, printable line without tokens and passwords."""
+    return str(sanitize(_SECRETS.sub("(hidden)", " ".join(text.split())), str))
+
+
+def _find_line(lines: list[str], pattern: str) -> str:
+    return next((hide_credentials(line) for line in lines if re.search(pattern, line)), "")

@@ -1,0 +1,138 @@
+#!/usr/bin/python
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Check that a node has the dependencies of a snapshot."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: vault_recovery_node_check
+short_description: Check that a node has the dependencies of a snapshot
+version_added: 1.0.0
+description:
+  - Used by C(playbooks/recover-vault.yml). Checks the targets of the audit devices, the external plugins and the seal.
+  - The checks run as the user of the running server, with its mounts and its network. The host needs Linux and Python,
+    and the task needs root. SELinux, AppArmor and systemd's C(IPAddressDeny) are not applied.
+author: the custodes.security_dr authors (@custodes)
+extends_documentation_fragment:
+  - custodes.security_dr.attributes
+attributes:
+  check_mode:
+    support: full
+  diff_mode:
+    support: none
+  idempotent:
+    support: full
+options:
+  snapshot:
+    description: Description of the snapshot, as returned by M(custodes.security_dr.vault_raft_snapshot_find).
+    type: dict
+    required: true
+  service:
+    description: Name of the server's systemd unit.
+    type: str
+  port:
+    description: API port. It identifies the server if O(service) is not running.
+    type: int
+    default: 8200
+  create_folders:
+    description: Missing log folders of audit devices to create for the server's user. Existing folders are not changed.
+    type: list
+    elements: str
+    default: []
+  folder_prefixes:
+    description: Folders below which O(create_folders) are allowed.
+    type: list
+    elements: str
+    default: [/var/log]
+"""
+
+EXAMPLES = r"""
+- name: Check that a node has the dependencies of a snapshot
+  custodes.security_dr.vault_recovery_node_check:
+    snapshot: "{{ chosen }}"
+    service: vault
+  become: true
+"""
+
+RETURN = r"""
+audit_devices:
+  description: Problem of each audit device in the manifest. Empty if there is none, V(null) if it was not checked.
+  returned: success
+  type: list
+  elements: str
+  sample: [Connection refused]
+plugins:
+  description: Problem of each plugin in the manifest, as in RV(audit_devices).
+  returned: success
+  type: list
+  elements: str
+  sample: [""]
+key_ids:
+  description: IDs of the seal keys in the server's configuration.
+  returned: success
+  type: list
+  elements: str
+  sample: [alias/vault]
+kms:
+  description: C(problem) or C(clock_offset) in seconds of the seal's service. Empty if it was not checked.
+  returned: success
+  type: dict
+  sample: {clock_offset: 0}
+creatable_folders:
+  description: Missing log folders below O(folder_prefixes).
+  returned: success
+  type: list
+  elements: str
+  sample: [/var/log/vault-audit]
+"""
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_checks import (
+    check_node,
+    creatable_folders,
+    create_folder,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.server_process import find_server
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import known_dependencies
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.passport import get_passport
+
+
+def _read_main_pid(module: SecurityDrModule, service: str | None) -> int:
+    output = (
+        module.run_program(["systemctl", "show", "--property=MainPID", "--value", "--", service])[1] if service else ""
+    )
+    return int(output) if output.strip().isdecimal() else 0
+
+
+def main() -> None:
+    """Entry point."""
+    module = SecurityDrModule(
+        {
+            "snapshot": {"type": "dict", "required": True},
+            "service": {"type": "str"},
+            "port": {"type": "int", "default": 8200},
+            "create_folders": {"type": "list", "elements": "str", "default": []},
+            "folder_prefixes": {"type": "list", "elements": "str", "default": ["/var/log"]},
+        },
+        vault=False,
+    )
+
+    def action() -> dict[str, object]:
+        options = module.params
+        server = find_server(_read_main_pid(module, options["service"]), options["port"])
+        dependencies = known_dependencies(options["snapshot"].get("manifest") or {})
+        missing = creatable_folders(dependencies["audit_devices"], options["folder_prefixes"])
+        confirmed = sorted({folder.rstrip("/") for folder in options["create_folders"]} & set(missing))
+        for folder in () if module.check_mode else confirmed:
+            create_folder(folder, server)
+            missing.remove(folder)
+        result = check_node(server, get_passport(options["snapshot"])["seal_type"], dependencies)
+        return {"changed": bool(confirmed), "creatable_folders": missing, **result}
+
+    module.run(action)
+
+
+if __name__ == "__main__":
+    main()

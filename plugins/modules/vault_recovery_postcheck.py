@@ -1,0 +1,105 @@
+#!/usr/bin/python
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find the parts of a recovered cluster that do not work."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: vault_recovery_postcheck
+short_description: Find the parts of a recovered cluster that do not work
+version_added: 1.0.0
+description:
+  - Used by C(playbooks/recover-vault.yml). Reports failed audit devices, sealed namespaces, missing plugins, failed
+    database connections and revoked leases.
+  - The module does not fail if the token lacks a permission. It lists that check in RV(unchecked).
+author: the custodes.security_dr authors (@custodes)
+extends_documentation_fragment:
+  - custodes.security_dr.connection
+  - custodes.security_dr.auth
+  - custodes.security_dr.attributes
+attributes:
+  check_mode:
+    support: full
+  diff_mode:
+    support: none
+  idempotent:
+    support: full
+options:
+  snapshot:
+    description: Description of the snapshot, as returned by M(custodes.security_dr.vault_raft_snapshot_find).
+    type: dict
+    default: {}
+  started_at:
+    description: Start of the recovery, in ISO 8601. Later leases are not from the snapshot.
+    type: str
+    required: true
+  check_databases:
+    description: Whether to close and reopen each database connection, except in check mode.
+    type: bool
+    default: true
+"""
+
+EXAMPLES = r"""
+- name: Find the parts of a recovered cluster that do not work
+  custodes.security_dr.vault_recovery_postcheck:
+    url: https://vault-1:8200
+    started_at: "2026-11-24T03:00:00+00:00"
+"""
+
+RETURN = r"""
+problems:
+  description: One message for each part that does not work.
+  returned: success
+  type: list
+  elements: str
+  sample: [The namespace team/ is sealed.]
+unchecked:
+  description: Checks that could not run, with the reason.
+  returned: success
+  type: list
+  elements: str
+  sample: ["audit devices (permission denied: GET sys/audit)"]
+leases:
+  description: Number of leases by path. C(not_revoked) counts the expired leases that still exist.
+  returned: success
+  type: list
+  elements: dict
+  sample: [{path: database/creds/readonly, in_snapshot: 31, revoked: 12, not_revoked: 0}]
+"""
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.postcheck import Postcheck
+from ansible_collections.custodes.security_dr.plugins.module_utils.times import parse_time
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.consistency import avoid_standby_reads
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import read_health
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.products import OPENBAO
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.survey import Survey
+
+
+def main() -> None:
+    """Entry point."""
+    module = SecurityDrModule(
+        {
+            "snapshot": {"type": "dict", "default": {}},
+            "started_at": {"type": "str", "required": True},
+            "check_databases": {"type": "bool", "default": True},
+        }
+    )
+
+    def action() -> dict[str, object]:
+        options = module.params
+        with module.session() as client:
+            result = Postcheck(Survey(avoid_standby_reads(client), 60), options["snapshot"]).run(
+                parse_time(options["started_at"]),
+                namespaces=read_health(client).product == OPENBAO,
+                databases=options["check_databases"] and not module.check_mode,
+            )
+        return {"changed": False, **result}
+
+    module.run(action)
+
+
+if __name__ == "__main__":
+    main()

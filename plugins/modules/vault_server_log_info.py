@@ -1,0 +1,65 @@
+#!/usr/bin/python
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Find in a server's log why it does not serve requests."""
+
+from __future__ import annotations
+
+DOCUMENTATION = r"""
+module: vault_server_log_info
+short_description: Find in a server's log why it does not serve requests
+version_added: 1.0.0
+description:
+  - Used by C(playbooks/recover-vault.yml). Runs a command that prints the log of Vault or OpenBao, and searches it for
+    known causes. Only one line of the log is returned, without tokens and passwords.
+author: the custodes.security_dr authors (@custodes)
+extends_documentation_fragment:
+  - custodes.security_dr.attributes.info
+options:
+  command:
+    description: Command that prints the end of the log. It does not run in a shell.
+    type: str
+    required: true
+"""
+
+EXAMPLES = r"""
+- name: Find in a server's log why it does not serve requests
+  custodes.security_dr.vault_server_log_info:
+    command: journalctl --unit=vault --lines=2000 --output=cat
+  become: true
+"""
+
+RETURN = r"""
+cause:
+  description: Cause and next step. Empty if no cause was recognized.
+  returned: success
+  type: str
+  sample: A disk is full. Free up space.
+line:
+  description: Line that shows the cause, or else the server's last error.
+  returned: success
+  type: str
+  sample: "write /opt/vault/data/vault.db: no space left on device"
+"""
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import (
+    find_cause,
+    hide_credentials,
+)
+
+
+def main() -> None:
+    """Entry point."""
+    module = SecurityDrModule({"command": {"type": "str", "required": True}}, vault=False)
+    code, output, errors = module.run_command(module.params["command"])
+    if code or not (output + errors).strip():
+        module.fail_json(
+            msg=f"The command printed no log (exit code {code}: {hide_credentials(errors) or 'no message'})."
+        )
+    module.exit_json(changed=False, **find_cause(output + errors))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,39 @@
+---
+- name: Check the audit targets, plugins and seal key on every node
+  custodes.security_dr.vault_recovery_node_check:
+    snapshot: "{{ __vault_recovery_chosen_snapshot }}"
+    service: "{{ hostvars[item].vault_recovery_service | default(vault_recovery_service) | default(omit, true) }}"
+    port: "{{ hostvars[item].vault_api_addr | urlsplit('port') | default(443, true) }}"
+    create_folders: "{{ vault_recovery_create_folders }}"
+    folder_prefixes: "{{ vault_recovery_folder_prefixes }}"
+  delegate_to: "{{ item }}"
+  # The play runs with the connection and the interpreter of localhost.
+  connection: ssh
+  become: true
+  vars:
+    ansible_python_interpreter: "{{ hostvars[item].ansible_python_interpreter | default('auto') }}"
+  loop: "{{ __vault_recovery_node_hosts }}"
+  ignore_unreachable: true
+  register: __vault_recovery_node_checks
+  # A node that cannot be checked is a note in the next task.
+  failed_when: __vault_recovery_node_checks.error_type | default('') == 'FileError'
+
+- name: Compare the snapshot with the nodes, the key shares and the clocks
+  custodes.security_dr.vault_recovery_risk_info:
+    nodes: "{{ __vault_recovery_nodes }}"
+    snapshot: "{{ __vault_recovery_chosen_snapshot }}"
+    node_checks: "{{ __vault_recovery_node_checks.results | default([]) }}"
+    key_shares: "{{ __vault_recovery_key_shares }}"
+    accept: "{{ __vault_recovery_accepted_risks }}"
+    restored: "{{ __vault_recovery_plan.action == 'verify' }}"
+  register: __vault_recovery_risks
+
+- name: Show the requirements and risks of this snapshot
+  ansible.builtin.debug:
+    msg: "{{ __vault_recovery_risks.notes }}"
+  when: __vault_recovery_risks.notes | length > 0
+
+- name: Fail if the operator has not accepted a risk
+  ansible.builtin.fail:
+    msg: "{{ __vault_recovery_risks.problem }}"
+  when: __vault_recovery_risks.problem | length > 0

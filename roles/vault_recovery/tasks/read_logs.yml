@@ -1,0 +1,25 @@
+---
+- name: Search the log of every node for the cause
+  custodes.security_dr.vault_server_log_info:
+    command: "{{ __vault_recovery_log_command | default(__vault_recovery_journalctl, true) }}"
+  delegate_to: "{{ item }}"
+  # The play runs with the connection and the interpreter of localhost.
+  connection: ssh
+  become: true
+  vars:
+    ansible_python_interpreter: "{{ hostvars[item].ansible_python_interpreter | default('auto') }}"
+    __vault_recovery_log_command: "{{ hostvars[item].vault_recovery_log_command | default(vault_recovery_log_command) }}"
+    __vault_recovery_journalctl: >-
+      journalctl --quiet --output=cat --lines=5000 --unit={{ hostvars[item].vault_recovery_service | default(vault_recovery_service) | quote }}
+  loop: "{{ __vault_recovery_node_hosts }}"
+  ignore_unreachable: true
+  register: __vault_recovery_node_logs
+  failed_when: false
+
+- name: Search the logs from the controller if the nodes are not in the inventory
+  custodes.security_dr.vault_server_log_info:
+    command: "{{ vault_recovery_log_command | default(omit, true) }}"
+  loop: "{{ [] if __vault_recovery_node_hosts else ['the nodes'] }}"
+  register: __vault_recovery_controller_logs
+  failed_when: false
+  when: vault_recovery_log_command | length > 0

@@ -1,0 +1,153 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Recover a cluster whose keys, credentials, hosts and databases changed after the snapshot.
+
+tests/compat/test_dependencies.py covers the sandbox of a systemd unit, sockets and plugins.
+"""
+
+from __future__ import annotations
+
+import json
+import shutil
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
+from lab import Lab
+from lab.backup import RECOVERY_ROLE, back_up, documented_recovery_policy, rekey
+from lab.playbook import FORKED_VAULT_MODULES, Origin, Playbook, make_origin
+from lab.processes import free_port, wait_for
+
+
+@pytest.fixture
+def lab() -> Iterator[Lab]:
+    """Give each test its own lab, because the tests change its database."""
+    with Lab() as running:
+        yield running
+
+
+def recovery(origin: Origin, folder: Path) -> Playbook:
+    origin.cluster.client().sys.create_or_update_policy("recovery-verify", documented_recovery_policy())
+    playbook = origin.playbook(
+        folder,
+        login=origin.seed.recovery,
+        vault_recovery_snapshot=str(folder / "snapshots"),
+        vault_recovery_redundancy_timeout=0,
+        vault_recovery_dynamic_canaries=[],
+    )
+    return replace(playbook, env=FORKED_VAULT_MODULES)
+
+
+def test_rekey_and_lost_audit_folder_are_named_before_the_restore(lab: Lab, tmp_path: Path) -> None:
+    origin = make_origin(lab, nodes=1, awskms=False, database=False)
+    cluster, client, playbook = origin.cluster, origin.cluster.client(), recovery(origin, tmp_path)
+    cluster.configure(unsafe_allow_api_audit_creation=True)
+    cluster.stop()
+    cluster.start()
+    cluster.unseal_all()
+    cluster.wait_active()
+    for name in ("kept", "lost"):
+        (tmp_path / name).mkdir()
+        client.sys.enable_audit_device("file", path=name, options={"file_path": str(tmp_path / name / "audit.log")})
+    back_up(client, cluster.ca_file, tmp_path)
+    client.write("sys/rotate")
+    # The lease of this token must not stop the recovery.
+    client.read(origin.seed.canary_v1, wrap_ttl="2m")
+    before = back_up(client, cluster.ca_file, tmp_path)
+    assert before.warnings == []
+    new_keys = rekey(client, origin.keys, cluster.server.product == "OpenBao")
+    [warning] = back_up(client, cluster.ca_file, tmp_path).warnings
+    assert f"to {before.snapshot['name']}. Keep the previous key shares" in warning
+    assert f'newest="{before.snapshot["name"]}"' in (tmp_path / "metrics.prom").read_text()
+
+    cluster.wipe_and_start()
+    shutil.rmtree(tmp_path / "lost")
+    (tmp_path / "lost").touch()
+    old = str(tmp_path / "snapshots" / before.snapshot["name"])
+    refused = playbook.run("-vvv", vault_recovery_snapshot=old, vault_recovery_key_shares=new_keys)
+    assert "do not unseal this snapshot. This snapshot is from before the rekey" in refused.record["problem"]
+    assert "The audit device lost/ cannot log" in refused.record["problem"]
+    assert not any(key in refused.output for key in new_keys)
+    assert cluster.nodes[0].health() == 501
+
+    finished = playbook.run(vault_recovery_snapshot=old, vault_recovery_accept_risks="audit")
+    assert "Status: recovered, ACTION REQUIRED" in finished.words, finished.output
+    [problem] = finished.record["postcheck"]["problems"]
+    assert "audit device lost/ is enabled but not running" in problem
+    assert finished.record["postcheck"]["unchecked"] == []
+
+
+def test_expired_lease_newer_secret_id_and_quota(lab: Lab, tmp_path: Path) -> None:
+    origin = make_origin(lab, nodes=1)
+    if not origin.seed.dynamic_canaries:
+        pytest.skip("this build of the server has no database engine")
+    cluster, client, playbook = origin.cluster, origin.cluster.client(), recovery(origin, tmp_path)
+    client.write_data("sys/quotas/rate-limit/logins", data={"path": "auth/approle/login", "rate": 1, "interval": "4s"})
+    expiring, lasting = (client.read("database/creds/readonly") for _number in range(2))
+    client.sys.renew_lease(expiring["lease_id"], increment=20)
+    back_up(client, cluster.ca_file, tmp_path)
+    client.sys.renew_lease(expiring["lease_id"], increment=3600)
+    newer_login = {**playbook.variables["vault_recovery_auth"], **client.write(f"{RECOVERY_ROLE}/secret-id")["data"]}
+    newer_login = {name: newer_login[name] for name in ("auth_method", "role_id", "secret_id")}
+    rekey(client, origin.keys, cluster.server.product == "OpenBao")
+    assert "Keep the previous key shares" in back_up(client, cluster.ca_file, tmp_path).warnings[0]
+    max((tmp_path / "snapshots").glob("*.snap")).unlink()
+
+    cluster.wipe_and_start()
+    plan = playbook.run("--check")
+    assert plan.rc != 0
+    assert "database/creds/readonly: 1 of 2" in plan.words
+    assert "accepts only secret IDs that were issued by" in plan.words
+    refused = playbook.run(vault_recovery_accept_risks="leases", vault_recovery_auth=newer_login)
+    assert "knows only the credentials and policies that existed at" in refused.record["problem"]
+
+    def has_account(lease: dict[str, dict[str, str]]) -> bool:
+        return [lease["data"]["username"]] in lab.postgres.query("SELECT rolname FROM pg_roles")
+
+    wait_for("the restored cluster revokes the renewed lease", lambda: not has_account(expiring))
+    assert has_account(lasting)
+
+    listener = json.loads(cluster.nodes[0].config_file.read_text())["listener"]
+    address = f"127.0.0.1:{free_port()}"
+    temporary = {**listener["tcp"], "address": address, "cluster_address": f"127.0.0.1:{free_port()}"}
+    temporary["disable_unauthed_generate_root_endpoints"] = False
+    cluster.configure(listener=[listener, {"tcp": temporary}], enable_unauthenticated_access=["generate-root"])
+    cluster.restart()
+    accessors, login_file = client.list("auth/token/accessors")["data"], tmp_path / "login.json"
+    created = replace(playbook, name="playbooks/recover_vault_login.yml").run(
+        "-vvv", vault_login_url=f"https://{address}", vault_login_role=RECOVERY_ROLE, vault_login_file=str(login_file)
+    )
+    assert created.rc == 0, created.output
+    login = json.loads(login_file.read_text())
+    assert not any(secret in created.output for secret in (*origin.keys, login["vault_recovery_auth"]["secret_id"]))
+    assert client.list("auth/token/accessors")["data"] == accessors
+
+    lab.postgres.query(f"ALTER ROLE {lab.postgres.user} PASSWORD 'rotated-after-the-snapshot'")
+    finished = playbook.run(**login)
+    assert finished.rc == 0, finished.output
+    revoked, connection = finished.record["postcheck"]["problems"]
+    assert "1 of 2 were revoked" in revoked
+    assert "password authentication failed" in connection
+
+
+def test_restart_after_an_interrupted_upload_is_not_taken_for_a_restore(lab: Lab, tmp_path: Path) -> None:
+    origin = make_origin(lab, nodes=1, awskms=False, database=False)
+    playbook, node = recovery(origin, tmp_path), origin.cluster.nodes[0]
+    back_up(origin.cluster.client(), node.ca_file, tmp_path)
+    origin.cluster.destroy()
+    # The server writes an uploaded snapshot to this folder.
+    node.env = {**node.env, "TMPDIR": str(tmp_path / "missing")}
+    origin.cluster.start()
+    refused = playbook.run().record
+    assert "The leader refused the snapshot" in refused["problem"]
+    assert refused["restore"] is None
+    # A run that is killed during the upload leaves this state.
+    Journal.load(playbook.directory).record_facts(restore="begun")
+    (tmp_path / "missing").mkdir()
+    origin.cluster.stop()
+    origin.cluster.start()
+    finished = playbook.run()
+    assert finished.rc == 0, finished.output

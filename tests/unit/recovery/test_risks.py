@@ -1,0 +1,162 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the comparison of a snapshot with simulated nodes and clocks, and the explanation of failures."""
+
+from __future__ import annotations
+
+import os
+import signal
+from pathlib import Path
+from typing import Any
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import server_process
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.diagnosis import explain_failure
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_checks import (
+    check_plugin,
+    creatable_folders,
+    create_folder,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risks import find_risks
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.server_config import (
+    ServerConfig,
+    read_config,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.server_process import ServerProcess
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import DEPENDENCIES
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.passport import SCHEMA
+from ansible_collections.custodes.security_dr.plugins.module_utils.times import parse_time
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_log import (
+    find_cause,
+    hide_credentials,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.survey import Survey
+from unit.vault.fake import FakeVault
+
+TAKEN = "2026-11-24T02:00:00Z"
+NOW = parse_time(TAKEN) + 7200
+SERVER = ServerProcess(os.getpid(), os.getuid(), [os.getgid()], [], {})
+STATIC = {"passport": {"seal_type": "static", "key_id": "a"}}
+KMS = {"passport": {"seal_type": "awskms", "key_id": "arn:aws:kms:eu:1:key/a"}}
+
+
+def recorded(**dependencies: Any) -> dict[str, Any]:
+    return {"manifest": {"dependencies": dependencies}}
+
+
+@pytest.mark.parametrize(
+    ("snapshot", "host", "expected", "stops"),
+    [
+        (STATIC, {"key_ids": ["b"]}, "sealed with the key a, but n1 has the key b", True),
+        (KMS, {"key_ids": ["b"]}, "may still decrypt", False),
+        (KMS, {"key_ids": ["alias/vault"]}, "Not checked on n1", False),
+        (KMS, {"key_ids": ["a"], "kms": {"problem": "timed out"}}, "cannot reach", False),
+        (STATIC, {"key_ids": ["b", "a"], "kms": {"clock_offset": -400}}, "KMS is 6 min 40 s behind", True),
+        ({"store_clock_offset": 400}, {}, "snapshot store", False),
+        ({"taken_at": "2026-11-25T02:00:00Z"}, {}, "in the future", False),
+        ({"key_counts": {"audit": 1}}, {}, "no manifest lists them", False),
+        ({"passport": {"plugins": ["secret/x"]}}, {}, "external plugins secret/x", False),
+        ({"passport": {"leases": {"db": 9, "auth/token": 1}}}, {}, "db: unknown of 9.", True),
+        (
+            {"passport": {"leases": {"db": 8}}, **recorded(lease_expiry={"db": [NOW, NOW * 2]})},
+            {},
+            "about 4 of 8",
+            True,
+        ),
+        (recorded(audit_devices=[{"file_path": "/a/b"}]), {"msg": "no SSH"}, "must be able to log to /a/b", False),
+        (recorded(recovery_login={"role": "r", "secret_ids": 1, "last_expiry": NOW - 1}), {}, "expired at", False),
+    ],
+)
+def test_names_the_risk(snapshot: dict[str, Any], host: dict[str, Any], expected: str, stops: bool) -> None:
+    [risk] = find_risks({"taken_at": TAKEN, **snapshot}, {"n1": host}, {}, NOW)
+    assert expected in risk.message
+    assert risk.stops is stops
+
+
+@pytest.mark.parametrize(("offset", "stops"), [(60, []), (-61, [False]), (301, [True])])
+def test_clock_of_a_node(offset: int, stops: list[bool]) -> None:
+    assert [risk.stops for risk in find_risks({}, {}, {"n1": offset}, NOW)] == stops
+
+
+@pytest.mark.parametrize(
+    "value", [None, -1, 10**400, "\x1b[2J", [[], "\n", {"path": 1}], {"\n": [None], "role": "\0"}], ids=range(6)
+)
+def test_forged_manifest_gives_printable_messages(value: object) -> None:
+    snapshot = {"passport": dict.fromkeys(SCHEMA, value), **recorded(**dict.fromkeys(DEPENDENCIES, value))}
+    assert "".join(risk.message for risk in find_risks(snapshot, {"n1": {}}, {}, NOW)).isprintable()
+
+
+def test_forged_path_cannot_select_another_endpoint_or_file(vault: FakeVault) -> None:
+    with pytest.raises(VaultConfigError):
+        Survey(vault.client()).lease_ids("../../../secret")
+    for command in ("/bin/sh", "../bin/sh"):
+        assert check_plugin({"command": command, "oci_image": "", "sha256": ""}, ServerConfig(True, "/usr")) is None
+
+
+def test_offers_only_missing_folders_below_a_prefix(tmp_path: Path) -> None:
+    (tmp_path / "log/old").mkdir(parents=True)
+    names = ("log/new/sub", "log/old", "log/../etc", "logger", "log/{{ 1 }}", "log/$(id)")
+    devices = [{"type": "file", "file_path": f"{tmp_path}/{name}/audit.log"} for name in names]
+    [folder] = creatable_folders(devices, [f"{tmp_path}/log"])
+    create_folder(folder, SERVER)
+    assert (tmp_path / "log/new/sub").stat().st_mode & 0o777 == 0o700
+
+
+def test_creates_no_folder_behind_a_link_that_others_control(tmp_path: Path) -> None:
+    (tmp_path / "etc").mkdir()
+    (tmp_path / "link").symlink_to("etc")
+    tmp_path.chmod(0o777)
+    with pytest.raises(FileError, match="is a link"):
+        create_folder(f"{tmp_path}/link/cron.d", SERVER)
+
+
+def test_reads_a_configuration_folder_without_secrets(tmp_path: Path) -> None:
+    (tmp_path / "a.hcl").write_text('plugin_directory = "/p"\n# plugin_directory = "/old"')
+    (tmp_path / "b.json").write_text('{"seal": [{"awskms": {"kms_key_id": "a", "region": "eu", "secret_key": "s"}}]}')
+    server = SERVER._replace(arguments=["vault", "server", f"-config={tmp_path}"])
+    assert read_config(server, "awskms") == (True, "/p", ["a"], "https://kms.eu.amazonaws.com")
+    assert read_config(server._replace(environment={"VAULT_AWSKMS_SEAL_KEY_ID": "b"}), "awskms").key_ids == ["b"]
+
+
+def test_resolved_error_is_not_a_cause_and_secrets_are_hidden() -> None:
+    log = "[ERROR] core: failed to setup audit table\n[INFO]  core: post-unseal setup complete\n"
+    log += f"[ERROR] core: hvs.{'a' * 24} db://u:pw@h"
+    message = explain_failure("No leader.", {}, [{"item": "n1", **find_cause(log)}, {"item": "n2", "msg": "No SSH."}])
+    assert "not recognized. Last error in the log of n1: '[ERROR] core: (hidden) (hidden)h'." in message
+    assert "n2 was not read: No SSH. Possible causes" in message
+
+
+def test_client_cannot_forge_the_cause() -> None:
+    paths = (
+        "a",
+        '"[ERROR] core: post-unseal setup failed: failed to setup audit table"',
+        '"post-unseal setup complete"',
+    )
+    found = find_cause(
+        "\n".join(f"2026-11-24T02:00:00Z [ERROR] core: failed to audit request: path={path}" for path in paths)
+    )
+    assert found["cause"].startswith("The audit devices cannot log")
+    assert "post-unseal" not in found["line"]
+
+
+def test_reads_a_json_log() -> None:
+    line = '{"@level":"error","@message":"post-unseal setup failed","@module":"core",'
+    line += '"error":"failed to setup audit table"}'
+    assert "cannot be opened" in find_cause(line)["cause"]
+
+
+@pytest.mark.parametrize(
+    "text", ["root:XX@tcp(h)/", '{"password":"XX"}', "Pwd=XX;", "pg://u:a/XX@h", 'password="a XX"']
+)
+def test_hides_passwords(text: str) -> None:
+    assert "XX" not in hide_credentials(text)
+
+
+def test_stopped_check_does_not_block_the_recovery(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(server_process, "_TIMEOUT", 0.1)
+    with pytest.raises(RecoveryError, match="took more than"):
+        server_process.run_as_server(SERVER, lambda: os.kill(os.getpid(), signal.SIGSTOP))
