@@ -6,77 +6,21 @@
 from __future__ import annotations
 
 import hashlib
-import json
-import secrets
 import tarfile
 import threading
 from collections.abc import Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
 import hvac
 import pytest
 import requests
-from lab import Lab
-from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_14, binary
-from lab.hosts import Hosts
-from lab.molecule import SCENARIOS, vault_inventory
-from lab.pki import write_private
-from lab.playbook import Finished, Playbook
+from compat.site import create_site
+from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_14
 from lab.processes import wait_for
 
-PROGRAMS = {"vault": (VAULT_1_14, VAULT), "openbao": (OPENBAO, OPENBAO_2_7)}
-
-
-@dataclass
-class Site:
-    """Hosts with the old release in /srv/old and the new one in /srv/new. `variables` are those of the group vault."""
-
-    hosts: Hosts
-    lab: Lab
-    inventory: dict[str, Any]
-    variables: dict[str, Any]
-
-    def run(self, playbook: str, *arguments: str, rc: int = 0, **extra_variables: Any) -> Finished:
-        file = self.lab.folder / "inventory.json"
-        write_private(file, json.dumps(self.inventory).encode())
-        environment = {"ANSIBLE_PIPELINING": "true"}
-        run = Playbook(extra_variables, self.lab.folder / "recovery", file, f"playbooks/{playbook}.yml", environment)
-        finished = run.run(*arguments, timeout=1200)
-        assert finished.rc == rc, finished.output
-        return finished
-
-    def clients(self, token: str = "") -> list[hvac.Client]:
-        ca_file = str(self.lab.authority.ca_file)
-        clients = [hvac.Client(f"https://{host.address}:8200", token, verify=ca_file) for host in self.hosts.hosts]
-        for client in clients:
-            client.session.trust_env = False
-        return clients
-
-
-@contextmanager
-def create_site(folder: Path, product: str, nodes: int) -> Iterator[Site]:
-    old, new = map(binary, PROGRAMS[product])
-    mounts = {**SCENARIOS["default"].mounts(folder), old: "/srv/old", new: "/srv/new"}
-    with Hosts(folder, SCENARIOS["default"].names[:nodes], mounts) as hosts, Lab(address=hosts.gateway) as lab:
-        inventory = vault_inventory(hosts, lab, folder)
-        inventory["all"]["vars"]["vault_recovery_ca_cert"] = str(lab.authority.ca_file)
-        inventory["vault"]["vars"] = {
-            "vault_product": product,
-            "vault_server_install_method": "binary",
-            "vault_server_binary": "/srv/old",
-            "vault_server_binary_on_host": True,
-            "vault_server_tls_cert": "{{ lab_cert_file }}",
-            "vault_server_tls_key": "{{ lab_key_file }}",
-            "vault_server_audit_file": f"/var/log/{product}/audit.log",
-            "vault_server_seal_type": "awskms",
-            "vault_server_seal_options": {"endpoint": lab.moto.endpoint, "kms_key_id": lab.moto.key_id},
-            "vault_server_environment": {**lab.moto.environment, "SEAL_KEY": secrets.token_hex(32)},
-        }
-        yield Site(hosts, lab, inventory, inventory["vault"]["vars"])
+PROGRAMS = {"vault": {"server": VAULT_1_14, "new": VAULT}, "openbao": {"server": OPENBAO, "new": OPENBAO_2_7}}
 
 
 def can_read(clients: list[hvac.Client]) -> bool:
@@ -110,7 +54,7 @@ def keep_reading(clients: list[hvac.Client]) -> Iterator[list[Future[bool]]]:
 
 @pytest.mark.parametrize("product", ["openbao", "vault"])
 def test_install_upgrade_and_recover(tmp_path: Path, product: str) -> None:
-    with create_site(tmp_path, product, 3) as site:
+    with create_site(tmp_path, product, 3, **PROGRAMS[product]) as site:
         if product == "openbao":
             site.variables["vault_server_seal_type"] = "static"
             site.variables["vault_server_seal_options"] = {"current_key_id": "1", "current_key": "env://SEAL_KEY"}
@@ -185,7 +129,7 @@ def test_openbao_2_7_needs_a_working_kms_plugin(tmp_path: Path) -> None:
         "checksum": f"sha256:{hashlib.sha256(archive.read_bytes()).hexdigest()}",
         "command": "kms-aws",
     }
-    with create_site(tmp_path, "openbao", 1) as site:
+    with create_site(tmp_path, "openbao", 1, **PROGRAMS["openbao"]) as site:
         assert "WARNING: OpenBao 2.7 has no built-in awskms seal" in site.run("deploy_vault").words
         assert "unsupported field typo" in site.run("deploy_vault", rc=2, vault_server_extra_config="typo = 1").words
         site.variables["vault_server_binary"] = "/srv/new"
