@@ -88,6 +88,7 @@ creatable_folders:
   sample: [/var/log/vault-audit]
 """
 
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_checks import (
     check_node,
@@ -126,7 +127,10 @@ def main() -> None:
         missing = creatable_folders(dependencies["audit_devices"], options["folder_prefixes"])
         confirmed = sorted({folder.rstrip("/") for folder in options["create_folders"]} & set(missing))
         for folder in () if module.check_mode else confirmed:
-            create_folder(folder, server)
+            try:
+                create_folder(folder, server)
+            except FileError as error:
+                module.warn(str(error))
             missing.remove(folder)
         result = check_node(server, get_passport(options["snapshot"])["seal_type"], dependencies)
         return {"changed": bool(confirmed), "creatable_folders": missing, **result}

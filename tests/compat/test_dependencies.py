@@ -187,7 +187,7 @@ def test_audit_folder_plugin_lease_quota_namespace_and_login(tmp_path: Path, ser
         failed = cluster.recover(
             vault_recovery_accept_risks="audit,leases", vault_recovery_create_folders="/var/log/vault-audit"
         )
-        assert failed.record["problem"].startswith("An audit device of the snapshot cannot be opened")
+        assert failed.record["problem"].startswith("An audit device cannot be opened")
         assert "read-only file system" in failed.record["problem"]
         assert set(cluster.shell("stat --printf='%U %a' /var/log/vault-audit")) == {f"{product} 700"}
         cluster.restart(allow_folder)

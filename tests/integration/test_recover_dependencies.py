@@ -69,11 +69,11 @@ def test_rekey_and_lost_audit_folder_are_named_before_the_restore(lab: Lab, tmp_
     old = str(tmp_path / "snapshots" / before.snapshot["name"])
     refused = playbook.run("-vvv", vault_recovery_snapshot=old, vault_recovery_key_shares=new_keys)
     assert "do not unseal this snapshot. This snapshot is from before the rekey" in refused.record["problem"]
-    assert "The audit device lost/ cannot log" in refused.record["problem"]
+    assert "The audit device lost/ cannot log" in refused.words
     assert not any(key in refused.output for key in new_keys)
     assert cluster.nodes[0].health() == 501
 
-    finished = playbook.run(vault_recovery_snapshot=old, vault_recovery_accept_risks="audit")
+    finished = playbook.run(vault_recovery_snapshot=old)
     assert "Status: recovered, ACTION REQUIRED" in finished.words, finished.output
     [problem] = finished.record["postcheck"]["problems"]
     assert "audit device lost/ is enabled but not running" in problem

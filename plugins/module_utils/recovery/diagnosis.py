@@ -50,6 +50,8 @@ def explain_failure(problem: str, snapshot: Mapping[str, Any] | None, logs: Sequ
         else f"The log of {log['item']} was not read: {log.get('msg') or 'set vault_recovery_log_command.'}"
         for log in logs
     ]
-    devices = known_dependencies((snapshot or {}).get("manifest") or {})["audit_devices"]
+    if not snapshot:
+        return " ".join([problem, *details])
+    devices = known_dependencies(snapshot.get("manifest") or {})["audit_devices"]
     targets = [f"The audit device {device['path']} logs to {audit_target(device)}." for device in devices]
     return " ".join([problem, "The cause was not recognized.", *details, POSSIBLE_CAUSES, *targets, RUNBOOK])

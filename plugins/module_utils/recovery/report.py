@@ -170,7 +170,8 @@ def _list_actions(journal: Mapping[str, Any]) -> list[str]:
 def _build_verdict_rows(record: Mapping[str, Any]) -> list[tuple[str, str]]:
     snapshot = record["snapshot"]
     actions = record["required_actions"]
-    status = record["status"] + (", ACTION REQUIRED" if actions and record["status"] == RECOVERED else "")
+    caveat = ", ACTION REQUIRED" if actions else ", not fully checked" if record["postcheck"]["unchecked"] else ""
+    status = record["status"] + (caveat if record["status"] == RECOVERED else "")
     rows = [
         ("Status", status + (f": {record['problem']}" if record["problem"] else "")),
         ("Snapshot", "{path}, taken {taken_at}".format(**snapshot) if snapshot["path"] else "no snapshot was chosen"),

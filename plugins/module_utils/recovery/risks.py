@@ -121,19 +121,21 @@ def _check_audit_devices(dependencies: Mapping[str, Any], has_salt: bool, hosts:
         )
     elif has_salt and not dependencies["audit_devices"]:
         yield Risk("audit", "The cluster once had an audit device. According to the manifest, none is enabled.")
+    failing = [result for result in hosts.values() if any(result.get("audit_devices", ()))]
+    # Vault serves requests as long as one device logs them.
+    stops = any("" not in result["audit_devices"] for result in failing)
     for index, device in enumerate(dependencies["audit_devices"]):
         target = audit_target(device)
         for problem, names in _group_results(hosts, "audit_devices", index).items():
             if problem:
                 message = f"The audit device {device['path']} cannot log to {target} on {names}: {problem}."
-                yield Risk("audit", message, True)
+                yield Risk("audit", message, stops)
             else:
                 requirement = f"the server must be able to log to {target} for the audit device {device['path']}"
                 yield Risk("audit", f"Not checked on {names}: {requirement}.")
-    failing = [result for result in hosts.values() if any(result.get("audit_devices", ()))]
     if folders := sorted({folder for result in failing for folder in result["creatable_folders"]}):
         offer = f"To let the playbook create the folders, set vault_recovery_create_folders to {','.join(folders)}."
-        yield Risk("audit", offer, True)
+        yield Risk("audit", offer, stops)
 
 
 def _check_plugins(passport: Mapping[str, Any], dependencies: Mapping[str, Any], hosts: Hosts) -> Iterator[Risk]:
@@ -161,9 +163,9 @@ def _check_seal_key(passport: Mapping[str, Any], hosts: Hosts) -> Iterator[Risk]
         keys = [key for key in result.get("key_ids", ()) if "alias/" not in key or key == key_id]
         # A KMS reports the full resource name of a key, and a configuration may have only the last part.
         matches = key_id in keys if is_static else any(key.split("/")[-1] in key_id.split("/") for key in keys)
-        if not keys:
+        if not keys or not (is_static or result.get("kms")):
             unchecked.append(host)
-        elif key_id and not matches:
+        if keys and key_id and not matches:
             advice = (
                 "Configure the snapshot's key as current_key or previous_key, with its ID, and restart the node."
                 if is_static

@@ -15,8 +15,10 @@ from ..vault.audit import SERVER_CONFIG, read_declared_devices
 from ..vault.client import VaultClient
 from ..vault.errors import (
     VaultApiError,
+    VaultAuthError,
     VaultConfigError,
     VaultError,
+    VaultPermissionError,
     VaultRateLimitError,
     VaultSealedError,
     VaultUnreachableError,
@@ -188,8 +190,8 @@ def restore(
     except VaultApiError as error:
         hint = _explain_seal_mismatch(before) if "snapshot-force" in " ".join(error.errors) else ""
         raise VaultApiError(f"The leader refused the snapshot: {error}{hint}", error.status, error.errors) from error
-    except VaultRateLimitError as error:
-        raise VaultRateLimitError(f"The leader refused the snapshot: {error}") from error
+    except (VaultRateLimitError, VaultPermissionError, VaultAuthError) as error:
+        raise type(error)(f"The leader refused the snapshot: {error}") from error
     except VaultUnreachableError as error:
         raise VaultUnreachableError(
             f"The upload of {path} ({info.size / 1e6:.0f} MB) to {leader.connection.url} ended after "

@@ -19,7 +19,7 @@ _CAUSES = (
         "failed to setup audit table",
         "failed to create audit entry|sanity check failed|syslog",
         (
-            "An audit device of the snapshot cannot be opened, so no node can become the leader. Make its target "
+            "An audit device cannot be opened, so no node can become the leader. Make its target "
             "available on every node. Do not disable the device."
         ),
     ),

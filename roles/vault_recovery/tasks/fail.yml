@@ -8,7 +8,10 @@
     facts:
       restore: null
       snapshot: null
-  when: __vault_recovery_restored.msg | default('') is search('^The leader refused the snapshot|No snapshot was sent')
+  when:
+    - __vault_recovery_restored.msg | default('') is search('^The leader refused the snapshot|No snapshot was sent')
+    # A proxy can return these after the leader has received the snapshot.
+    - __vault_recovery_restored.msg is not search('HTTP 50[234]')
 
 # After the restore, the failed task may only show a symptom. The state of each node shows the cause.
 - name: Read the state of every node

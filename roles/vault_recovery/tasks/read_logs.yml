@@ -15,6 +15,8 @@
   ignore_unreachable: true
   register: __vault_recovery_node_logs
   failed_when: false
+  # failed_when does not cover a missing sudo password.
+  ignore_errors: true
 
 - name: Search the logs from the controller if the nodes are not in the inventory
   custodes.security_dr.vault_server_log_info:

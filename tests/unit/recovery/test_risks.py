@@ -52,7 +52,7 @@ def recorded(**dependencies: Any) -> dict[str, Any]:
     ("snapshot", "host", "expected", "stops"),
     [
         (STATIC, {"key_ids": ["b"]}, "sealed with the key a, but n1 has the key b", True),
-        (KMS, {"key_ids": ["b"]}, "may still decrypt", False),
+        (KMS, {"key_ids": ["b"], "kms": {"clock_offset": 0}}, "may still decrypt", False),
         (KMS, {"key_ids": ["alias/vault"]}, "Not checked on n1", False),
         (KMS, {"key_ids": ["a"], "kms": {"problem": "timed out"}}, "cannot reach", False),
         (STATIC, {"key_ids": ["b", "a"], "kms": {"clock_offset": -400}}, "KMS is 6 min 40 s behind", True),
@@ -125,7 +125,7 @@ def test_reads_a_configuration_folder_without_secrets(tmp_path: Path) -> None:
 def test_resolved_error_is_not_a_cause_and_secrets_are_hidden() -> None:
     log = "[ERROR] core: failed to setup audit table\n[INFO]  core: post-unseal setup complete\n"
     log += f"[ERROR] core: hvs.{'a' * 24} db://u:pw@h"
-    message = explain_failure("No leader.", {}, [{"item": "n1", **find_cause(log)}, {"item": "n2", "msg": "No SSH."}])
+    message = explain_failure("No leader.", KMS, [{"item": "n1", **find_cause(log)}, {"item": "n2", "msg": "No SSH."}])
     assert "not recognized. Last error in the log of n1: '[ERROR] core: (hidden) (hidden)h'." in message
     assert "n2 was not read: No SSH. Possible causes" in message
 
@@ -160,3 +160,9 @@ def test_stopped_check_does_not_block_the_recovery(monkeypatch: pytest.MonkeyPat
     monkeypatch.setattr(server_process, "_TIMEOUT", 0.1)
     with pytest.raises(RecoveryError, match="took more than"):
         server_process.run_as_server(SERVER, lambda: os.kill(os.getpid(), signal.SIGSTOP))
+
+
+@pytest.mark.parametrize(("other_device", "stops"), [("", False), (None, True), ("refused", True)])
+def test_stops_unless_one_audit_device_works(other_device: str | None, stops: bool) -> None:
+    hosts = {"n1": {"audit_devices": ["refused", other_device], "creatable_folders": []}}
+    assert find_risks(recorded(audit_devices=[{}, {}]), hosts, {}, NOW)[0].stops is stops
