@@ -118,7 +118,7 @@ def root_token_access(cluster: Cluster) -> Iterator[str]:
     cluster.restart(f"cd /etc/openbao; cp openbao.hcl /root/; echo '{listener}' >>openbao.hcl")
     port, leader = free_port(), cluster.leader()
     options = ["-i", str(cluster.site.hosts.key_file), "-oStrictHostKeyChecking=no", "-oUserKnownHostsFile=/dev/null"]
-    host = next(host for host in cluster.site.hosts.hosts if f"/{host.address}:" in leader.url)
+    [host] = [host for host in cluster.site.hosts.hosts if f"/{host.address}:" in leader.url]
     target = f"{cluster.site.hosts.connection(host)['ansible_user']}@{host.address}"
     command = ["ssh", *options, f"-L{port}:127.0.0.1:8210", target, "echo ready; cat"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as tunnel:
