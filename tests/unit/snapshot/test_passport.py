@@ -69,8 +69,9 @@ def test_checks_key_shares() -> None:
     key, nonce = bytes(range(32)), bytes(12)
     root_key = json.dumps([base64.b64encode(b"r" * 32).decode()]).encode()
     check = key_check_value(nonce + AESGCM(key).encrypt(nonce, root_key, None))
-    # These are points of the polynomial key + x.
-    first, second, third = (bytes([*(byte ^ x for byte in key), x]) for x in (7, 200, 93))
+    # These are points of the polynomial key + 0x57 * x. The products are from FIPS 197, section 4.2.
+    products = {0x83: 0xC1, 0x13: 0xFE, 0x02: 0xAE}
+    first, second, third = (bytes([*(byte ^ products[x] for byte in key), x]) for x in products)
     assert shares_match([first.hex(), base64.b64encode(second).decode(), third.hex()], check)
     assert shares_match([key.hex()], check)
     for wrong in ([first.hex()], [first.hex(), "ab" * 33], ["not a share"]):
