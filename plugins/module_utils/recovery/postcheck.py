@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from typing import Any
 
 from ..snapshot.manifest import known_dependencies
@@ -96,10 +96,10 @@ class Postcheck:
     def _check_namespaces(self) -> None:
         try:
             self.problems += [f"The namespace {name} is sealed. {_UNSEAL}" for name in self._find_sealed("")]
-        except VaultError:
+        except VaultError as error:
             if count := self._passport["sealed_namespaces"]:
                 self.problems.append(f"Namespaces with their own seal: {count}. The restore sealed them. {_UNSEAL}")
-            self.unchecked.append("namespace seals (the login cannot read sys/namespaces; a restart seals them)")
+            self.unchecked.append(f"namespaces that a restart may have sealed ({hide_credentials(str(error))})")
 
     def _find_sealed(self, parent: str) -> Iterator[str]:
         for name in self._survey.keys(f"{parent}sys/namespaces"):
@@ -118,8 +118,11 @@ class Postcheck:
 
     def _list_mounts(self) -> list[dict[str, Any]]:
         recorded = known_dependencies(self._snapshot.get("manifest") or {})
-        with suppress(*(() if "mounts" in recorded["unreadable"] else (VaultPermissionError,))):
+        try:
             return self._survey.mounts()
+        except VaultPermissionError:
+            if "mounts" in recorded["unreadable"]:
+                raise
         # A path from a manifest must not select the endpoint of a write, so these mounts get no database check.
         if any(mount["type"] == "database" for mount in recorded["mounts"]):
             self.unchecked.append("database connections (permission denied: GET sys/mounts or sys/auth)")

@@ -38,9 +38,9 @@ def find_server(main_pid: int, port: int) -> ServerProcess:
     Raises:
         RecoveryError: there is no such process, or this user cannot inspect it.
     """
-    server = _read_process(main_pid) or next(
-        filter(None, map(_read_process, filter(_is_trusted, _find_listeners(port)))), None
-    )
+    server = _read_process(main_pid)
+    if server is None and (pid := _find_listener(port)) and _is_trusted(pid):
+        server = _read_process(pid)
     if server is None:
         raise RecoveryError(
             f"Cannot find the server process by its unit (vault_recovery_service) or by its port {port}."
@@ -130,8 +130,8 @@ def _is_trusted(pid: int) -> bool:
     return False
 
 
-def _find_listeners(port: int) -> list[int]:
-    """Return the ID of the process that listens on the port. Empty if there are several, on different addresses."""
+def _find_listener(port: int) -> int | None:
+    """Return the ID of the process that listens on the port. None unless there is exactly one."""
     rows = [line.split() for table in Path("/proc/net").glob("tcp*") for line in table.read_text().splitlines()[1:]]
     sockets = {f"socket:[{row[9]}]" for row in rows if row[3] == "0A" and row[1].endswith(f":{port:04X}")}
     pids = set()
@@ -141,4 +141,4 @@ def _find_listeners(port: int) -> list[int]:
                 with suppress(OSError):
                     if str(handle.readlink()) in sockets:
                         pids.add(int(process.name))
-    return list(pids) if len(pids) == 1 else []
+    return pids.pop() if len(pids) == 1 else None

@@ -211,7 +211,8 @@ class _Run:
         # A recovery can list the mounts itself, and only a cluster with an audit salt has audit devices.
         unneeded = {"mounts"} if "audit" in info.key_counts else {"mounts", "audit_devices"}
         self.report.warnings += [
-            f"The snapshot is complete, but its manifest lacks '{section}', which a recovery checks. {reason}"
+            f"The snapshot is complete, but its manifest lacks '{section}', which a recovery checks. {reason} "
+            "For the required permissions, see docs/reference/snapshot-manifest.md."
             for section, reason in dependencies["unreadable"].items()
             if section not in unneeded
         ]

@@ -205,7 +205,9 @@ def restore(
     # Vault sends its response and locks its state for the restore at the same time. On a busy cluster, the index alone
     # would not show whether the restore is done.
     sleep(0.2)
-    sealed = _wait_reloaded(anonymous_client, before, reload_timeout, 30 + info.state_size / 8e6, sleep, monotonic)
+    # Allow 30 seconds for an election, plus the time to load the data at 8 MB/s.
+    standby_timeout = 30 + info.state_size / 8e6
+    sealed = _wait_reloaded(anonymous_client, before, reload_timeout, standby_timeout, sleep, monotonic)
     timestamps.append(monotonic())
     seconds = {
         step: round(end - start, 3)

@@ -22,13 +22,13 @@ _SECRET = re.compile(
 
 def read_stanzas(config: str) -> dict[str, dict[str, str]]:
     """Return the options of each audit and seal stanza by its header, such as ``audit "file" "main"``."""
-    stanzas = _STANZA.findall(_COMMENT.sub(lambda match: match[1] or "", config))
+    stanzas = _STANZA.findall(_strip_comments(config))
     return {" ".join(header.split()).replace('/"', '"'): _read_assignments(body) for header, body in stanzas}
 
 
 def read_settings(config: str) -> dict[str, str]:
     """Return the last value of every option, regardless of its stanza."""
-    return _read_assignments(_COMMENT.sub(lambda match: match[1] or "", config))
+    return _read_assignments(_strip_comments(config))
 
 
 def find_harmful_changes(old_config: str, old_environment: str, config: str, environment: str) -> Iterator[str]:
@@ -52,6 +52,10 @@ def find_harmful_changes(old_config: str, old_environment: str, config: str, env
 def hide_secrets(config: str) -> str:
     """Return a configuration without the secrets of its seal. Another tool may have written them there."""
     return _SECRET.sub(r'\1"(hidden)"', config)
+
+
+def _strip_comments(config: str) -> str:
+    return _COMMENT.sub(lambda match: match[1] or "", config)
 
 
 def _read_key(seal: dict[str, str], name: str, environment: str) -> tuple[str, str]:

@@ -3,7 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Recognize in a server's log why the server does not serve requests.
 
-The patterns are from the logs of Vault 1.21, OpenBao 2.6 and OpenBao 2.7, in the text or the JSON format.
+The audit and seal patterns were tested with text logs of Vault 1.21 and OpenBao 2.6. The other patterns and the JSON
+format were not tested with a server.
 """
 
 from __future__ import annotations
