@@ -13,6 +13,7 @@ import base64
 import json
 import os
 import shutil
+import signal
 import subprocess
 import tempfile
 from pathlib import Path
@@ -47,7 +48,7 @@ class Browser:
 
     def __init__(self) -> None:
         self.complaints: list[str] = []
-        self._profile = tempfile.TemporaryDirectory(prefix="custodes-browser-")
+        self._profile = tempfile.TemporaryDirectory(prefix="custodes-browser-", ignore_cleanup_errors=True)
         child_in, self._out = os.pipe()
         self._in, child_out = os.pipe()
         # Chromium expects the pipes at file descriptors 3 and 4.
@@ -55,7 +56,11 @@ class Browser:
         options = ["--headless=new", "--remote-debugging-pipe", "--no-sandbox", "--disable-gpu", "--no-first-run"]
         command = ["bash", "-c", redirect_script, "bash", chromium(), *options, f"--user-data-dir={self._profile.name}"]
         self._process = subprocess.Popen(
-            command, pass_fds=(child_in, child_out), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+            command,
+            pass_fds=(child_in, child_out),
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
         )
         for pipe in (child_in, child_out):
             os.close(pipe)
@@ -71,7 +76,8 @@ class Browser:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        self._process.kill()
+        # Chromium's child processes would otherwise write to the profile while it is being deleted.
+        os.killpg(self._process.pid, signal.SIGKILL)
         self._process.wait()
         for pipe in (self._in, self._out):
             os.close(pipe)
