@@ -6,12 +6,15 @@
 from __future__ import annotations
 
 import atexit
+import functools
+import gc
 import importlib
 import os
 import sys
 import tempfile
 from pathlib import Path
 
+import botocore.session
 import pytest
 from hypothesis import settings
 
@@ -56,9 +59,17 @@ if _import_paths != {ROOT}:
 settings.register_profile("custodes", deadline=None, derandomize=bool(os.environ.get("CI")))
 settings.load_profile("custodes")
 
+# Otherwise, each S3 client parses the description of the API again, which takes 0.1 s of CPU time.
+botocore.session.create_loader = functools.cache(botocore.session.create_loader)
+
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Mark the tests in tests/integration."""
     for item in items:
         if (TESTS / "integration") in item.path.parents:
             item.add_marker(pytest.mark.integration)
+
+
+def pytest_collection_finish() -> None:
+    """Exclude the collected tests from garbage collection, which would otherwise scan them thousands of times."""
+    gc.freeze()

@@ -120,9 +120,9 @@ SERVERS = {
 LANES: list[list[str]] = [
     ["openbao", "integration"],
     ["drills"],
-    ["molecule", "molecule-vault"],
-    ["unit", "lint", "sanity", "integration-vault"],
-    ["loki", "step-ca", "vault"],
+    ["molecule"],
+    ["unit", "lint", "sanity"],
+    ["loki", "step-ca", "vault", "molecule-vault", "integration-vault"],
 ]
 LOW_PRIORITY = {"unit", "lint", "sanity", "loki", "step-ca", "vault"}
 

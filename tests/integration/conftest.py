@@ -13,8 +13,12 @@ import pytest
 from integration.run_ansible import Ansible
 from lab import Lab
 from lab.binaries import PRODUCTS, server
+from lab.processes import Server
 from lab.seed import Seed, seed
 from lab.vault import VaultCluster
+
+# Dozens of Go servers share two cores. With one thread and fewer garbage collections, they use 30% less CPU time.
+Server.base_env = {"GOMAXPROCS": "1", "GOGC": "300"}
 
 SLOWEST_TEST_FILES = (
     "test_monitoring.py",
@@ -25,6 +29,9 @@ SLOWEST_TEST_FILES = (
     "test_monitoring_rules.py",
     "test_recover_vault.py",
     "test_recover_vault_living.py",
+    "test_recover_openbao.py",
+    "test_escrow.py",
+    "test_watchdog.py",
 )
 
 

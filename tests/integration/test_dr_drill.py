@@ -20,7 +20,7 @@ import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from lab import Lab
 from lab.drill import BUCKET, DrillLab
-from lab.playbook import FORKED_VAULT_MODULES, ROOT, Playbook
+from lab.playbook import FEWER_FORKS, FORKED_VAULT_MODULES, ROOT, Playbook
 from lab.processes import wait_for
 
 SCHEMA = json.loads((ROOT / "docs/reference/schemas/drill-record.schema.json").read_text())
@@ -346,7 +346,7 @@ def test_no_drill_starts_after_tampering(site: DrillLab, tmp_path: Path) -> None
 # This must be the last test. The alert about the primary Prometheus server keeps firing and would abort other drills.
 def test_all_parts(site: DrillLab, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     # This drill runs every module from its AnsiballZ payload, as in production.
-    site.env = {}
+    site.env = FEWER_FORKS
     metrics = tmp_path / "drill.prom"
     started = time.monotonic()
     hooks = {name: {"url": f"{site.lab.receiver.http}/hook-{name}"} for name in ("start", "end")}

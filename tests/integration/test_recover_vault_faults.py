@@ -259,6 +259,7 @@ def test_node_that_stays_down_is_excluded_and_joins_later(lost: Origin, tmp_path
     cluster = lost.cluster
     first, second, dead = cluster.nodes
     playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **SKIP_REDUNDANCY_WAIT)
+    playbook.env = FORKED_VAULT_MODULES
     run = playbook.start()
     run.wait_for_task(RECORD_RESTORE)
     run.kill_all()
@@ -290,6 +291,7 @@ def test_openbao_standbys_use_the_restored_mounts(lost: Origin, tmp_path: Path) 
         node.config_file.write_text(json.dumps(config))
     cluster.wipe_and_start()
     playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **SKIP_REDUNDANCY_WAIT)
+    playbook.env = FORKED_VAULT_MODULES
     # An address with a trailing slash refers to the same node.
     playbook.inventory = tmp_path / "inventory.json"
     hosts = re.sub(r'("vault_api_addr": "[^"]+)"', r'\1/"', lost.inventory.read_text())

@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.arch
 from lab.binaries import vault_binary
 from lab.hosts import Hosts, wheels
 from lab.pki import Authority, write_private
-from lab.playbook import Finished, Playbook
+from lab.playbook import FEWER_FORKS, Finished, Playbook
 from lab.processes import LabError, wait_for
 
 DEPLOY = "playbooks/deploy_vault_snapshots.yml"
@@ -104,12 +104,9 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         nodes = {"vault-1": {**hosts.connection(host), "vault_api_addr": url}}
         write_private(inventory, json.dumps({"vault": {"hosts": nodes}}).encode())
         variables = {
-            "vault_snapshot_wheels": str(wheels("hvac>=2.1.0", "boto3>=1.36.0", "requests>=2.31.0")),
             "vault_snapshot_admin": {"token": keys["root_token"], "ca_cert": str(authority.ca_file)},
         }
-        site = Site(
-            hosts, Playbook(variables, folder / "run", inventory, DEPLOY, {"ANSIBLE_PIPELINING": "true"}), client, keys
-        )
+        site = Site(hosts, Playbook(variables, folder / "run", inventory, DEPLOY, FEWER_FORKS), client, keys)
         site.unseal()
         yield site
 
@@ -146,9 +143,15 @@ WATCHED_DIRECTORIES = (
 )
 
 
-def test_check_mode_changes_nothing_on_a_new_host(site: Site) -> None:
+@pytest.fixture
+def packages() -> dict[str, str]:
+    """The variable that installs the agent's packages. Later runs omit it, because copying the wheels is slow."""
+    return {"vault_snapshot_wheels": str(wheels("hvac>=2.1.0", "boto3>=1.36.0", "requests>=2.31.0"))}
+
+
+def test_check_mode_changes_nothing_on_a_new_host(site: Site, packages: dict[str, str]) -> None:
     before = site.run("sh", "-c", f"ls -lA --time-style=full-iso {' '.join(WATCHED_DIRECTORIES)} 2>&1; getent passwd")
-    finished = site.converge("--check", "--diff")
+    finished = site.converge("--check", "--diff", **packages)
     assert finished.rc == 0, finished.output
     assert "custodes/agent/cli.py" in finished.output, "the diff has the files of the agent"
     assert before == site.run(
@@ -158,8 +161,10 @@ def test_check_mode_changes_nothing_on_a_new_host(site: Site) -> None:
     assert "approle/" not in site.vault.sys.list_auth_methods()
 
 
-def test_first_run_takes_a_verified_snapshot_and_the_second_changes_nothing(site: Site, tmp_path: Path) -> None:
-    finished = site.converge()
+def test_first_run_takes_a_verified_snapshot_and_the_second_changes_nothing(
+    site: Site, packages: dict[str, str], tmp_path: Path
+) -> None:
+    finished = site.converge(**packages)
     assert finished.rc == 0, finished.output
     (name,) = site.snapshots()
     copy = tmp_path / name
@@ -168,7 +173,7 @@ def test_first_run_takes_a_verified_snapshot_and_the_second_changes_nothing(site
     assert 'vault_snapshot_last_run_result{result="success"} 1' in site.run("cat", METRICS)
     assert site.run("stat", "-c", "%a %U", METRICS).split() == ["644", "custodes-snapshot"]
     for arguments in ([], ["--check", "--diff"]):
-        rerun = site.converge(*arguments)
+        rerun = site.converge(*arguments, **packages)
         assert rerun.rc == 0, rerun.output
         assert "changed=0" in rerun.output, rerun.output
     assert site.snapshots() == [name]

@@ -32,16 +32,18 @@ from .vault import VaultCluster
 
 ROOT = Path(__file__).resolve().parents[2]
 RECOVER_VAULT = "playbooks/recover-vault.yml"
-FORKED_MODULES = {
-    "ANSIBLE_CONNECTION_PLUGINS": str(ROOT / "tests" / "lab" / "connection_plugins"),
+FEWER_FORKS = {
     "ANSIBLE_CALLBACK_PLUGINS": str(ROOT / "tests" / "lab" / "callback_plugins"),
     "ANSIBLE_CALLBACKS_ENABLED": "forks",
     "ANSIBLE_PIPELINING": "true",
 }
-"""Environment that reduces the CPU time of modules on `local` hosts to a quarter.
-
-See connection_plugins/local.py and callback_plugins/forks.py.
-"""
+"""Environment that reduces the CPU time of ansible-playbook itself. See callback_plugins/forks.py."""
+FORKED_MODULES = {
+    **FEWER_FORKS,
+    "ANSIBLE_CONNECTION_PLUGINS": str(ROOT / "tests" / "lab" / "connection_plugins"),
+    "LAB_LOCAL_MODULES": "true",
+}
+"""Environment that also reduces the CPU time of modules, if all hosts are `local`. See connection_plugins/local.py."""
 FORKED_VAULT_MODULES = {**FORKED_MODULES, "LAB_IMPORTS": "hvac"}
 """The same environment for playbooks that mostly use Vault modules, which all import the same packages."""
 RESTART = "Restart every node: a node missed the key change"
@@ -190,7 +192,7 @@ class Playbook:
     @property
     def environment(self) -> dict[str, str]:
         """Environment of ansible-playbook, without variables of the caller (VAULT_*, ANSIBLE_*, proxies)."""
-        inherited_env = {name: os.environ[name] for name in ("PYTHONPATH",) if name in os.environ}
+        inherited_env = {name: os.environ[name] for name in ("PYTHONPATH", "LAB_PLAIN_PYTHON") if name in os.environ}
         return {
             "PATH": os.pathsep.join([str(Path(sys.executable).parent), os.environ.get("PATH", os.defpath)]),
             "HOME": str(self._home),

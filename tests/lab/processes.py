@@ -15,7 +15,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
-from typing import BinaryIO
+from typing import BinaryIO, ClassVar
 
 # These ports are below the ephemeral range, so no outgoing connection takes a port while its server is down. Each
 # pytest-xdist worker (gw0, gw1, ...) has its own range, so that two workers never pick the same port. Processes outside
@@ -23,7 +23,7 @@ from typing import BinaryIO
 _FIRST_PORT = 20000 + 2000 * (int(os.environ.get("PYTEST_XDIST_WORKER", "gw5")[2:]) % 6)
 _PORTS = range(_FIRST_PORT, _FIRST_PORT + 2000)
 _PR_SET_PDEATHSIG = 1
-_POLL_SECONDS = 0.05
+_POLL_SECONDS, _MAX_POLL_SECONDS = 0.05, 0.3
 
 _libc = ctypes.CDLL(None, use_errno=True)
 _used_ports: set[int] = set()
@@ -53,10 +53,15 @@ def free_port() -> int:
 def wait_for(what: str, condition: Callable[[], bool], timeout: float = 60.0) -> None:
     """Poll `condition` until it is true. Raises LabError after `timeout` seconds."""
     deadline = time.monotonic() + timeout
-    while not condition():
+    while True:
+        cpu_before = time.thread_time()
+        if condition():
+            return
         if time.monotonic() > deadline:
             raise LabError(f"Timeout after {timeout:g} s while waiting for: {what}")
-        time.sleep(_POLL_SECONDS)
+        # An expensive condition, such as a TLS request to each node, must not take the CPU from the servers.
+        cpu_seconds = time.thread_time() - cpu_before
+        time.sleep(min(max(_POLL_SECONDS, 30 * cpu_seconds), _MAX_POLL_SECONDS))
 
 
 def tail(file: Path, lines: int = 20) -> str:
@@ -106,6 +111,8 @@ class Server:
 
     stop_signal = signal.SIGTERM
     death_signal = signal.SIGKILL
+    base_env: ClassVar[dict[str, str]] = {}
+    """Environment of all servers. The integration tests use it to save CPU time."""
 
     def __init__(
         self,
@@ -122,7 +129,7 @@ class Server:
         self.cwd = folder
         self.log_file = folder / f"{name}.log"
         self._ready = ready
-        self.env = {"PATH": os.environ.get("PATH", os.defpath), "HOME": str(folder), **(env or {})}
+        self.env = {"PATH": os.environ.get("PATH", os.defpath), "HOME": str(folder), **self.base_env, **(env or {})}
         self._process: subprocess.Popen[bytes] | None = None
 
     @property

@@ -8,11 +8,12 @@ from __future__ import annotations
 import base64
 import hashlib
 import json
+import os
 import shutil
 import threading
-import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -92,7 +93,6 @@ class VaultCluster:
         self.keys: list[str] = []
         self.threshold = 0
         self.auto_unseal = kms is not None
-        self._orders: threading.Thread | None = None
         self.server = server()
         env = kms.environment if kms else {}
         self.nodes = [
@@ -142,30 +142,34 @@ class VaultCluster:
 
     def start(self) -> None:
         """Start all stopped nodes simultaneously, and wait until their APIs answer."""
-        if self._orders is None:
-            self._orders = threading.Thread(target=self._take_orders, daemon=True)
-            self._orders.start()
         for node in self.nodes:
             node.data.mkdir(mode=0o700, exist_ok=True)
             node.launch()
         _run_in_parallel(self.nodes, VaultNode.wait_ready)
 
-    @staticmethod
-    def command(node: VaultNode, verb: str) -> str:
+    def command(self, node: VaultNode, verb: str) -> str:
         """Return a shell command that replaces ``systemctl stop vault`` (or ``start``) on the host of the node."""
         request_file = node.folder / f"{verb}-order"
-        return f"touch {request_file}; while [ -e {request_file} ]; do sleep 0.1; done"
+        return f"touch {request_file}; echo >{self._wake_up_pipe}; while [ -e {request_file} ]; do sleep 0.1; done"
 
-    def _take_orders(self) -> None:
+    @cached_property
+    def _wake_up_pipe(self) -> Path:
+        """A named pipe that wakes up the thread that handles the requests from `command`."""
+        pipe = self.folder / "orders"
+        os.mkfifo(pipe, 0o600)
+        # Because it is also open for writing, the pipe never reports an end of file.
+        threading.Thread(target=self._take_orders, args=(os.open(pipe, os.O_RDWR),), daemon=True).start()
+        return pipe
+
+    def _take_orders(self, pipe: int) -> None:
         """Handle the requests from `command`. Only this process can start and stop the nodes, its children."""
-        while True:
+        while os.read(pipe, 64):
             for node in self.nodes:
                 for verb, action in (("stop", node.stop), ("start", node.launch)):
                     request_file = node.folder / f"{verb}-order"
                     if request_file.exists():
                         action()
                         request_file.unlink()
-            time.sleep(0.05)
 
     def stop(self) -> None:
         """Stop all nodes gracefully. Their data is kept."""

@@ -1,18 +1,21 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Keep the bytecode of Python source that is imported from a zip archive, which Python itself compiles at each import.
+"""Reduce the CPU time of the thousands of short Python processes that the tests start.
 
-Ansible sends each module as such an archive: without this, compilation is more than half of the CPU time of a module.
-Python imports this file at its start where tests/tools/setup.sh installed it, in .venv, or where it is in Python's own
-folder, as on the hosts. It does nothing where the folder of the bytecode does not exist, and nothing on a host in a
-Python that is started with -I or -S, as the agent is.
+Ansible sends each module as a zip archive, and Python compiles an archive at each import. This file caches the
+bytecode, if the cache folder exists. It also makes garbage collection rare, and skips the collection at exit.
+
+Python imports this file at startup, in .venv and on the test hosts. It has no effect on the agent on a host, which
+starts with -I and -S. The benchmarks disable it with LAB_PLAIN_PYTHON.
 """
 
 from __future__ import annotations
 
-# ruff: noqa: PTH105, PTH112, PTH123, S302 - pathlib would cost each start of Python more than this saves; and the
-# folder is writable only for whoever writes to Python's own folders as well.
+# ruff: noqa: PTH105, PTH112, PTH123, S302 - importing pathlib would cost more than this file saves. The cache folder
+# has the same owner as Python's own folders.
+import atexit
+import gc
 import marshal
 import os
 import sys
@@ -50,5 +53,8 @@ def _kept(path: str, source: bytes) -> CodeType:
     return code
 
 
-if _compile is not None and os.path.isdir(_FOLDER):
-    zipimport._compile_source = _kept  # type: ignore[attr-defined]
+if not os.environ.get("LAB_PLAIN_PYTHON"):
+    gc.set_threshold(50_000)
+    atexit.register(gc.freeze)
+    if _compile is not None and os.path.isdir(_FOLDER):
+        zipimport._compile_source = _kept  # type: ignore[attr-defined]

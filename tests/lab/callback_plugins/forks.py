@@ -1,10 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Do the common work of all tasks once in the process of ansible-playbook, instead of in the fork of each task.
+"""Make ansible-playbook fork less often in tests, and make each fork cheaper.
 
-With connection_plugins/local.py it saves a third of the CPU time of a playbook. The payload of a module does not
-contain its module_utils, because the module runs from the checkout.
+Ansible forks for every task on every host, even to skip the task. Each fork copies thousands of memory pages, and then
+loads its plugins and compiles its imports again. The demo, the benchmarks and `run_by_playbook` do not use this plugin,
+so they run an unmodified Ansible.
 """
 
 from __future__ import annotations
@@ -12,21 +13,72 @@ from __future__ import annotations
 import gc
 import importlib
 import os
+from importlib.machinery import SourceFileLoader
+from types import CodeType
 from typing import Any
 
+from ansible._internal._task import TaskContext
+from ansible.errors import AnsibleError
 from ansible.executor import module_common
+from ansible.executor.process.worker import WorkerProcess
+from ansible.executor.task_executor import TaskExecutor
+from ansible.executor.task_result import _RawTaskResult
 from ansible.plugins.callback import CallbackBase
-from ansible.plugins.loader import filter_loader, test_loader
+from ansible.utils.collection_loader._collection_finder import _AnsibleCollectionPkgLoaderBase
 
 DOCUMENTATION = """
 name: forks
 type: aggregate
-short_description: Load the common dependencies of all tasks once
+short_description: Reduce the CPU time of forks
 description:
-  - Loads the plugins of Jinja and the packages that C(LAB_IMPORTS) names, before the first task. It reports nothing.
+  - Runs skipped tasks, and tasks that only evaluate variables, in the ansible-playbook process. It reports nothing.
+  - Imports the packages in C(LAB_IMPORTS) before the first task.
+  - With C(LAB_LOCAL_MODULES), the payload of a module omits its module_utils. The module then runs from the checkout.
 requirements:
   - Enable it in C(ANSIBLE_CALLBACKS_ENABLED).
 """
+
+_VARIABLE_ACTIONS = {
+    f"ansible.builtin.{name}"
+    for name in ("assert", "debug", "fail", "include_role", "include_tasks", "set_fact", "validate_argument_spec")
+}
+_fork_worker = WorkerProcess.start
+_compile_module = _AnsibleCollectionPkgLoaderBase.get_code
+
+
+def _start_worker(worker: Any) -> None:
+    """Run the worker's task in this process if it neither waits nor touches a host. Otherwise, fork."""
+    if not _only_evaluates_variables(worker._task, worker._task_vars):
+        _fork_worker(worker)
+        return
+    # The executor modifies its arguments, and Ansible uses the same task for the next host.
+    task = worker._task.copy(exclude_parent=True, exclude_tasks=True)
+    task._parent = worker._task._parent
+    context = (worker._play_context.copy(), worker._loader, worker._shared_loader_obj, worker._final_q)
+    with TaskContext(task):
+        result = TaskExecutor(worker._host, task, dict(worker._task_vars), *context, worker._variable_manager).run()
+    worker._final_q.send_task_result(
+        _RawTaskResult(host=worker._host, task=task, return_data=result, task_fields=task.dump_attrs())
+    )
+
+
+def _only_evaluates_variables(task: Any, variables: dict[str, Any]) -> bool:
+    if task.action in _VARIABLE_ACTIONS and not (task.until or task.retries):
+        return True
+    if task.loop or task.loop_with:
+        return False
+    try:
+        with TaskContext(task):
+            return not task._resolve_conditional(task.when, dict(variables))
+    except AnsibleError:
+        return False  # The fork reports the error.
+
+
+def _load_bytecode(loader: Any, name: str) -> CodeType | None:
+    """Return the code of a collection's Python module from __pycache__, which Ansible's own loader ignores."""
+    path = loader._source_code_path
+    code: CodeType | None = SourceFileLoader(name, path).get_code(name) if path else _compile_module(loader, name)
+    return code
 
 
 def _only_module(name: str, _qualified_name: str, source: bytes, *_archive: Any) -> Any:
@@ -44,10 +96,11 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
 
     def v2_playbook_on_start(self, playbook: Any) -> None:
         """Prepare this process for its forks."""
-        module_common.recursive_finder = _only_module
+        WorkerProcess.start = _start_worker
+        _AnsibleCollectionPkgLoaderBase.get_code = _load_bytecode
+        if os.environ.get("LAB_LOCAL_MODULES"):
+            module_common.recursive_finder = _only_module
         for package in os.environ.get("LAB_IMPORTS", "").split():
             importlib.import_module(package)
-        for loader in (filter_loader, test_loader):
-            list(loader.all())
         # A garbage collection in a fork would copy every memory page that contains an object.
         gc.freeze()

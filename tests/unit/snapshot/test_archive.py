@@ -512,7 +512,7 @@ def compress_zeros(compressor: Any, mebibytes: int) -> bytes:
 
 def make_gzip_bomb(head: bytes, mebibytes: int = 64) -> bytes:
     """Return a gzip bomb: `head` and 64 MiB of zeros in about 64 KiB."""
-    compressor = zlib.compressobj(wbits=archives.GZIP)
+    compressor = zlib.compressobj(wbits=archives.GZIP, strategy=zlib.Z_RLE)
     return compressor.compress(head) + compress_zeros(compressor, mebibytes) + compressor.flush()
 
 
