@@ -60,7 +60,7 @@ lock: setup ## update the locks from tests/requirements.txt and tests/docs.requi
 	        tests/$$name.txt --output-file tests/$$name.lock || exit 1; \
 	done
 
-clean: ## remove .venv and every output in this folder (the cache of built servers stays)
+clean: ## remove .venv and every output in this directory (the cache of built servers stays)
 	rm -rf .venv .venv.lock .ansible .mypy_cache .pytest_cache .ruff_cache .hypothesis build tests/output
 	find . -name __pycache__ -type d -not -path './.git/*' -prune -exec rm -rf {} +
 

@@ -12,7 +12,7 @@
 # host_detection_batches  Sizes of the batches. The last size is repeated. Default: [1, "10%", "25%"].
 # host_detection_max_fail_percentage  The rollout stops when the total number of failures exceeds this percentage of the
 #   current batch size. Default: 10.
-# host_detection_rollout_directory  Folder on the controller for summary.json and unfinished. Default:
+# host_detection_rollout_directory  Directory on the controller for summary.json and unfinished. Default:
 #   host-detection-rollout.
 #
 # All other options are in roles/host_detection/defaults/main.yml. To remove host detection, set

@@ -5,8 +5,8 @@
 #   ansible-playbook -i inventory custodes.security_dr.escrow_vault_snapshot -e vault_escrow_snapshot=/var/backups/vault/ \
 #     -e @escrow.yml --ask-vault-pass
 #
-# vault_escrow_snapshot  Snapshot on the controller, or a folder. In a folder, the newest intact snapshot is used.
-# vault_escrow_stores  Stores for the escrow snapshot, accessed from vault_escrow_host. They need a prefix or folder without
+# vault_escrow_snapshot  Snapshot on the controller, or a directory. In a directory, the newest intact snapshot is used.
+# vault_escrow_stores  Stores for the escrow snapshot, accessed from vault_escrow_host. They need a prefix or directory without
 #   other snapshots. List of store options, such as {type: s3, bucket: ..., prefix: escrow/prod} or {type: filesystem, path: ...}.
 # vault_escrow_host  Isolated inventory host with Vault installed. It may reach the KMS and the stores, but no system that Vault
 #   manages, because a restored copy of Vault revokes expired leases. Defaults to the controller.
@@ -18,7 +18,7 @@
 # vault_escrow_canaries  KV paths that must be readable in the escrow snapshot without the KMS.
 # vault_escrow_binary  Path or name of the binary. Defaults to `vault`, or to `bao` for a snapshot of OpenBao.
 # vault_escrow_extra_config  HCL for the ephemeral nodes: OpenBao's audit stanzas and its KMS plugin.
-# vault_escrow_work_directory  Parent folder for the temporary data of the ephemeral Vault nodes.
+# vault_escrow_work_directory  Parent directory for the temporary data of the ephemeral Vault nodes.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
@@ -65,7 +65,7 @@
     __vault_escrow_remote: "{{ inventory_hostname != 'localhost' }}"
     __vault_escrow_files: "{{ [__vault_escrow_snapshot.path, __vault_escrow_snapshot.path ~ '.json'] }}"
     __vault_escrow_source: >-
-      {{ [__vault_escrow_folder.path, __vault_escrow_snapshot.path | basename] | path_join if __vault_escrow_remote
+      {{ [__vault_escrow_directory.path, __vault_escrow_snapshot.path | basename] | path_join if __vault_escrow_remote
       else __vault_escrow_snapshot.path }}
     __vault_escrow_status: "{{ 'not verified in check mode' if ansible_check_mode else 'unsealed in this run with the recovery key shares, without the KMS' }}"
     __vault_escrow_canary_paths: "{{ __vault_escrow_result.canaries | default([]) | map(attribute='path') | join(', ') }}"
@@ -73,17 +73,17 @@
     - name: Create the escrow snapshot and clean up the host
       when: not (__vault_escrow_remote and ansible_check_mode)
       block:
-        - name: Create a temporary folder for the snapshot
+        - name: Create a temporary directory for the snapshot
           ansible.builtin.tempfile:
             state: directory
             prefix: vault-escrow-
-          register: __vault_escrow_folder
+          register: __vault_escrow_directory
           when: __vault_escrow_remote
 
         - name: Copy the snapshot and its manifest to the host
           ansible.builtin.copy:
             src: "{{ item }}"
-            dest: "{{ __vault_escrow_folder.path }}/"
+            dest: "{{ __vault_escrow_directory.path }}/"
             mode: "0600"
           loop: "{{ __vault_escrow_files if __vault_escrow_snapshot.manifest else __vault_escrow_files[:1] }}"
           when: __vault_escrow_remote
@@ -111,8 +111,8 @@
               - "readable canaries: {{ __vault_escrow_canary_paths or 'none' }}"
               - "{{ __vault_escrow_result.isolation_warning }}"
       always:
-        - name: Remove the temporary snapshot folder
+        - name: Remove the temporary snapshot directory
           ansible.builtin.file:
-            path: "{{ __vault_escrow_folder.path }}"
+            path: "{{ __vault_escrow_directory.path }}"
             state: absent
-          when: __vault_escrow_folder.path is defined
+          when: __vault_escrow_directory.path is defined

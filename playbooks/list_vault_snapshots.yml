@@ -4,7 +4,7 @@
 #   ansible-playbook custodes.security_dr.list_vault_snapshots -e @recovery.yml --ask-vault-pass
 #   ansible-playbook custodes.security_dr.list_vault_snapshots -e vault_recovery_snapshot=/var/backups/vault/
 #
-# vault_recovery_store, vault_recovery_snapshot  The store, or the path of a folder, as for recover_vault.
+# vault_recovery_store, vault_recovery_snapshot  The store, or the path of a directory, as for recover_vault.
 # vault_snapshot_list_limit  Maximum number of snapshots. Default: 35.
 # vault_snapshot_list_json  Set to true to print JSON with the manifests instead of the table.
 
@@ -26,14 +26,14 @@
   gather_facts: false
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
-    __vault_snapshot_folder:
+    __vault_snapshot_directory:
       type: filesystem
       path: "{{ vault_recovery_snapshot | custodes.security_dr.controller_path }}"
-    __vault_snapshot_store: "{{ __vault_snapshot_folder if '/' in vault_recovery_snapshot | default('') else vault_recovery_store | default({}) }}"
+    __vault_snapshot_store: "{{ __vault_snapshot_directory if '/' in vault_recovery_snapshot | default('') else vault_recovery_store | default({}) }}"
   tasks:
-    - name: Fail if no store or folder is set
+    - name: Fail if no store or directory is set
       ansible.builtin.fail:
-        msg: "Cannot list snapshots: set vault_recovery_store, or set vault_recovery_snapshot to the path of a folder, such as ./snapshots/."
+        msg: "Cannot list snapshots: set vault_recovery_store, or set vault_recovery_snapshot to the path of a directory, such as ./snapshots/."
       when: __vault_snapshot_store | length == 0
 
     - name: Read the list of snapshots and their manifests

@@ -6,7 +6,7 @@
 # To restore from a store, set vault_recovery_store in the inventory or a variables file, and pass -e
 # vault_recovery_snapshot=latest.
 #
-# Before you start, Vault must be running on every node, with an empty data folder. To replace a cluster that holds data, name
+# Before you start, Vault must be running on every node, with an empty data directory. To replace a cluster that holds data, name
 # that cluster in vault_recovery_confirm. The nodes need nothing but Vault: the playbook uses Vault's API from the
 # controller. On the inventory hosts, it locks the cluster against a recovery from another controller, reads
 # the free disk space, checks whether the origin cluster still runs, and restarts Vault if the restore requires it.
@@ -31,7 +31,7 @@
   connection: local
   gather_facts: false
   tasks:
-    - name: Lock the recovery folder and open the journal
+    - name: Lock the recovery directory and open the journal
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: begin

@@ -129,7 +129,7 @@
         tasks_from: wait_for_leader
       when: not ansible_check_mode and __vault_quorum_plan.action != 'nothing'
 
-- name: Step 6 - Rejoin the lost nodes with empty data folders
+- name: Step 6 - Rejoin the lost nodes with empty data directories
   hosts: "{{ groups['vault_quorum_to_rejoin'] | default('!all', true) }}"
   strategy: ansible.builtin.linear
   gather_facts: false
@@ -137,7 +137,7 @@
   # Start one node at a time. A node that starts with its old data is stopped before it can form a quorum with another stale node.
   serial: 1
   tasks:
-    - name: Start Vault on the lost node, and check that it uses the empty folder
+    - name: Start Vault on the lost node, and check that it uses the empty directory
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_quorum
         tasks_from: join

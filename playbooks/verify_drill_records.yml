@@ -27,22 +27,22 @@
   gather_facts: false
   vars:
     # Without this, a relative path would be resolved against the playbook directory.
-    __dr_drill_folder: "{{ dr_drill_records | custodes.security_dr.controller_path }}"
+    __dr_drill_directory: "{{ dr_drill_records | custodes.security_dr.controller_path }}"
   tasks:
     - name: Verify the hashes of the records
       custodes.security_dr.drill_record:
-        folder: "{{ __dr_drill_folder }}"
+        directory: "{{ __dr_drill_directory }}"
         state: verified
         known_sha256: "{{ dr_drill_known_sha256 | default(omit, true) }}"
       register: __dr_drill_verified
 
     - name: Fail if there are no records
       ansible.builtin.fail:
-        msg: "There are no drill records in {{ __dr_drill_folder }}: all records were removed, or the folder is wrong. Check dr_drill_records."
+        msg: "There are no drill records in {{ __dr_drill_directory }}: all records were removed, or the directory is wrong. Check dr_drill_records."
       when: __dr_drill_verified.records == 0
 
     - name: Verify the signatures of the records
-      custodes.security_dr.drill_signature: "{{ {'path': __dr_drill_folder, 'state': 'verified'} | combine(dr_drill_verify_signature) }}"
+      custodes.security_dr.drill_signature: "{{ {'path': __dr_drill_directory, 'state': 'verified'} | combine(dr_drill_verify_signature) }}"
       when: dr_drill_verify_signature | default({}) | length > 0
 
     - name: Show the number of records and the newest hash

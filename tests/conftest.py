@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Make the checkout importable by its collection name, and `lab` from this folder, in any checkout location."""
+"""Make the checkout importable by its collection name, and `lab` from this directory, in any checkout location."""
 
 from __future__ import annotations
 
@@ -35,9 +35,9 @@ def _collections_path() -> Path:
     return Path(temp_dir.name)
 
 
-def _prepend_import_path(*folders: Path) -> None:
-    """Prepend the folders to the import path of this process and its children."""
-    names = [str(folder) for folder in folders]
+def _prepend_import_path(*directories: Path) -> None:
+    """Prepend the directories to the import path of this process and its children."""
+    names = [str(directory) for directory in directories]
     sys.path[:0] = names
     inherited = os.environ.get("PYTHONPATH")
     os.environ["PYTHONPATH"] = os.pathsep.join([*names, inherited] if inherited else names)

@@ -15,7 +15,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.report.charts import duration
 from lab import Lab, LabError
 from lab.binaries import server
-from lab.cache import cache_folder
+from lab.cache import cache_directory
 from lab.playbook import RECOVER_VAULT, ROOT, Playbook
 from lab.progress import Progress, table
 from lab.seed import AppRole, Seed, seed
@@ -70,19 +70,19 @@ def back_up(lab: Lab, progress: Progress, inventory: Path, seeded: Seed, store: 
     variables = {
         "backup_role_id": seeded.snapshot.role_id,
         "backup_secret_id": seeded.snapshot.secret_id,
-        "backup_state_directory": str(lab.folder / "backup-state"),
+        "backup_state_directory": str(lab.directory / "backup-state"),
         "backup_store": store,
     }
-    progress.play(Playbook(variables, lab.folder / "backup", inventory, BACK_UP_VAULT))
+    progress.play(Playbook(variables, lab.directory / "backup", inventory, BACK_UP_VAULT))
 
 
 def recover(lab: Lab, progress: Progress, inventory: Path, seeded: Seed, store: dict[str, Any]) -> dict[str, Any]:
     """Run the recovery and return its record. Copy the record and the page to OUTPUT, even if the recovery fails."""
-    folder = lab.folder / "recovery"
+    directory = lab.directory / "recovery"
     variables = {
         "vault_recovery_snapshot": "latest",
         "vault_recovery_store": store,
-        "vault_recovery_directory": str(folder),
+        "vault_recovery_directory": str(directory),
         "vault_recovery_auth": login(seeded.recovery),
         "vault_recovery_canaries": [seeded.canary, seeded.canary_v1],
         "vault_recovery_dynamic_canaries": list(seeded.dynamic_canaries),
@@ -92,17 +92,17 @@ def recover(lab: Lab, progress: Progress, inventory: Path, seeded: Seed, store: 
         " a login, canaries"
     )
     try:
-        progress.play(Playbook(variables, folder, inventory, RECOVER_VAULT))
+        progress.play(Playbook(variables, directory, inventory, RECOVER_VAULT))
     finally:
-        publish(folder)
+        publish(directory)
     record: dict[str, Any] = json.loads(PAGE.with_suffix(".json").read_text())
     return record
 
 
-def publish(folder: Path) -> None:
+def publish(directory: Path) -> None:
     """Copy the record and the page of a recovery, those that exist, to OUTPUT."""
     OUTPUT.mkdir(parents=True, exist_ok=True)
-    for file in folder.glob("recovery-*"):
+    for file in directory.glob("recovery-*"):
         if file.suffix in (".json", ".html"):
             shutil.copy(file, PAGE.with_suffix(file.suffix))
 
@@ -197,7 +197,7 @@ def main(arguments: list[str]) -> int:
         return 130
     progress.line(
         "\nAll servers ran on the loopback interface and are stopped. "
-        f"These files remain: the page with its record, .venv,\nand the programs in {cache_folder()}."
+        f"These files remain: the page with its record, .venv,\nand the programs in {cache_directory()}."
     )
     return 0
 

@@ -2,7 +2,7 @@
 major_changes:
   - >-
     recover_vault playbook, vault_recovery role - recover a Vault cluster on new nodes from a Raft snapshot. The snapshot is a file, or the
-    newest valid one in a folder or an S3 bucket. If a run stops, the next run continues it.
+    newest valid one in a directory or an S3 bucket. If a run stops, the next run continues it.
   - >-
     recover_vault_quorum playbook, vault_quorum role - recover a Vault cluster that has lost the majority of its nodes, with the data of
     the surviving nodes. Lost nodes can join again later.
@@ -24,7 +24,7 @@ minor_changes:
     vault_cluster_info, vault_health_info, vault_secret_info modules - read the state of a Vault cluster, wait for a state, and verify that
     secrets are readable.
   - >-
-    list_vault_snapshots playbook - lists the snapshots of a bucket or a folder as a table.
+    list_vault_snapshots playbook - lists the snapshots of a bucket or a directory as a table.
   - >-
     custodes snapshot - ``--recovery-kit`` writes ``recovery.yml`` and the CA certificates from the configuration of the backup.
   - >-

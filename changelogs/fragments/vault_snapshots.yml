@@ -4,7 +4,7 @@ major_changes:
     deploy_vault_snapshots playbook, vault_snapshot role - take a verified snapshot of Vault every night with a systemd timer or a Kubernetes
     CronJob. The role creates the least-privilege access to Vault, and exports metrics.
   - >-
-    vault_snapshot_backup module - stores one snapshot in several folders and S3 buckets, verifies each copy in its store, and only then
+    vault_snapshot_backup module - stores one snapshot in several directories and S3 buckets, verifies each copy in its store, and only then
     deletes old snapshots.
 minor_changes:
   - >-

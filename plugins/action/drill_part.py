@@ -15,7 +15,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record 
 from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
 
 SPEC: dict[str, dict[str, Any]] = {
-    "folder": {"type": "path", "required": True},
+    "directory": {"type": "path", "required": True},
     "name": {"type": "str", "required": True},
     "state": {"type": "str", "choices": ["started", "running", "finished"], "default": "running"},
     "title": {"type": "str"},
@@ -58,7 +58,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         """Run the task."""
         super().run(tmp, task_vars)
         options = self.validate_argument_spec(SPEC, required_if=[("state", "started", ["title", "objective"])])[1]
-        drill = Drill(Path(options["folder"]).absolute(), check_mode=self._task.check_mode)
+        drill = Drill(Path(options["directory"]).absolute(), check_mode=self._task.check_mode)
         try:
             return {"changed": not drill.check_mode, **_record(drill, options, datetime.now(timezone.utc))}
         except CustodesError as error:

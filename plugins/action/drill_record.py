@@ -19,7 +19,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.files im
 
 STATES = ["started", "finished", "aborted", "verified"]
 SPEC: dict[str, dict[str, Any]] = {
-    "folder": {"type": "path", "required": True},
+    "directory": {"type": "path", "required": True},
     "state": {"type": "str", "choices": STATES, "required": True},
     "drill": {
         "type": "dict",
@@ -65,27 +65,27 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
 
     def _run(self, options: dict[str, Any], now: datetime) -> dict[str, Any]:
-        folder, state = Path(options["folder"]).absolute(), options["state"]
-        drill = Drill(folder, check_mode=self._task.check_mode)
+        directory, state = Path(options["directory"]).absolute(), options["state"]
+        drill = Drill(directory, check_mode=self._task.check_mode)
         if state == "verified":
-            return _verify(folder, options["known_sha256"])
+            return _verify(directory, options["known_sha256"])
         if state == "started":
             details = {**options["drill"], "versions": {"collection": VERSION, **options["drill"]["versions"]}}
             return drill.start(details, options["closed_findings"], now)
         result = drill.finish(options["abort_reason"] if state == "aborted" else None, now)
         if options["metrics_file"] and not self._task.check_mode:
             try:
-                textfile.write(options["metrics_file"], render_metrics(chain.read_records(folder)))
+                textfile.write(options["metrics_file"], render_metrics(chain.read_records(directory)))
             except FileError as error:
                 # The record exists, and the next tasks must still run.
                 result["metrics_problem"] = str(error)
         return result
 
 
-def _verify(folder: Path, known_sha256: str | None) -> dict[str, Any]:
-    records = chain.read_records(folder)
+def _verify(directory: Path, known_sha256: str | None) -> dict[str, Any]:
+    records = chain.read_records(directory)
     problems = chain.find_problems(records, known_sha256)
     newest = records[-1][1].get("sha256") if records else None
     if problems:
-        return {"failed": True, "msg": f"The records in {folder} were tampered with: {' '.join(problems)}"}
+        return {"failed": True, "msg": f"The records in {directory} were tampered with: {' '.join(problems)}"}
     return {"changed": False, "records": len(records), "newest_sha256": newest}

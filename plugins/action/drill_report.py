@@ -27,7 +27,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         super().run(tmp, task_vars)
         options = self.validate_argument_spec(
             argument_spec={
-                "folder": {"type": "path", "required": True},
+                "directory": {"type": "path", "required": True},
                 "html": {"type": "path"},
                 "markdown": {"type": "path"},
                 "today": {"type": "str"},
@@ -36,7 +36,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         )[1]
         today = options["today"] or f"{datetime.now(timezone.utc):%Y-%m-%d}"
         try:
-            records = chain.read_records(Path(options["folder"]).absolute())
+            records = chain.read_records(Path(options["directory"]).absolute())
             problems = chain.find_problems(records)
             written = []
             for name, render in (("html", render_html), ("markdown", render_markdown)):

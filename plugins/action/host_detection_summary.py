@@ -32,6 +32,6 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         hosts = [str(host) for host in variables["ansible_play_batch"]]
         results = {host: variables["hostvars"][host].get(options["register"]) for host in hosts}
         batch = summary.Batch(hosts, [str(host) for host in variables["ansible_play_hosts_all"]], results)
-        folder = Path(options["directory"]).absolute()
-        table = summary.add_batch(folder, batch, datetime.now(timezone.utc), write=not self._task.check_mode)
+        directory = Path(options["directory"]).absolute()
+        table = summary.add_batch(directory, batch, datetime.now(timezone.utc), write=not self._task.check_mode)
         return {"changed": False, **table}

@@ -30,7 +30,7 @@ options:
     type: str
   token_path:
     description:
-      - Folder containing the token file. Defaults to the home folder if only O(token_file) is set.
+      - Directory containing the token file. Defaults to the home directory if only O(token_file) is set.
     type: path
   token_file:
     description:

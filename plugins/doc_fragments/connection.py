@@ -20,7 +20,7 @@ options:
     type: str
   ca_cert:
     description:
-      - Path to a PEM file, or to a folder of hashed PEM files, with the CA certificates that Vault's certificate is
+      - Path to a PEM file, or to a directory of hashed PEM files, with the CA certificates that Vault's certificate is
         verified against.
       - It overrides E(REQUESTS_CA_BUNDLE) and E(CURL_CA_BUNDLE).
       - If not set, E(BAO_CACERT) or else E(VAULT_CACERT) is used. If that is not set either, the trusted CA

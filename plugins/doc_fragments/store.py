@@ -23,7 +23,7 @@ options:
     suboptions:
       type:
         description:
-          - V(filesystem) is a local or mounted folder. V(s3) is a bucket in S3 or in an S3-compatible service.
+          - V(filesystem) is a local or mounted directory. V(s3) is a bucket in S3 or in an S3-compatible service.
         type: str
         choices: [filesystem, s3]
         required: true
@@ -70,7 +70,7 @@ options:
             type: bool
       path:
         description:
-          - Path to the folder, for V(filesystem). The module creates it if its parent folder exists.
+          - Path to the directory, for V(filesystem). The module creates it if its parent directory exists.
         type: path
       bucket:
         description:

@@ -32,7 +32,7 @@ attributes:
 options:
   path:
     description:
-      - Path to the agent. Its mode is 0755. The folder must exist.
+      - Path to the agent. Its mode is 0755. The directory must exist.
     type: path
     default: /usr/local/bin/custodes
   interpreter:

@@ -11,7 +11,7 @@ module: agent_service
 short_description: Run a C(custodes) agent command from a systemd timer
 version_added: 1.0.0
 description:
-  - Installs the agent, its folders, credentials, configuration and units. Then enables and starts the timer, and runs
+  - Installs the agent, its directories, credentials, configuration and units. Then enables and starts the timer, and runs
     the service once to verify the installation.
   - Before any file is replaced, the new agent validates the new configuration and systemd validates the new units.
   - If a run is killed, the next run completes its work.
@@ -42,7 +42,7 @@ options:
     description:
       - Configuration of the command. To use a secret for an option C(X), set C(X_credential) to the name of an entry of
         O(credentials).
-      - The folders in C(state_directory), C(log_directory) and C(metrics_file) are created if they are missing.
+      - The directories in C(state_directory), C(log_directory) and C(metrics_file) are created if they are missing.
     type: dict
     default: {}
   credentials:
@@ -175,7 +175,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
-# Tests replace the root folder.
+# Tests replace the root directory.
 ROOT = "/"
 
 

@@ -202,7 +202,7 @@ def _configure(module: SecurityDrModule) -> dict[str, Any]:
     server = AlertmanagerServer(options["url"], options["ca_cert"]) if options["reload"] else None
     files = ConfigFiles(options["dest"], options["group"], lambda path: _check_config(module, path), server)
     if options["state"] == "present":
-        secrets = Secrets(options["secrets"], files.secrets_folder)
+        secrets = Secrets(options["secrets"], files.secrets_directory)
         config = serialize_config(build_alertmanager_config(options, secrets))
         changes = files.plan_install(config, {name: secrets.value(name, "This") for name in sorted(secrets.used)})
     else:

@@ -99,9 +99,9 @@ options:
       - Maximum number of seconds to wait until the fault is active, or until the service is healthy again.
     type: float
     default: 60.0
-  folder:
+  directory:
     description:
-      - Folder for the state of the injected faults.
+      - Directory for the state of the injected faults.
     type: path
     default: /run/custodes-drill
 """
@@ -164,7 +164,7 @@ def main() -> None:
             "commands": {"type": "dict", "options": {"inject": _COMMAND, "rollback": _COMMAND, "check": _COMMAND}},
             "rollback_after": {"type": "float", "default": 600.0},
             "wait": {"type": "float", "default": 60.0},
-            "folder": {"type": "path", "default": str(faults.FOLDER)},
+            "directory": {"type": "path", "default": str(faults.DIRECTORY)},
         },
         vault=False,
         mutually_exclusive=[("systemd_unit", "kubernetes", "commands")],
@@ -175,7 +175,7 @@ def main() -> None:
 
 def _apply_state(module: SecurityDrModule) -> dict[str, Any]:
     options = module.params
-    injector = faults.FaultInjector(Path(options["folder"]))
+    injector = faults.FaultInjector(Path(options["directory"]))
     state = injector.state(options["name"])
     fault = _from_options(options, state)
     if module.check_mode:

@@ -29,8 +29,8 @@ attributes:
     support: none
     details: Each run adds to the record.
 options:
-  folder:
-    description: Folder containing the drill records.
+  directory:
+    description: Directory containing the drill records.
     type: path
     required: true
   name:
@@ -138,7 +138,7 @@ options:
 EXAMPLES = r"""
 - name: Add evidence to the running part
   custodes.security_dr.drill_part:
-    folder: /var/lib/dr-drills
+    directory: /var/lib/dr-drills
     name: logs
     result:
       evidence: [ticket OPS-4211]

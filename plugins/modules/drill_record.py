@@ -33,8 +33,8 @@ attributes:
     support: none
     details: Each run adds to the record.
 options:
-  folder:
-    description: Folder containing the drill records. It is created with mode 0700.
+  directory:
+    description: Directory containing the drill records. It is created with mode 0700.
     type: path
     required: true
   state:
@@ -119,7 +119,7 @@ options:
 EXAMPLES = r"""
 - name: Verify the records of all drills
   custodes.security_dr.drill_record:
-    folder: /var/lib/dr-drills
+    directory: /var/lib/dr-drills
     state: verified
     known_sha256: "{{ last_drill_record_sha256 | default(omit) }}"
 """

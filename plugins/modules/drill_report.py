@@ -29,9 +29,9 @@ attributes:
   idempotent:
     support: full
 options:
-  folder:
+  directory:
     description:
-      - Folder containing the drill records that M(custodes.security_dr.drill_record) writes.
+      - Directory containing the drill records that M(custodes.security_dr.drill_record) writes.
     type: path
     required: true
   html:
@@ -52,7 +52,7 @@ options:
 EXAMPLES = r"""
 - name: Write the report for the auditor
   custodes.security_dr.drill_report:
-    folder: /var/lib/dr-drills
+    directory: /var/lib/dr-drills
     html: /var/lib/dr-drills/report.html
 """
 

@@ -12,7 +12,7 @@ short_description: Sign a drill record, or verify the signatures of all records
 version_added: 1.0.0
 description:
   - Signs the SHA-256 of a record with an SSH key or with a Vault transit key. A person who can write to the records
-    folder, but does not have the key, cannot rewrite the records undetected.
+    directory, but does not have the key, cannot rewrite the records undetected.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -31,7 +31,7 @@ options:
   path:
     description:
       - For V(signed), the record file. A record that is already signed is not changed.
-      - For V(verified), the records folder.
+      - For V(verified), the records directory.
     type: path
     required: true
   state:
@@ -136,7 +136,7 @@ def _sign_or_verify(module: SecurityDrModule, signer: Any) -> dict[str, Any]:
     if options["state"] == "signed":
         if path.is_dir():
             raise DrillError(
-                f"Cannot sign {path}: it is a folder. Set path to one record, after you have checked that record."
+                f"Cannot sign {path}: it is a directory. Set path to one record, after you have checked that record."
             )
         return {"changed": signature.sign(path, signer, check_mode=module.check_mode)}
     records = chain.read_records(path)

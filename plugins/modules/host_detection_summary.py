@@ -32,8 +32,8 @@ attributes:
 options:
   directory:
     description:
-      - Folder on the controller for C(summary.json) and C(unfinished). C(unfinished) lists the hosts that failed or
-        were not tried yet, one per line, for C(--limit @FILE). If the folder cannot be written, the table includes a
+      - Directory on the controller for C(summary.json) and C(unfinished). C(unfinished) lists the hosts that failed or
+        were not tried yet, one per line, for C(--limit @FILE). If the directory cannot be written, the table includes a
         warning.
     type: path
     required: true

@@ -36,7 +36,7 @@ options:
     default: file
   file_path:
     description:
-      - Path to the file on every node. Its folder must exist, and Vault's user needs write access. Vault refuses
+      - Path to the file on every node. Its directory must exist, and Vault's user needs write access. Vault refuses
         requests that it cannot log.
     type: str
     required: true

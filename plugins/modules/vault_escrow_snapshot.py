@@ -17,7 +17,7 @@ description:
   - The module verifies the escrow snapshot before storing it. It restores the escrow snapshot on a second ephemeral
     node that has neither a seal stanza nor the KMS credentials, unseals that node with O(key_shares), and reads
     O(canaries).
-  - Each store in O(stores) needs a dedicated prefix or folder for escrow snapshots. The snapshot name contains the
+  - Each store in O(stores) needs a dedicated prefix or directory for escrow snapshots. The snapshot name contains the
     cluster name and the time of O(snapshot).
   - Both nodes are child processes of this module and listen on 127.0.0.1. The module removes them and their data, even
     on failure.
@@ -99,8 +99,8 @@ options:
     default: ""
   work_directory:
     description:
-      - Folder in which the module creates a temporary folder with mode 0700 for the data of the ephemeral nodes. The
-        data needs six times the C(state_size) of the snapshot. Defaults to the system's folder for temporary files.
+      - Directory in which the module creates a temporary directory with mode 0700 for the data of the ephemeral nodes. The
+        data needs six times the C(state_size) of the snapshot. Defaults to the system's directory for temporary files.
     type: path
   timeout:
     description:

@@ -114,7 +114,7 @@ lost:
   elements: str
   sample: [vault-2, vault-3]
 to_reset:
-  description: Names of the lost nodes whose data must be moved to a backup folder. Their hosts are reachable.
+  description: Names of the lost nodes whose data must be moved to a backup directory. Their hosts are reachable.
   returned: success
   type: list
   elements: str

@@ -29,7 +29,7 @@ attributes:
 options:
   path:
     description:
-      - Vault's data folder.
+      - Vault's data directory.
     type: path
     required: true
   wait_timeout:
@@ -58,7 +58,7 @@ deleted:
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.folder import delete, wait_until_closed
+from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.directory import delete, wait_until_closed
 
 
 def main() -> None:

@@ -2,19 +2,19 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Copy or move Vault's Raft data to a backup folder on a host."""
+"""Copy or move Vault's Raft data to a backup directory on a host."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_raft_data_backup
-short_description: Copy or move Vault's Raft data to a backup folder
+short_description: Copy or move Vault's Raft data to a backup directory
 version_added: 1.0.0
 description:
-  - Waits until a stopped Vault has closed its database. Then copies or moves all data to the folder
+  - Waits until a stopped Vault has closed its database. Then copies or moves all data to the directory
     C(custodes-backup-TIMESTAMP) in O(path), and preserves owners and modes.
   - Never deletes data. If the module is interrupted, run it again.
-  - Does not follow symbolic links in O(path), because the Vault user owns that folder. Fails if the data to copy
+  - Does not follow symbolic links in O(path), because the Vault user owns that directory. Fails if the data to copy
     contains a link.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -31,12 +31,12 @@ attributes:
 options:
   path:
     description:
-      - Vault's data folder.
+      - Vault's data directory.
     type: path
     required: true
   timestamp:
     description:
-      - Timestamp used in the folder name. Can contain letters, digits and underscores.
+      - Timestamp used in the directory name. Can contain letters, digits and underscores.
     type: str
     required: true
   move:
@@ -61,7 +61,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 backup_path:
-  description: Folder with the copied or moved data.
+  description: Directory with the copied or moved data.
   returned: success
   type: str
   sample: /opt/vault/data/custodes-backup-20261124T053000Z
@@ -71,8 +71,11 @@ import re
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.directory import (
+    back_up_data,
+    wait_until_closed,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.errors import QuorumError
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.folder import back_up_data, wait_until_closed
 
 
 def main() -> None:

@@ -2,7 +2,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read the Raft peers from Vault's data folder, and check whether Vault has its database open."""
+"""Read the Raft peers from Vault's data directory, and check whether Vault has its database open."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ module: vault_raft_peers_info
 short_description: Read the Raft peers from the data of a Vault node, without a leader
 version_added: 1.0.0
 description:
-  - Reads the latest Raft configuration from Vault's data folder. Unlike Vault's API, the module needs neither a token
+  - Reads the latest Raft configuration from Vault's data directory. Unlike Vault's API, the module needs neither a token
     nor a leader. Vault does not have to be stopped.
-  - Fails if the folder does not exist or cannot be read. An empty folder is valid.
+  - Fails if the directory does not exist or cannot be read. An empty directory is valid.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes.info
 options:
   path:
     description:
-      - Vault's data folder, as set by C(path) in the C(storage) stanza.
+      - Vault's data directory, as set by C(path) in the C(storage) stanza.
     type: path
     required: true
   urls:
@@ -43,7 +43,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 present:
-  description: Whether the folder contains Raft data.
+  description: Whether the directory contains Raft data.
   returned: success
   type: bool
   sample: true
@@ -74,7 +74,7 @@ free_bytes:
   type: int
   sample: 52428800000
 backups:
-  description: Folders in O(path) that M(custodes.security_dr.vault_raft_data_backup) has created.
+  description: Directories in O(path) that M(custodes.security_dr.vault_raft_data_backup) has created.
   returned: success
   type: list
   elements: str
@@ -90,7 +90,7 @@ reachable_addresses:
 from pathlib import Path
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.folder import (
+from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.directory import (
     inspect_data,
     reachable_addresses,
 )

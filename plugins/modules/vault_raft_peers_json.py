@@ -14,7 +14,7 @@ description:
   - Writes C(raft/peers.json). Vault reads its Raft configuration from this file at its next start, and then removes the
     file. With a Shamir seal, Vault reads the file when it is unsealed.
   - Stop Vault on all survivors first, and write the same peers on each of them.
-  - Fails if Vault is running, or if the folder has no Raft data.
+  - Fails if Vault is running, or if the directory has no Raft data.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -30,7 +30,7 @@ attributes:
 options:
   path:
     description:
-      - Vault's data folder.
+      - Vault's data directory.
     type: path
     required: true
   peers:

@@ -8,10 +8,10 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_raft_snapshot_find
-short_description: Find the newest valid Raft snapshot in a folder
+short_description: Find the newest valid Raft snapshot in a directory
 version_added: 1.0.0
 description:
-  - Verifies the newest C(*.snap) files in a folder, newest first, and returns the first valid one. Also reports why any
+  - Verifies the newest C(*.snap) files in a directory, newest first, and returns the first valid one. Also reports why any
     newer files were rejected. If O(path) is a file, the module verifies only that file.
   - Fails if there is no valid snapshot among the newest O(candidates).
 author: the custodes.security_dr authors (@custodes)
@@ -20,17 +20,17 @@ extends_documentation_fragment:
 options:
   path:
     description:
-      - Path to a snapshot, or to a folder of snapshots.
+      - Path to a snapshot, or to a directory of snapshots.
     type: path
     required: true
   candidates:
     description:
-      - Maximum number of snapshots to verify in a folder, newest first.
+      - Maximum number of snapshots to verify in a directory, newest first.
     type: int
     default: 3
   seal_type:
     description:
-      - Seal type of the snapshots to consider in a folder, as recorded in their manifests. V(shamir) selects escrow
+      - Seal type of the snapshots to consider in a directory, as recorded in their manifests. V(shamir) selects escrow
         snapshots.
     type: str
 """
@@ -59,7 +59,7 @@ name:
   type: str
   sample: prod-20261123T020000Z.snap
 store:
-  description: Path to the folder.
+  description: Path to the directory.
   returned: success
   type: str
   sample: /var/backups/vault
@@ -121,7 +121,7 @@ rekey:
   type: str
   sample: null
 store_clock_offset:
-  description: Seconds by which the store's clock is ahead of this host's clock. V(null) for a folder.
+  description: Seconds by which the store's clock is ahead of this host's clock. V(null) for a directory.
   returned: success
   type: int
   sample: null

@@ -31,7 +31,7 @@ attributes:
 options:
   path:
     description:
-      - Path to the lock. Only root may have write access to its folder, and a reboot must clear the folder.
+      - Path to the lock. Only root may have write access to its directory, and a reboot must clear the directory.
     type: path
     default: /run/vault-recovery.lock
   holder:
@@ -46,7 +46,7 @@ options:
     default: ""
   data_path:
     description:
-      - Vault's data folder, used to check free space. The folder does not have to exist.
+      - Vault's data directory, used to check free space. The directory does not have to exist.
     type: path
     default: /opt/vault/data
 """
@@ -96,7 +96,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery impo
 
 
 def _free_bytes(path: Path) -> int:
-    existing = next(folder for folder in (path, *path.parents) if folder.is_dir())
+    existing = next(directory for directory in (path, *path.parents) if directory.is_dir())
     try:
         return shutil.disk_usage(existing).free
     except OSError:

@@ -36,13 +36,13 @@ options:
     description: API port. It identifies the server if O(service) is not running.
     type: int
     default: 8200
-  create_folders:
-    description: Missing log folders of audit devices to create for the server's user. Existing folders are not changed.
+  create_directories:
+    description: Missing log directories of audit devices to create for the server's user. Existing directories are not changed.
     type: list
     elements: str
     default: []
-  folder_prefixes:
-    description: Folders below which O(create_folders) are allowed.
+  directory_prefixes:
+    description: Directories below which O(create_directories) are allowed.
     type: list
     elements: str
     default: [/var/log]
@@ -80,8 +80,8 @@ kms:
   returned: success
   type: dict
   sample: {clock_offset: 0}
-creatable_folders:
-  description: Missing log folders below O(folder_prefixes).
+creatable_directories:
+  description: Missing log directories below O(directory_prefixes).
   returned: success
   type: list
   elements: str
@@ -92,8 +92,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.files im
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_checks import (
     check_node,
-    creatable_folders,
-    create_folder,
+    creatable_directories,
+    create_directory,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.server_process import find_server
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import known_dependencies
@@ -114,8 +114,8 @@ def main() -> None:
             "snapshot": {"type": "dict", "required": True},
             "service": {"type": "str"},
             "port": {"type": "int", "default": 8200},
-            "create_folders": {"type": "list", "elements": "str", "default": []},
-            "folder_prefixes": {"type": "list", "elements": "str", "default": ["/var/log"]},
+            "create_directories": {"type": "list", "elements": "str", "default": []},
+            "directory_prefixes": {"type": "list", "elements": "str", "default": ["/var/log"]},
         },
         vault=False,
     )
@@ -124,16 +124,16 @@ def main() -> None:
         options = module.params
         server = find_server(_read_main_pid(module, options["service"]), options["port"])
         dependencies = known_dependencies(options["snapshot"].get("manifest") or {})
-        missing = creatable_folders(dependencies["audit_devices"], options["folder_prefixes"])
-        confirmed = sorted({folder.rstrip("/") for folder in options["create_folders"]} & set(missing))
-        for folder in () if module.check_mode else confirmed:
+        missing = creatable_directories(dependencies["audit_devices"], options["directory_prefixes"])
+        confirmed = sorted({directory.rstrip("/") for directory in options["create_directories"]} & set(missing))
+        for directory in () if module.check_mode else confirmed:
             try:
-                create_folder(folder, server)
+                create_directory(directory, server)
             except FileError as error:
                 module.warn(str(error))
-            missing.remove(folder)
+            missing.remove(directory)
         result = check_node(server, get_passport(options["snapshot"])["seal_type"], dependencies)
-        return {"changed": bool(confirmed), "creatable_folders": missing, **result}
+        return {"changed": bool(confirmed), "creatable_directories": missing, **result}
 
     module.run(action)
 

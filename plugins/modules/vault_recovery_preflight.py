@@ -34,7 +34,7 @@ options:
     required: true
   directory:
     description:
-      - Recovery working folder, as for M(custodes.security_dr.vault_recovery_record).
+      - Recovery working directory, as for M(custodes.security_dr.vault_recovery_record).
     type: path
     required: true
   confirm:

@@ -36,12 +36,12 @@ attributes:
 options:
   directory:
     description:
-      - Recovery working folder. Each cluster needs its own folder. It is created with mode 0700.
+      - Recovery working directory. Each cluster needs its own directory. It is created with mode 0700.
     type: path
     required: true
   state:
     description:
-      - V(started) locks the folder and starts a recovery, or resumes the previous one.
+      - V(started) locks the directory and starts a recovery, or resumes the previous one.
       - V(locked) fails if another recovery holds any lock in O(locks), and locks O(store).
       - V(step) records the end of a step.
       - V(finished) writes the record and deletes the journal and the temporary cluster's keys.

@@ -16,7 +16,7 @@ description:
   - Before any file is written, C(vault operator diagnose) validates the new configuration with the new certificates and
     the new environment, as the user that runs Vault. This includes a test of the seal, and fails for unknown options.
     C(systemd-analyze verify) validates a new unit.
-  - The validation uses its own data folder and ports, so it does not affect a running server.
+  - The validation uses its own data directory and ports, so it does not affect a running server.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -54,8 +54,8 @@ options:
   validation_config:
     description:
       - Configuration for the validation, which differs from O(config) in its paths and ports. The module replaces
-        C(@STAGE@) with the path of a temporary folder, which contains the O(certificates) files and an empty C(data)
-        folder.
+        C(@STAGE@) with the path of a temporary directory, which contains the O(certificates) files and an empty C(data)
+        directory.
     type: str
     required: true
   environment_file:
@@ -89,15 +89,15 @@ options:
         type: str
         default: "0640"
       name:
-        description: Name of the file in the temporary validation folder.
+        description: Name of the file in the temporary validation directory.
         type: str
         required: true
       content:
         description: Content in PEM format. If it is empty, the module does not change the file.
         type: str
         default: ""
-  folders:
-    description: Folders to create, in this order. Their group is the group of O(user).
+  directories:
+    description: Directories to create, in this order. Their group is the group of O(user).
     type: list
     elements: dict
     default: []
@@ -111,7 +111,7 @@ options:
         type: str
         default: "0750"
       user_owned:
-        description: Whether O(user) owns the folder. Otherwise root does.
+        description: Whether O(user) owns the directory. Otherwise root does.
         type: bool
         default: false
   protect_data:
@@ -143,7 +143,7 @@ EXAMPLES = r"""
       - name: server.key
         path: /etc/vault.d/tls/server.key
         content: "{{ lookup('ansible.builtin.file', 'server.key', rstrip=false) }}"
-    folders:
+    directories:
       - {path: /etc/vault.d, mode: "0755"}
       - {path: /etc/vault.d/tls, mode: "0750"}
       - {path: /opt/vault/data, mode: "0700", user_owned: true}
@@ -151,7 +151,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 changed_paths:
-  description: Paths of the files and folders that were changed, or would be changed in check mode.
+  description: Paths of the files and directories that were changed, or would be changed in check mode.
   returned: success
   type: list
   elements: str
@@ -172,7 +172,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_files import (
     Certificate,
     DesiredState,
-    Folder,
+    Directory,
     ServerFiles,
     TextFile,
     account,
@@ -185,7 +185,7 @@ CERTIFICATE: dict[str, dict[str, Any]] = {
     "name": {"type": "str", "required": True},
     "content": {"type": "str", "default": "", "no_log": True},
 }
-FOLDER: dict[str, dict[str, Any]] = {
+DIRECTORY: dict[str, dict[str, Any]] = {
     "path": {"type": "path", "required": True},
     "mode": {"type": "str", "default": "0750"},
     "user_owned": {"type": "bool", "default": False},
@@ -201,7 +201,7 @@ SPEC: dict[str, dict[str, Any]] = {
     "unit_file": {"type": "path", "default": "/etc/systemd/system/vault.service"},
     "unit": {"type": "str", "required": True},
     "certificates": {"type": "list", "elements": "dict", "default": [], "options": CERTIFICATE},
-    "folders": {"type": "list", "elements": "dict", "default": [], "options": FOLDER},
+    "directories": {"type": "list", "elements": "dict", "default": [], "options": DIRECTORY},
     "protect_data": {"type": "bool", "default": False},
     "started_file": {"type": "path", "default": "/run/vault.started"},
 }
@@ -220,8 +220,9 @@ def main() -> None:
         desired = DesiredState(
             program=options["program"],
             user=account(options["user"], check=module.check_mode),
-            folders=[
-                Folder(entry["path"], parse_mode(entry["mode"]), entry["user_owned"]) for entry in options["folders"]
+            directories=[
+                Directory(entry["path"], parse_mode(entry["mode"]), entry["user_owned"])
+                for entry in options["directories"]
             ],
             certificates=[
                 Certificate(entry["name"], entry["path"], entry["content"], parse_mode(entry["mode"]))

@@ -38,7 +38,7 @@ attributes:
 options:
   state_directory:
     description:
-      - Folder for the lock and for the last snapshot's metadata, which the next run needs.
+      - Directory for the lock and for the last snapshot's metadata, which the next run needs.
     type: path
     default: /var/lib/custodes/vault-snapshot
   metrics_file:
@@ -92,7 +92,7 @@ options:
 """
 
 EXAMPLES = r"""
-- name: Store a snapshot in a folder and in a bucket
+- name: Store a snapshot in a directory and in a bucket
   custodes.security_dr.vault_snapshot_backup:
     url: https://vault-1:8200
     ca_cert: /etc/vault.d/ca.pem

@@ -43,7 +43,7 @@ options:
     default: latest
   dest:
     description:
-      - Path to the new file or to an existing folder. If this is a folder, the snapshot keeps its name.
+      - Path to the new file or to an existing directory. If this is a directory, the snapshot keeps its name.
     type: path
     required: true
   candidates:
@@ -156,7 +156,7 @@ rekey:
   type: str
   sample: null
 store_clock_offset:
-  description: Seconds by which the store's clock is ahead of this host's clock. V(null) for a folder.
+  description: Seconds by which the store's clock is ahead of this host's clock. V(null) for a directory.
   returned: success
   type: int
   sample: null

@@ -25,7 +25,7 @@ from pathlib import Path
 
 from benchmarks._measure import HEADER, RESULTS, Row, read_row
 
-FOLDER = Path(__file__).parent
+DIRECTORY = Path(__file__).parent
 STOP_GRACE_SECONDS = 15.0
 """Seconds that an interrupted benchmark has to stop its servers."""
 
@@ -106,16 +106,16 @@ def describe_conditions(load_before: float) -> str:
 
 
 def main(arguments: Sequence[str]) -> int:
-    available = sorted(path.stem for path in FOLDER.glob("[!_]*.py"))
+    available = sorted(path.stem for path in DIRECTORY.glob("[!_]*.py"))
     unknown = [name for name in arguments if name not in available]
     if unknown:
         print(f"unknown: {', '.join(unknown)}. The benchmarks are: {', '.join(available)}", file=sys.stderr)
         return 2
     load, results, interrupted = os.getloadavg()[0], [], False
-    with tempfile.TemporaryDirectory(prefix="custodes-benchmarks-") as folder:
+    with tempfile.TemporaryDirectory(prefix="custodes-benchmarks-") as directory:
         for name in arguments or available:
             try:
-                results.append(execute(name, Path(folder, f"{name}.json")))
+                results.append(execute(name, Path(directory, f"{name}.json")))
             except KeyboardInterrupt:
                 print(f"interrupted in {name}", file=sys.stderr, flush=True)
                 interrupted = True

@@ -82,11 +82,11 @@ def run_backup(lab: Lab, cluster: VaultCluster) -> Run:
     config = {
         "vault": {"url": cluster.leader().address, "ca_cert": str(cluster.ca_file), "token": cluster.root_token},
         "destinations": [{**destination(lab, "ours"), "retention": {"max_age_days": 0, "min_count": 1}}],
-        "state_directory": str(lab.folder / "state"),
-        "metrics_file": str(lab.folder / "vault.prom"),
+        "state_directory": str(lab.directory / "state"),
+        "metrics_file": str(lab.directory / "vault.prom"),
         "read_back_every": 0,
     }
-    file = lab.folder / "config.json"
+    file = lab.directory / "config.json"
     file.unlink(missing_ok=True)
     write_private(file, json.dumps(config).encode())
     result = run([sys.executable, "-c", BACKUP_SCRIPT, str(file)])
@@ -105,15 +105,15 @@ def run_cron_job(lab: Lab, cluster: VaultCluster) -> Run:
         "VAULT_TOKEN": cluster.root_token,
         "OPENBAO": "yes" if vault_version().startswith("OpenBao") else "",
     }
-    snapshot = lab.folder / "cron.snap"
+    snapshot = lab.directory / "cron.snap"
     snapshot.unlink(missing_ok=True)
     arguments = [str(vault_binary()), str(snapshot), sys.executable, BUCKET, lab.moto.key_id]
     return run(["sh", "-c", CRON_SCRIPT, "sh", *arguments], env)
 
 
-def run_curl(cluster: VaultCluster, folder: Path) -> Run:
+def run_curl(cluster: VaultCluster, directory: Path) -> Run:
     """Download a snapshot with curl. The token is in a file, so it is not in the process list."""
-    header = folder / "header"
+    header = directory / "header"
     header.unlink(missing_ok=True)
     write_private(header, f"X-Vault-Token: {cluster.root_token}\n".encode())
     url = f"{cluster.leader().address}/v1/sys/storage/raft/snapshot"
@@ -123,7 +123,8 @@ def run_curl(cluster: VaultCluster, folder: Path) -> Run:
 def compare(lab: Lab, cluster: VaultCluster) -> list[tuple[Run, Run, Run]]:
     """Run the backup, the cron job and the plain download alternately."""
     return [
-        (run_backup(lab, cluster), run_cron_job(lab, cluster), run_curl(cluster, lab.folder)) for _unused in range(RUNS)
+        (run_backup(lab, cluster), run_cron_job(lab, cluster), run_curl(cluster, lab.directory))
+        for _unused in range(RUNS)
     ]
 
 

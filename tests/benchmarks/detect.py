@@ -76,19 +76,22 @@ print(cpu_seconds, *(len(scan.findings) for scan in found), *(len(scan.blind_spo
 def host_python() -> str:
     """Return the system's Python, which runs the service on a host, not the one of .venv."""
     path = os.pathsep.join(
-        folder for folder in os.environ["PATH"].split(os.pathsep) if Path(folder) != Path(sys.executable).parent
+        directory
+        for directory in os.environ["PATH"].split(os.pathsep)
+        if Path(directory) != Path(sys.executable).parent
     )
     return "/usr/bin/python3" if os.access("/usr/bin/python3", os.X_OK) else shutil.which("python3", path=path) or ""
 
 
 @contextmanager
-def busy_host(folder: Path) -> Iterator[None]:
+def busy_host(directory: Path) -> Iterator[None]:
     """Start sleeping processes until the host has PROCESSES processes, and stop them at the end."""
     sleep = shutil.which("sleep") or "sleep"
     existing = sum(entry.name.isdigit() for entry in Path("/proc").iterdir())
-    with (folder / "sleepers.log").open("wb") as log:
+    with (directory / "sleepers.log").open("wb") as log:
         sleepers = [
-            spawn([sleep, "3600"], log, env={"PATH": os.defpath}, cwd=folder) for _unused in range(existing, PROCESSES)
+            spawn([sleep, "3600"], log, env={"PATH": os.defpath}, cwd=directory)
+            for _unused in range(existing, PROCESSES)
         ]
     try:
         yield
@@ -99,12 +102,12 @@ def busy_host(folder: Path) -> Iterator[None]:
             sleeper.wait()
 
 
-def write_config(folder: Path, server: str, ca_file: Path) -> Path:
+def write_config(directory: Path, server: str, ca_file: Path) -> Path:
     """Write the configuration file of the agent, and return its path."""
-    file = folder / "detect.json"
+    file = directory / "detect.json"
     content = {
-        "state_directory": str(folder / "state"),
-        "log_directory": str(folder / "log"),
+        "state_directory": str(directory / "state"),
+        "log_directory": str(directory / "log"),
         # Simulates a host without findings. The script reads the owner of every listener, even of allowed ones.
         "listeners": {"allowed": [{"port": "1-65535", "reason": "listeners of this machine"}]},
         "infrastructure": {
@@ -115,23 +118,23 @@ def write_config(folder: Path, server: str, ca_file: Path) -> Path:
     file.write_text(json.dumps(content))
     file.chmod(0o600)
     for name in ("state", "log"):
-        (folder / name).mkdir(mode=0o700)
+        (directory / name).mkdir(mode=0o700)
     return file
 
 
-def compare_with_script(folder: Path, agent: Path) -> Iterator[Row]:
+def compare_with_script(directory: Path, agent: Path) -> Iterator[Row]:
     """Run the scan and the script alternately."""
-    authority = Authority(folder / "pki")
-    with Receiver(certificate=authority.issue("server")) as server, busy_host(folder):
+    authority = Authority(directory / "pki")
+    with Receiver(certificate=authority.issue("server")) as server, busy_host(directory):
         server.answer("v1/sys/health", body={"initialized": True, "sealed": False, "standby": False})
         server.answer("ready")
-        file = write_config(folder, server.https, authority.ca_file)
+        file = write_config(directory, server.https, authority.ca_file)
         arguments = [str(agent), "detect", "--run", "--config", str(file)]
-        baseline = folder / "baseline"
+        baseline = directory / "baseline"
         baseline.touch()
         environment = {
             "BASELINE": str(baseline),
-            "ALERTS": str(folder / "alerts"),
+            "ALERTS": str(directory / "alerts"),
             "VAULT": server.https,
             "LOKI": server.https,
             "CACERT": str(authority.ca_file),
@@ -151,9 +154,9 @@ def compare_with_script(folder: Path, agent: Path) -> Iterator[Row]:
     yield Row(f"scan, peak memory of the largest of its {len(peaks)} processes", max(peaks), "MiB", RSS_GOAL)
 
 
-def measure_large_host(folder: Path, agent: Path) -> Iterator[Row]:
+def measure_large_host(directory: Path, agent: Path) -> Iterator[Row]:
     """Run the scanners on a simulated /proc."""
-    proc = folder / "proc"
+    proc = directory / "proc"
     make_proc(proc)
     results = [
         run([host_python(), *ISOLATION_FLAGS, "-c", _LARGE_SCAN_SCRIPT, str(agent), str(proc)]).output.split()
@@ -187,26 +190,26 @@ def make_proc(proc: Path) -> None:
     (proc / "self").symlink_to("1")
     for number in range(MANY_PROCESSES):
         pid = 1 + number
-        folder = proc / str(pid)
-        (folder / "fd").mkdir(parents=True)
-        (folder / "ns").mkdir()
+        directory = proc / str(pid)
+        (directory / "fd").mkdir(parents=True)
+        (directory / "ns").mkdir()
         name = f"worker-{number % 50}"
         # Fields 9 to 21 and 23 to 52 are constant. Field 22 is the start time.
         stat = f"{pid} ({name}) S 1 {pid} {pid} 0 -1 {'0 ' * 13}{1000 + number}{' 0' * 30}\n"
-        (folder / "stat").write_text(stat)
-        (folder / "comm").write_text(f"{name}\n")
-        (folder / "cmdline").write_bytes(f"/usr/sbin/{name}\0--number\0{number}\0".encode())
-        (folder / "status").write_text(f"Name:\t{name}\nState:\tS\nPid:\t{pid}\nPPid:\t1\nUid:\t0\t0\t0\t0\n")
-        (folder / "mountinfo").write_text("22 1 0:20 / /proc rw,nosuid - proc proc rw\n")
-        (folder / "cgroup").write_text(f"0::/system.slice/{name}.service\n")
+        (directory / "stat").write_text(stat)
+        (directory / "comm").write_text(f"{name}\n")
+        (directory / "cmdline").write_bytes(f"/usr/sbin/{name}\0--number\0{number}\0".encode())
+        (directory / "status").write_text(f"Name:\t{name}\nState:\tS\nPid:\t{pid}\nPPid:\t1\nUid:\t0\t0\t0\t0\n")
+        (directory / "mountinfo").write_text("22 1 0:20 / /proc rw,nosuid - proc proc rw\n")
+        (directory / "cgroup").write_text(f"0::/system.slice/{name}.service\n")
         for link, target in (("exe", f"/usr/sbin/{name}"), ("cwd", "/"), ("root", "/")):
-            (folder / link).symlink_to(target)
+            (directory / link).symlink_to(target)
         for kind in ("mnt", "net", "pid"):
-            (folder / "ns" / kind).symlink_to(f"{kind}:[4026531840]")
+            (directory / "ns" / kind).symlink_to(f"{kind}:[4026531840]")
         for descriptor in range(6):
-            (folder / "fd" / str(descriptor)).symlink_to(f"/var/log/{name}")
+            (directory / "fd" / str(descriptor)).symlink_to(f"/var/log/{name}")
         if number < MANY_LISTENERS:
-            (folder / "fd" / "6").symlink_to(f"socket:[{500000 + number}]")
+            (directory / "fd" / "6").symlink_to(f"socket:[{500000 + number}]")
 
 
 def enter_namespace() -> None:
@@ -221,12 +224,12 @@ def enter_namespace() -> None:
 
 def measure() -> Iterator[Row]:
     with tempfile.TemporaryDirectory(prefix="custodes-detect-") as name:
-        folder = Path(name)
-        agent = folder / "custodes"
+        directory = Path(name)
+        agent = directory / "custodes"
         agent.write_bytes(zipapp.build(host_python()))
         agent.chmod(0o755)
-        yield from compare_with_script(folder, agent)
-        yield from measure_large_host(folder, agent)
+        yield from compare_with_script(directory, agent)
+        yield from measure_large_host(directory, agent)
 
 
 if __name__ == "__main__":

@@ -38,12 +38,12 @@ RESTART_MESSAGE = "Restarting Vault on every node."
 """The message of the script when it restarts Vault."""
 
 
-def run_playbook(origin: Origin, folder: Path) -> tuple[Run, float, bool]:
+def run_playbook(origin: Origin, directory: Path) -> tuple[Run, float, bool]:
     """Recover with the playbook.
 
     Returns: the run until the canaries are readable, the total seconds, and True if Vault was not restarted.
     """
-    playbook = origin.playbook(folder, login=origin.seed.recovery, vault_recovery_dynamic_canaries=[])
+    playbook = origin.playbook(directory, login=origin.seed.recovery, vault_recovery_dynamic_canaries=[])
     start_time, before = time.time(), os.times()
     finished = playbook.run(timeout=TIMEOUT)
     total, after = time.time() - start_time, os.times()
@@ -57,17 +57,17 @@ def run_playbook(origin: Origin, folder: Path) -> tuple[Run, float, bool]:
     return Run(end_time - start_time, cpu, 0.0, finished.output), total, RESTART not in steps
 
 
-def run_script(origin: Origin, folder: Path) -> Run:
+def run_script(origin: Origin, directory: Path) -> Run:
     """Recover with the script. It reads the secret ID from a file."""
-    secret_id = folder / "secret-id"
+    secret_id = directory / "secret-id"
     write_private(secret_id, origin.seed.recovery.secret_id.encode())
-    binary = folder / "bin" / "vault"
+    binary = directory / "bin" / "vault"
     binary.parent.mkdir()
     binary.symlink_to(vault_binary())
     nodes = origin.cluster.nodes
     environment = {
         "PATH": f"{binary.parent}{os.pathsep}{os.environ['PATH']}",
-        "HOME": str(folder),
+        "HOME": str(directory),
         "VAULT_CACERT": str(origin.cluster.ca_file),
         "NODES": " ".join(origin.cluster.addresses),
         "SNAPSHOT": str(origin.snapshot),
@@ -75,17 +75,17 @@ def run_script(origin: Origin, folder: Path) -> Run:
         "SECRET_ID_FILE": str(secret_id),
         "CANARIES": f"{origin.seed.canary} {origin.seed.canary_v1}",
         "RESTART": "; ".join(origin.cluster.command(node, verb) for verb in ("stop", "start") for node in nodes),
-        "WORK": str(folder),
+        "WORK": str(directory),
     }
     return run(["bash", str(SCRIPT)], environment, name="the shell script recover.sh", timeout=TIMEOUT)
 
 
 def reset_cluster(lab: Lab, origin: Origin, name: str) -> Path:
-    """Delete the data of all nodes, start them, and return a private folder."""
+    """Delete the data of all nodes, start them, and return a private directory."""
     origin.cluster.wipe_and_start()
-    folder = lab.folder / name
-    folder.mkdir(mode=0o700)
-    return folder
+    directory = lab.directory / name
+    directory.mkdir(mode=0o700)
+    return directory
 
 
 def measure() -> Iterator[Row]:

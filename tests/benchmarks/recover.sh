@@ -5,7 +5,7 @@
 #
 # A typical recovery script with the vault CLI, for the comparison in recover.py. `vault` can be OpenBao's bao.
 #
-# NODES, CANARIES  lists, separated by spaces     SNAPSHOT  the file to restore     WORK  a private folder
+# NODES, CANARIES  lists, separated by spaces     SNAPSHOT  the file to restore     WORK  a private directory
 # ROLE_ID, SECRET_ID_FILE  the AppRole that reads the canaries after the restore
 # RESTART  a command that stops Vault on all nodes, then starts it on all nodes
 set -euo pipefail

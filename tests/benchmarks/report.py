@@ -45,14 +45,16 @@ print(time.perf_counter() - began)
 
 def measure() -> Iterator[Row]:
     with tempfile.TemporaryDirectory(prefix="custodes-bench-") as name:
-        folder = Path(name, "records")
-        folder.mkdir()
+        directory = Path(name, "records")
+        directory.mkdir()
         for file, record in sample_records(DRILLS):
-            (folder / file).write_text(json.dumps(record))
+            (directory / file).write_text(json.dumps(record))
         report_runs, baseline_runs = [], []
         for _turn in range(RUNS):
-            report_runs.append(run([sys.executable, "-c", _REPORT_SCRIPT, str(folder), str(Path(name, "report.html"))]))
-            baseline_runs.append(run([sys.executable, "-c", _BASELINE_SCRIPT, str(folder), str(Path(name, "text"))]))
+            report_runs.append(
+                run([sys.executable, "-c", _REPORT_SCRIPT, str(directory), str(Path(name, "report.html"))])
+            )
+            baseline_runs.append(run([sys.executable, "-c", _BASELINE_SCRIPT, str(directory), str(Path(name, "text"))]))
     # Excludes the start of Python, which is the same on both sides.
     seconds, baseline_seconds = (
         statistics.median(float(result.output) for result in side) for side in (report_runs, baseline_runs)

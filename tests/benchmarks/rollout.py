@@ -118,25 +118,25 @@ class Rollout:
 class Controller:
     """Run playbooks, and measure their CPU time, including ssh masters that outlive ansible-playbook."""
 
-    def __init__(self, folder: Path, hosts: Hosts) -> None:
-        self._folder = folder
+    def __init__(self, directory: Path, hosts: Hosts) -> None:
+        self._directory = directory
         self._hosts = hosts
         ctypes.CDLL(None, use_errno=True).prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
 
     def run(self, side: Side, fleet: Sequence[Host]) -> Rollout:
         """Run a playbook once. Raise BenchmarkError with the end of its output if it fails."""
-        inventory = self._folder / "inventory.json"
+        inventory = self._directory / "inventory.json"
         hosts = {host.name: self._hosts.connection(host) for host in fleet}
         inventory.write_text(json.dumps({"fleet": {"hosts": hosts, "vars": side.variables}}))
         environment = {
             **os.environ,
-            "ANSIBLE_HOME": str(self._folder / "ansible"),
+            "ANSIBLE_HOME": str(self._directory / "ansible"),
             "ANSIBLE_CONFIG": str(ROOT / "ansible.cfg"),
             "ANSIBLE_COLLECTIONS_PATH": str(ROOT / ".venv" / "collections"),
             "ANSIBLE_FORKS": str(FORKS),
             "ANSIBLE_PIPELINING": "true",
             "ANSIBLE_SSH_ARGS": "-o ControlMaster=auto -o ControlPersist=60s",
-            "ANSIBLE_SSH_CONTROL_PATH_DIR": str(self._folder / "cp"),
+            "ANSIBLE_SSH_CONTROL_PATH_DIR": str(self._directory / "cp"),
             "ANSIBLE_NOCOLOR": "true",
         }
         program = Path(sys.executable).with_name("ansible-playbook")
@@ -145,7 +145,7 @@ class Controller:
         finished = subprocess.run(
             [str(program), "--inventory", str(inventory), "--extra-vars", json.dumps(side.extra), str(side.playbook)],
             env=environment,
-            cwd=self._folder,
+            cwd=self._directory,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
@@ -193,12 +193,12 @@ def _reap_ssh_clients() -> None:
                 os.waitpid(pid, 0)
 
 
-def make_collection_side(folder: Path) -> Side:
+def make_collection_side(directory: Path) -> Side:
     # One batch, like the plain playbook.
     extra: dict[str, object] = {
         "host_detection_hosts": "fleet",
         "host_detection_batches": ["100%"],
-        "host_detection_rollout_directory": str(folder / "rollout"),
+        "host_detection_rollout_directory": str(directory / "rollout"),
     }
     variables: dict[str, object] = {
         "host_detection_delivery": _CONFIG["delivery"],
@@ -207,8 +207,8 @@ def make_collection_side(folder: Path) -> Side:
     return Side("deploy_host_detection.yml", ROOT / "playbooks" / "deploy_host_detection.yml", variables, extra)
 
 
-def make_plain_side(folder: Path) -> Side:
-    files = folder / "files"
+def make_plain_side(directory: Path) -> Side:
+    files = directory / "files"
     files.mkdir()
     (files / "custodes").write_bytes(zipapp.build("/usr/bin/python3"))
     (files / "detect.json").write_text(json.dumps(_CONFIG))
@@ -249,7 +249,7 @@ def raise_inotify_limit(hosts: int) -> Iterator[None]:
 
 
 def run_rollouts(
-    hosts: Hosts, folder: Path, sides: Sequence[Side], fleets: Sequence[int]
+    hosts: Hosts, directory: Path, sides: Sequence[Side], fleets: Sequence[int]
 ) -> dict[tuple[str, int], Rollout]:
     """Run each side on each fleet twice: on clean hosts, and again without changes. Print a line for each run.
 
@@ -257,7 +257,7 @@ def run_rollouts(
     """
     if available_mib() < SPARE_MIB:
         raise LabError(f"Less than {SPARE_MIB} MiB of memory are available. Set --hosts to a lower number.")
-    controller = Controller(folder, hosts)
+    controller = Controller(directory, hosts)
     first_runs = {}
     for size in fleets:
         for side in sides:
@@ -304,20 +304,20 @@ def measure() -> Iterator[Row]:
     options = parser.parse_args()
     fleets = sorted(options.hosts)
     # Short: the path of a socket has at most 107 bytes.
-    folder = Path(tempfile.mkdtemp(prefix="custodes-"))
-    folder.chmod(0o700)
+    directory = Path(tempfile.mkdtemp(prefix="custodes-"))
+    directory.chmod(0o700)
     try:
-        sides = [make_collection_side(folder)] if options.only != "plain" else []
-        sides += [make_plain_side(folder)] if options.only != "ours" else []
+        sides = [make_collection_side(directory)] if options.only != "plain" else []
+        sides += [make_plain_side(directory)] if options.only != "ours" else []
         free_mib = available_mib()
         names = [f"host-{number}" for number in range(1, fleets[-1] + 1)]
-        with raise_inotify_limit(fleets[-1]), Hosts(folder / "hosts", names) as hosts:
+        with raise_inotify_limit(fleets[-1]), Hosts(directory / "hosts", names) as hosts:
             used_mib = free_mib - available_mib()
             print(f"{fleets[-1]} hosts take {used_mib} MiB, {used_mib / fleets[-1]:.0f} MiB each", flush=True)
-            first_runs = run_rollouts(hosts, folder, sides, fleets)
+            first_runs = run_rollouts(hosts, directory, sides, fleets)
         yield from build_rows(first_runs, sides, fleets)
     finally:
-        shutil.rmtree(folder, ignore_errors=True)
+        shutil.rmtree(directory, ignore_errors=True)
 
 
 if __name__ == "__main__":

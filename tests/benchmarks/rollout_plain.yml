@@ -1,7 +1,7 @@
 ---
 # A plain playbook that deploys the same files without the collection, for the comparison in rollout.py.
 #
-# plain_files  a folder of the controller with the agent, its configuration and the systemd units
+# plain_files  a directory of the controller with the agent, its configuration and the systemd units
 - name: Deploy host detection without the collection
   hosts: fleet
   become: true
@@ -23,7 +23,7 @@
         group: root
         mode: "0755"
 
-    - name: Create the folder for credentials
+    - name: Create the directory for credentials
       ansible.builtin.file:
         path: /etc/custodes/credentials
         state: directory
@@ -31,7 +31,7 @@
         group: root
         mode: "0700"
 
-    - name: Create the folder for state
+    - name: Create the directory for state
       ansible.builtin.file:
         path: /var/lib/custodes/detection
         state: directory
@@ -39,7 +39,7 @@
         group: root
         mode: "0700"
 
-    - name: Create the folder for logs
+    - name: Create the directory for logs
       ansible.builtin.file:
         path: /var/log/security
         state: directory

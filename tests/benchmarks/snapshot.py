@@ -29,15 +29,15 @@ RUNS = 3
 MODULE = "ansible_collections.custodes.security_dr.plugins.modules.vault_raft_snapshot"
 
 
-def run_module(cluster: VaultCluster, folder: Path) -> Run:
+def run_module(cluster: VaultCluster, directory: Path) -> Run:
     """Take a snapshot with the module, started like Ansible does on a host."""
-    arguments = folder / "arguments.json"
+    arguments = directory / "arguments.json"
     arguments.touch(mode=0o600)
     options = {
         "url": cluster.leader().address,
         "ca_cert": str(cluster.ca_file),
         "token": cluster.root_token,
-        "dest": str(folder / "vault.snap"),
+        "dest": str(directory / "vault.snap"),
     }
     arguments.write_text(json.dumps({"ANSIBLE_MODULE_ARGS": options}))
     result = run([sys.executable, "-m", MODULE, str(arguments)])
@@ -46,18 +46,18 @@ def run_module(cluster: VaultCluster, folder: Path) -> Run:
     return result
 
 
-def run_curl(cluster: VaultCluster, folder: Path) -> Run:
+def run_curl(cluster: VaultCluster, directory: Path) -> Run:
     """Download a snapshot with curl. The token is in a file, so it is not in the process list."""
-    header = folder / "header"
+    header = directory / "header"
     header.touch(mode=0o600)
     header.write_text(f"X-Vault-Token: {cluster.root_token}\n")
     url = f"{cluster.leader().address}/v1/sys/storage/raft/snapshot"
     return run(["curl", "-sSf", "--cacert", str(cluster.ca_file), "-H", f"@{header}", "-o", "/dev/null", url])
 
 
-def compare(cluster: VaultCluster, folder: Path) -> list[tuple[Run, Run]]:
+def compare(cluster: VaultCluster, directory: Path) -> list[tuple[Run, Run]]:
     """Run both alternately."""
-    return [(run_module(cluster, folder), run_curl(cluster, folder)) for _unused in range(RUNS)]
+    return [(run_module(cluster, directory), run_curl(cluster, directory)) for _unused in range(RUNS)]
 
 
 def measure(mebibytes: int) -> Iterator[Row]:
@@ -67,9 +67,9 @@ def measure(mebibytes: int) -> Iterator[Row]:
         cluster.initialize()
         seed(cluster)
         fill(cluster, SMALL_MIB)
-        small = compare(cluster, lab.folder)
+        small = compare(cluster, lab.directory)
         fill(cluster, mebibytes)
-        large = compare(cluster, lab.folder)
+        large = compare(cluster, lab.directory)
     row = ratio(f"vault_raft_snapshot of {mebibytes} MiB, verified, vs curl to /dev/null", large, RATIO_GOAL)
     yield row
     yield cpu_ratio(row)

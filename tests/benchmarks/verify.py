@@ -57,12 +57,12 @@ def measure(mebibytes: int) -> Iterator[Row]:
         "incompressible": archives.Entries(mebibytes * 2**20, 64 * 2**10, 512 * 2**10),
         "1 KiB values, half compressible": archives.Entries(mebibytes * 2**20, 900, 1150, compressible=0.5),
     }
-    with tempfile.TemporaryDirectory(prefix="custodes-verify-") as folder:
-        path = Path(folder, "vault.snap")
+    with tempfile.TemporaryDirectory(prefix="custodes-verify-") as directory:
+        path = Path(directory, "vault.snap")
         for kind, entries in kinds.items():
-            if shutil.disk_usage(folder).free < mebibytes * 2**21:
+            if shutil.disk_usage(directory).free < mebibytes * 2**21:
                 raise BenchmarkError(
-                    f"{folder} has less than {2 * mebibytes} MiB of free space. Set TMPDIR to a larger folder."
+                    f"{directory} has less than {2 * mebibytes} MiB of free space. Set TMPDIR to a larger directory."
                 )
             archives.write_archive(path, entries)
             yield from compare(kind, path, mebibytes)

@@ -24,7 +24,7 @@ TESTS = Path(__file__).resolve().parents[1]
 SERVERS = {"vault-1.14": VAULT_1_14, "vault-1.21": VAULT, "openbao-2.6": OPENBAO, "openbao-2.7": OPENBAO_2_7}
 PATTERNS = ("test_recover_*.py", "test_quorum.py", "test_vault_restore.py", "test_snapshot_backup.py", "test_escrow.py")
 SUITES = ("restores", "upgrades", "dependencies")
-"""Test files in this folder. They choose their own servers."""
+"""Test files in this directory. They choose their own servers."""
 
 
 def run_pytest(files: list[Path], environment: dict[str, str]) -> tuple[bool, str]:

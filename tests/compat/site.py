@@ -32,10 +32,10 @@ class Site:
     variables: dict[str, Any]
 
     def run(self, playbook: str, *arguments: str, rc: int = 0, **extra_variables: Any) -> Finished:
-        file = self.lab.folder / "inventory.json"
+        file = self.lab.directory / "inventory.json"
         write_private(file, json.dumps(self.inventory).encode())
         environment = {"ANSIBLE_PIPELINING": "true"}
-        run = Playbook(extra_variables, self.lab.folder / "recovery", file, f"playbooks/{playbook}.yml", environment)
+        run = Playbook(extra_variables, self.lab.directory / "recovery", file, f"playbooks/{playbook}.yml", environment)
         finished = run.run(*arguments, timeout=1200)
         assert finished.rc == rc, finished.output
         return finished
@@ -49,12 +49,12 @@ class Site:
 
 
 @contextmanager
-def create_site(folder: Path, product: str, nodes: int, **programs: Program) -> Iterator[Site]:
+def create_site(directory: Path, product: str, nodes: int, **programs: Program) -> Iterator[Site]:
     """Start the hosts with each program at /srv/NAME. `deploy_vault` installs the one named ``server``."""
     files = {binary(program): f"/srv/{name}" for name, program in programs.items()}
-    mounts = {**SCENARIOS["default"].mounts(folder), **files}
-    with Hosts(folder, SCENARIOS["default"].names[:nodes], mounts) as hosts, Lab(address=hosts.gateway) as lab:
-        inventory = vault_inventory(hosts, lab, folder)
+    mounts = {**SCENARIOS["default"].mounts(directory), **files}
+    with Hosts(directory, SCENARIOS["default"].names[:nodes], mounts) as hosts, Lab(address=hosts.gateway) as lab:
+        inventory = vault_inventory(hosts, lab, directory)
         inventory["all"]["vars"]["vault_recovery_ca_cert"] = str(lab.authority.ca_file)
         inventory["vault"]["vars"] = {
             "vault_product": product,

@@ -57,7 +57,7 @@ class Cluster:
         admin.sys.enable_auth_method("approle")
         login = create_approle(admin, "recovery", "recovery", documented_recovery_policy())
         self.variables: dict[str, Any] = {
-            "vault_recovery_directory": str(site.lab.folder / "recovery"),
+            "vault_recovery_directory": str(site.lab.directory / "recovery"),
             "vault_recovery_auth": {"auth_method": "approle", **vars(login)},
             "vault_recovery_key_shares": self.keys[:2],
             "vault_recovery_canaries": ["kv1/dr/canary"],
@@ -89,9 +89,9 @@ class Cluster:
         self.restart(f"rm -rf /opt/{self.product}/data/*; {script}")
 
     def back_up(self) -> None:
-        report = back_up(self.leader(), self.site.lab.authority.ca_file, self.site.lab.folder)
+        report = back_up(self.leader(), self.site.lab.authority.ca_file, self.site.lab.directory)
         self.variables.setdefault(
-            "vault_recovery_snapshot", f"{self.site.lab.folder}/snapshots/{report.snapshot['name']}"
+            "vault_recovery_snapshot", f"{self.site.lab.directory}/snapshots/{report.snapshot['name']}"
         )
 
     def recover(self, *arguments: str, rc: int = 2, **variables: Any) -> Finished:
@@ -129,11 +129,11 @@ def root_token_access(cluster: Cluster) -> Iterator[str]:
     assert not any(cluster.shell("ss -Hltn sport = 8210"))
 
 
-def lose_cluster_and_dependencies(cluster: Cluster, allow_folder: str) -> tuple[str, dict[str, Any], list[str]]:
+def lose_cluster_and_dependencies(cluster: Cluster, allow_directory: str) -> tuple[str, dict[str, Any], list[str]]:
     """Return an audit hash, a lease that was renewed after the snapshot, and the key shares of a namespace."""
     product, admin = cluster.product, cluster.leader()
     wait_for("all nodes vote", lambda: len(admin.read("sys/storage/raft/autopilot/state")["data"]["voters"]) == 3, 120)
-    cluster.restart(f"install -d -o {product} /var/log/vault-audit; {allow_folder}")
+    cluster.restart(f"install -d -o {product} /var/log/vault-audit; {allow_directory}")
     admin = cluster.leader()
     admin.sys.enable_audit_device("file", path="main", options={"file_path": "/var/log/vault-audit/audit.log"})
     checksum = hashlib.sha256(binary(PLUGIN).read_bytes()).hexdigest()
@@ -160,18 +160,18 @@ def lose_cluster_and_dependencies(cluster: Cluster, allow_folder: str) -> tuple[
     return audit_hash, lease, namespace_keys
 
 
-def test_audit_folder_plugin_lease_quota_namespace_and_login(tmp_path: Path, server: str) -> None:
+def test_audit_directory_plugin_lease_quota_namespace_and_login(tmp_path: Path, server: str) -> None:
     product = server.partition("-")[0]
     with create_site(tmp_path, product, 3, server=SERVERS[server], plugin=PLUGIN) as site:
         cluster, postgres = Cluster(site, shamir=False), site.lab.postgres
-        allow_folder = documented("vault-restore-problems.md", "ReadWritePaths").replace(
+        allow_directory = documented("vault-restore-problems.md", "ReadWritePaths").replace(
             "vault.service", f"{product}.service"
         )
-        audit_hash, lease, namespace_keys = lose_cluster_and_dependencies(cluster, allow_folder)
-        plan = cluster.recover("--check", vault_recovery_create_folders="/var/log/vault-audit").words
+        audit_hash, lease, namespace_keys = lose_cluster_and_dependencies(cluster, allow_directory)
+        plan = cluster.recover("--check", vault_recovery_create_directories="/var/log/vault-audit").words
         for expected in (
             "/var/log/vault-audit does not exist, and /var/log is read-only for the server",
-            "set vault_recovery_create_folders to /var/log/vault-audit",
+            "set vault_recovery_create_directories to /var/log/vault-audit",
             "cannot start on vault-1: /opt/plugins/totp: No such file",
             "on vault-2: /opt/plugins/totp has another checksum",
             "on vault-3: the server cannot execute",
@@ -185,12 +185,12 @@ def test_audit_folder_plugin_lease_quota_namespace_and_login(tmp_path: Path, ser
         rule = f"to {site.hosts.gateway} dport {postgres.port} prohibit"
         cluster.shell(f"ip rule add {rule}")
         failed = cluster.recover(
-            vault_recovery_accept_risks="audit,leases", vault_recovery_create_folders="/var/log/vault-audit"
+            vault_recovery_accept_risks="audit,leases", vault_recovery_create_directories="/var/log/vault-audit"
         )
         assert failed.record["problem"].startswith("An audit device cannot be opened")
         assert "read-only file system" in failed.record["problem"]
         assert set(cluster.shell("stat --printf='%U %a' /var/log/vault-audit")) == {f"{product} 700"}
-        cluster.restart(allow_folder)
+        cluster.restart(allow_directory)
         assert "knows only the credentials and policies that existed at" in cluster.recover().record["problem"]
 
         login_file = tmp_path / "login.json"
@@ -237,7 +237,7 @@ def test_rekey_lost_log_host_and_unusable_audit_targets(tmp_path: Path, server: 
             f"chown -R root {logs}/foreign; "
             f"mount -t tmpfs -o size=4k tmpfs {logs}/full; fallocate -l 4k {logs}/full/data"
         )
-        options = {"vault_recovery_key_shares": new_keys, "vault_recovery_create_folders": f"{logs}/foreign"}
+        options = {"vault_recovery_key_shares": new_keys, "vault_recovery_create_directories": f"{logs}/foreign"}
         problem = cluster.recover(**options).record["problem"]
         for expected in (
             "before the rekey",

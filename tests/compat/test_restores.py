@@ -31,9 +31,9 @@ def switch_server(origin: Origin, program: Program) -> None:
         node.command = [str(binary(program)), *node.command[1:]]
 
 
-def recover(origin: Origin, folder: Path) -> Finished:
+def recover(origin: Origin, directory: Path) -> Finished:
     origin.cluster.wipe_and_start()
-    playbook = origin.playbook(folder, login=origin.seed.recovery, vault_recovery_redundancy_timeout=0)
+    playbook = origin.playbook(directory, login=origin.seed.recovery, vault_recovery_redundancy_timeout=0)
     return replace(playbook, env=FORKED_VAULT_MODULES).run()
 
 

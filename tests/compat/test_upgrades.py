@@ -108,7 +108,7 @@ def test_install_upgrade_and_recover(tmp_path: Path, product: str) -> None:
         site.run("deploy_vault")
         finished = site.run(
             "recover_vault",
-            vault_recovery_directory=str(site.lab.folder / "recovery"),
+            vault_recovery_directory=str(site.lab.directory / "recovery"),
             vault_recovery_snapshot="latest",
             vault_recovery_store={**store, "secret_key": secret_key},
             vault_recovery_auth=login,

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Provide one lab and one read-only cluster for all tests in this folder."""
+"""Provide one lab and one read-only cluster for all tests in this directory."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ def seeded(lab: Lab, cluster: VaultCluster) -> Seed:
 
 @pytest.fixture
 def ansible(tmp_path: Path) -> Ansible:
-    """Return a task runner with a separate home folder for this test."""
+    """Return a task runner with a separate home directory for this test."""
     home = tmp_path / "ansible-home"
     home.mkdir(mode=0o700)
     return Ansible(home)
@@ -78,12 +78,12 @@ def ansible(tmp_path: Path) -> Ansible:
 @pytest.fixture
 def tiny(tmp_path: Path) -> Iterator[Path]:
     """A file system of 4 MiB."""
-    folder = tmp_path / "tiny"
-    folder.mkdir()
+    directory = tmp_path / "tiny"
+    directory.mkdir()
     mounted = subprocess.run(
-        ["mount", "-t", "tmpfs", "-o", "size=4m", "tmpfs", str(folder)], capture_output=True, text=True, check=False
+        ["mount", "-t", "tmpfs", "-o", "size=4m", "tmpfs", str(directory)], capture_output=True, text=True, check=False
     )
     if mounted.returncode != 0:
         pytest.skip(f"a tmpfs cannot be mounted here: {mounted.stderr.strip()}")
-    yield folder
-    subprocess.run(["umount", str(folder)], check=True)
+    yield directory
+    subprocess.run(["umount", str(directory)], check=True)

@@ -67,7 +67,7 @@ def four_runs(module: str, *, no_log: bool = False, **options: Any) -> list[Task
 
 @dataclass
 class Ansible:
-    """Run tasks in an isolated folder that serves as home, working directory and only source of configuration.
+    """Run tasks in an isolated directory that serves as home, working directory and only source of configuration.
 
     Attributes:
         home: home directory of the modules.
@@ -147,7 +147,7 @@ class Ansible:
 
     @contextmanager
     def _environ(self, env: Mapping[str, str]) -> Iterator[None]:
-        """Give the modules the environment and the working folder that ansible-playbook gives them."""
+        """Give the modules the environment and the working directory that ansible-playbook gives them."""
         base_env = {name: value for name, value in self._environment().items() if not name.startswith("ANSIBLE_")}
         with mock.patch.dict(os.environ, {**base_env, **env}, clear=True), chdir(self.home):
             yield

@@ -113,11 +113,11 @@ def test_alert_is_routed_to_the_expected_receivers(file: Path, labels: list[str]
 class Site:
     """A real Alertmanager that the module configures."""
 
-    def __init__(self, folder: Path, webhook: str = "http://127.0.0.1:1/theirs") -> None:
-        self.server = Alertmanager(folder, webhook)
+    def __init__(self, directory: Path, webhook: str = "http://127.0.0.1:1/theirs") -> None:
+        self.server = Alertmanager(directory, webhook)
         self.server.start()
         self.dest = self.server.config_file
-        self.secrets = folder / "alertmanager-secrets"
+        self.secrets = directory / "alertmanager-secrets"
         self.theirs = self.dest.read_bytes()
 
     def options(self, **overrides: Any) -> dict[str, Any]:
@@ -275,28 +275,28 @@ esac
 class Peers:
     """Runs the role's tasks for the peers with a stubbed systemctl."""
 
-    def __init__(self, folder: Path, url: str) -> None:
-        self.folder = folder
-        folder.mkdir()
-        (folder / "systemctl").write_text(SYSTEMCTL)
-        (folder / "systemctl").chmod(0o755)
-        (folder / "show").write_text("LoadState=loaded\nActiveState=active\nNeedDaemonReload=no\nMainPID=0\n")
-        (folder / "calls").touch()
+    def __init__(self, directory: Path, url: str) -> None:
+        self.directory = directory
+        directory.mkdir()
+        (directory / "systemctl").write_text(SYSTEMCTL)
+        (directory / "systemctl").chmod(0o755)
+        (directory / "show").write_text("LoadState=loaded\nActiveState=active\nNeedDaemonReload=no\nMainPID=0\n")
+        (directory / "calls").touch()
         role = {"name": f"custodes.security_dr.{ROLE}", "tasks_from": "peers"}
         play = {"hosts": "localhost", "gather_facts": False, "tasks": [{"ansible.builtin.include_role": role}]}
-        (folder / "play.json").write_text(json.dumps([play]))
+        (directory / "play.json").write_text(json.dumps([play]))
         variables = {
             "alertmanager_routes_install": True,
             "alertmanager_routes_url": url,
-            "__alertmanager_routes_drop_in": str(folder / "drop-in.conf"),
+            "__alertmanager_routes_drop_in": str(directory / "drop-in.conf"),
         }
-        env = {**FORKED_MODULES, "FAKE": str(folder), "PATH": f"{folder}:{os.environ['PATH']}"}
-        self.playbook = Playbook(variables, folder / "run", None, str(folder / "play.json"), env)
+        env = {**FORKED_MODULES, "FAKE": str(directory), "PATH": f"{directory}:{os.environ['PATH']}"}
+        self.playbook = Playbook(variables, directory / "run", None, str(directory / "play.json"), env)
 
     def calls(self) -> list[str]:
         """Return the systemctl commands since the last call, without `show`."""
-        calls = (self.folder / "calls").read_text().split()
-        (self.folder / "calls").write_text("")
+        calls = (self.directory / "calls").read_text().split()
+        (self.directory / "calls").write_text("")
         return [call for call in calls if call != "show"]
 
     def run(self, *addresses: str, check: bool = False) -> tuple[int, str, list[str]]:
@@ -311,7 +311,7 @@ def peers(site: Site, tmp_path: Path) -> Peers:
 
 
 def test_the_peers_are_applied_or_rolled_back(peers: Peers) -> None:
-    drop_in, show = peers.folder / "drop-in.conf", peers.folder / "show"
+    drop_in, show = peers.directory / "drop-in.conf", peers.directory / "show"
     code, output, calls = peers.run("a:9094", "[fd00::1]:9094")
     assert (code, calls) == (0, ["daemon-reload", "restart"]), output
     valid_drop_in = drop_in.read_text()

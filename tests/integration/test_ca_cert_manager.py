@@ -27,17 +27,17 @@ def certificate(name: str, *, stuck: bool = False) -> list[dict[str, Any]]:
 
 
 def run(
-    folder: Path,
+    directory: Path,
     *certificate_names: str,
     rows: list[dict[str, Any]],
     root: str = "root-1",
     problems: Sequence[str] = (),
 ) -> tuple[Finished, dict[str, int]]:
-    file = folder / "kubernetes.json"
+    file = directory / "kubernetes.json"
     file.write_text(json.dumps(rows))
     role = {"name": "custodes.security_dr.ca_rotation", "tasks_from": "cert_manager"}
     task = {"name": "One", "ansible.builtin.include_role": role, "loop": "{{ ca_rotation_cert_manager }}"}
-    play = folder / "play.json"
+    play = directory / "play.json"
     play.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": [task]}]))
     names = [{"namespace": "web", "name": name} for name in certificate_names]
     paths = [str(Path(next(iter(collection.__path__))).parents[2]), str(SIMULATED)]
@@ -46,12 +46,12 @@ def run(
         "ca_rotation_cert_manager": names,
         # A string, as with -e.
         "ca_rotation_wait": "4",
-        "ca_rotation_directory": str(folder),
+        "ca_rotation_directory": str(directory),
         "__ca_rotation_fingerprints": {"new": root},
         "__ca_rotation_initial_scan": {"problems": problems},
         "ansible_python_interpreter": "{{ ansible_playbook_python }}",
     }
-    finished = Playbook(variables, folder / "run", None, str(play), env).run("-vvv")
+    finished = Playbook(variables, directory / "run", None, str(play), env).run("-vvv")
     final_rows = json.loads(file.read_text())
     return finished, {row["name"]: row["status"]["revision"] for row in final_rows if row["kind"] == "Certificate"}
 

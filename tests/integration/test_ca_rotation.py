@@ -61,8 +61,8 @@ class Client(threading.Thread):
 class VaultSite:
     """A Vault root CA and hosts that trust it. Each host runs a server with a certificate from that CA."""
 
-    def __init__(self, lab: Lab, folder: Path) -> None:
-        self.folder = folder
+    def __init__(self, lab: Lab, directory: Path) -> None:
+        self.directory = directory
         self.cluster = lab.cluster("rotation", nodes=1)
         self.cluster.initialize()
         self.vault = VaultClient(Connection(self.cluster.addresses[0], ca_cert=str(self.cluster.ca_file)))
@@ -82,7 +82,7 @@ class VaultSite:
         self.vault.request("POST", "pki/roles/servers", json=role)
 
     def bundle(self, host: str) -> Path:
-        return self.folder / host / "bundle.pem"
+        return self.directory / host / "bundle.pem"
 
     def roots(self, host: str) -> list[str]:
         bundle = x509.load_pem_x509_certificates(self.bundle(host).read_bytes())
@@ -109,20 +109,20 @@ class VaultSite:
             ],
             "ca_rotation_probes": [{"role": "servers", "name": "probe.example.com"}],
             "ca_rotation_reissue_tasks": str(HERE / "reissue.yml"),
-            "ca_rotation_directory": str(self.folder / "rotation"),
+            "ca_rotation_directory": str(self.directory / "rotation"),
             # A string, as with -e.
             "ca_rotation_wait": "4",
             "lab_issue_url": f"{self.cluster.addresses[0]}/v1/pki/issue/servers",
             "lab_issue_token": self.vault.token,
             "lab_issue_ca": str(self.cluster.ca_file),
         }
-        env = environment(self.folder)
-        return Playbook({**base_variables, **variables}, self.folder / "rotation", self._inventory(), name, env)
+        env = environment(self.directory)
+        return Playbook({**base_variables, **variables}, self.directory / "rotation", self._inventory(), name, env)
 
     def steps(self, *tasks_from: str, **variables: Any) -> Playbook:
         """Return a playbook of the given task files of the role, with hosts that are verified to trust root-2."""
-        folder = self.folder / "steps"
-        folder.mkdir(exist_ok=True)
+        directory = self.directory / "steps"
+        directory.mkdir(exist_ok=True)
         tasks = [
             {"name": task_file, "ansible.builtin.include_role": {"name": ROLE, "tasks_from": task_file}}
             for task_file in tasks_from
@@ -130,30 +130,30 @@ class VaultSite:
         defaults = {"group/custodes.security_dr.vault": "{{ ca_rotation_vault }}"}
         play = {"hosts": "localhost", "gather_facts": False, "module_defaults": defaults, "tasks": tasks}
         inventory = {"ca_rotation_clients": {"hosts": {"host-1": {"__ca_rotation_trust_check": {"problems": []}}}}}
-        (folder / "play.json").write_text(json.dumps([play]))
-        (folder / "hosts.json").write_text(json.dumps(inventory))
+        (directory / "play.json").write_text(json.dumps([play]))
+        (directory / "hosts.json").write_text(json.dumps(inventory))
         base_variables = {
             "__ca_rotation_fingerprints": {
                 "new": describe_certificate(self.pki.issuer("root-2").certificate, "Vault")["fingerprint_sha256"]
             },
             "ansible_python_interpreter": "{{ ansible_playbook_python }}",
         }
-        base_playbook = self.playbook(str(folder / "play.json"), ca_rotation_old="root-1", ca_rotation_new="root-2")
+        base_playbook = self.playbook(str(directory / "play.json"), ca_rotation_old="root-1", ca_rotation_new="root-2")
         return replace(
             base_playbook,
             variables={**base_playbook.variables, **base_variables, **variables},
-            inventory=folder / "hosts.json",
+            inventory=directory / "hosts.json",
         )
 
     def _host(self, host: str) -> TlsServer:
-        roots = self.folder / host / "roots"
+        roots = self.directory / host / "roots"
         roots.mkdir(parents=True)
         root = self.pki.issuer("default").certificate
         (roots / "root-1.crt").write_text(root)
         self.bundle(host).write_text(root)
         body = {"common_name": "localhost", "ip_sans": "127.0.0.1", "ttl": "24h"}
         issued = self.vault.request("POST", "pki/issue/servers", json=body)["data"]
-        file = self.folder / host / "server.pem"
+        file = self.directory / host / "server.pem"
         write_private(file, f"{issued['private_key']}\n{issued['certificate']}\n".encode())
         return TlsServer(file)
 
@@ -163,7 +163,7 @@ class VaultSite:
                 "ca_rotation_bundle": str(self.bundle(host)),
                 "trust_store_system": False,
                 "trust_store_bundles": [{"path": str(self.bundle(host)), "mode": "0600"}],
-                "lab_server_file": str(self.folder / host / "server.pem"),
+                "lab_server_file": str(self.directory / host / "server.pem"),
             }
             for host in HOSTS
         }
@@ -173,7 +173,7 @@ class VaultSite:
             "ansible_python_interpreter": "{{ ansible_playbook_python }}",
             "ansible_become": False,
         }
-        file = self.folder / "inventory.json"
+        file = self.directory / "inventory.json"
         file.write_text(
             json.dumps({"all": {"hosts": hosts}, "clients": {"hosts": dict.fromkeys(HOSTS), "vars": shared}})
         )
@@ -188,13 +188,13 @@ def vault_site(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[V
         server.stop()
 
 
-def environment(folder: Path) -> dict[str, str]:
+def environment(directory: Path) -> dict[str, str]:
     """Return an environment that caches the facts of a host, so that not every run gathers them."""
     return {
         **FORKED_MODULES,
         "ANSIBLE_GATHERING": "smart",
         "ANSIBLE_CACHE_PLUGIN": "ansible.builtin.jsonfile",
-        "ANSIBLE_CACHE_PLUGIN_CONNECTION": str(folder / "facts"),
+        "ANSIBLE_CACHE_PLUGIN_CONNECTION": str(directory / "facts"),
     }
 
 
@@ -228,7 +228,7 @@ def test_a_root_is_rotated(vault_site: VaultSite) -> None:
         )
 
         # The root is missing on one host, although its trust role succeeded.
-        other_bundle = [{"path": f"{vault_site.folder}/{{{{ inventory_hostname }}}}/other.pem"}]
+        other_bundle = [{"path": f"{vault_site.directory}/{{{{ inventory_hostname }}}}/other.pem"}]
         broken = rotate.run("--limit", "localhost,host-1", trust_store_bundles=other_bundle)
         assert_refused(broken, "self-signed and not in")
         assert vault_site.default_issuer_name() == "root-1"
@@ -247,7 +247,7 @@ def test_a_root_is_rotated(vault_site: VaultSite) -> None:
         check_retirement_and_other_mounts(vault_site)
 
         # The operator confirms the old root by name, but the operator's tasks do not renew the certificates.
-        idle = vault_site.folder / "idle.yml"
+        idle = vault_site.directory / "idle.yml"
         idle.write_text(json.dumps([{"name": "Do nothing", "ansible.builtin.debug": {"msg": "idle"}}]))
         confirmation = {"ca_rotation_retire": "root-1"}
         unrenewed_run = rotate.run(**confirmation, ca_rotation_reissue_tasks=str(idle))
@@ -278,10 +278,10 @@ def test_a_root_is_rotated(vault_site: VaultSite) -> None:
 
     # The removed root is not trusted again if a server reverts to its old certificate.
     new_certificate = vault_site.server_pems()[0]
-    write_private(vault_site.folder / "host-1/server.pem", old_certificate)
+    write_private(vault_site.directory / "host-1/server.pem", old_certificate)
     assert_refused(rotate.run("--limit", "localhost,host-1", **confirmation), "not verified to trust root-2: host-2")
     assert [vault_site.roots(host) for host in HOSTS] == [["root-2"]] * 2
-    write_private(vault_site.folder / "host-1/server.pem", new_certificate)
+    write_private(vault_site.directory / "host-1/server.pem", new_certificate)
 
 
 def check_retirement_and_other_mounts(vault_site: VaultSite) -> None:
@@ -289,8 +289,8 @@ def check_retirement_and_other_mounts(vault_site: VaultSite) -> None:
     vault_site.vault.request("POST", "sys/mounts/other", json={"type": "pki"})
     VaultPki(vault_site.vault.request, "other").prepare(NewRoot("other", "other", "1h"))
     vault_site.vault.request("POST", "other/roles/web", json={"allow_any_name": True})
-    activate = vault_site.folder / "activate.yml"
-    copy_args = {"content": "{{ ca_rotation_new }}", "dest": f"{vault_site.folder}/activated"}
+    activate = vault_site.directory / "activate.yml"
+    copy_args = {"content": "{{ ca_rotation_new }}", "dest": f"{vault_site.directory}/activated"}
     activate.write_text(json.dumps([{"name": "Sign the intermediate", "ansible.builtin.copy": copy_args}]))
     probes = [{"role": "web", "mount": "other", "name": "probe.example.com"}]
     steps = vault_site.steps(
@@ -300,7 +300,7 @@ def check_retirement_and_other_mounts(vault_site: VaultSite) -> None:
     assert not vault_site.pki.issuer("root-1").revoked
     # The check runs after the operator's tasks.
     assert "Vault's role other/web issues from CN=other, not from root-2" in steps.words
-    assert (vault_site.folder / "activated").read_text() == "root-2"
+    assert (vault_site.directory / "activated").read_text() == "root-2"
 
 
 def test_recovery_of_a_rebuilt_authority(vault_site: VaultSite) -> None:
@@ -332,10 +332,10 @@ def test_recovery_of_a_rebuilt_authority(vault_site: VaultSite) -> None:
 class FileCaSite:
     """Two file-based roots, one server, and the operator's activation and renewal task files."""
 
-    def __init__(self, folder: Path, old: Authority, new: Authority, *hosts: str) -> None:
-        self.folder, self.old, self.new = folder, old, new
-        write_key_and_chain(old, folder / "server.pem")
-        write_key_and_chain(new, folder / "renewed.pem")
+    def __init__(self, directory: Path, old: Authority, new: Authority, *hosts: str) -> None:
+        self.directory, self.old, self.new = directory, old, new
+        write_key_and_chain(old, directory / "server.pem")
+        write_key_and_chain(new, directory / "renewed.pem")
         host_vars = {}
         for host in hosts:
             # The second bundle belongs to an application.
@@ -356,23 +356,23 @@ class FileCaSite:
             "ansible_host": "127.0.0.1",
             "ansible_port": 1,
         }
-        inventory = folder / "inventory.json"
+        inventory = directory / "inventory.json"
         inventory.write_text(json.dumps({"all": {"hosts": {**host_vars, "away": unreachable_host}}}))
-        copy_args = {"src": str(folder / "renewed.pem"), "dest": str(folder / "server.pem")}
-        touch_args = {"path": f"{folder}/renewed-{{{{ inventory_hostname }}}}", "state": "touch"}
+        copy_args = {"src": str(directory / "renewed.pem"), "dest": str(directory / "server.pem")}
+        touch_args = {"path": f"{directory}/renewed-{{{{ inventory_hostname }}}}", "state": "touch"}
         renew = [
             {"name": "Renew", "ansible.builtin.copy": copy_args},
             {"name": "Note", "ansible.builtin.file": touch_args},
         ]
-        activate = [{"name": "Sign with it", "ansible.builtin.copy": {"content": "new", "dest": f"{folder}/signs"}}]
-        (folder / "renew.yml").write_text(json.dumps(renew))
-        (folder / "activate.yml").write_text(json.dumps(activate))
+        activate = [{"name": "Sign with it", "ansible.builtin.copy": {"content": "new", "dest": f"{directory}/signs"}}]
+        (directory / "renew.yml").write_text(json.dumps(renew))
+        (directory / "activate.yml").write_text(json.dumps(activate))
         # Relative to the current directory, as in the guide.
-        home = folder / "rotation-home"
+        home = directory / "rotation-home"
         home.mkdir(mode=0o700)
         (home / "old-root.pem").write_bytes(old.ca_file.read_bytes())
         (home / "new-root.pem").write_bytes(new.ca_file.read_bytes())
-        self.server = TlsServer(folder / "server.pem")
+        self.server = TlsServer(directory / "server.pem")
         variables = {
             "ca_rotation_provider": "files",
             "ca_rotation_hosts": ",".join(hosts),
@@ -381,19 +381,19 @@ class FileCaSite:
             "ca_rotation_old_file": "old-root.pem",
             "ca_rotation_new_file": "new-root.pem",
             "ca_rotation_endpoints": [{"host": "127.0.0.1", "port": self.server.port}],
-            "ca_rotation_activate_tasks": str(folder / "activate.yml"),
-            "ca_rotation_reissue_tasks": str(folder / "renew.yml"),
-            "ca_rotation_directory": str(folder / "rotation"),
+            "ca_rotation_activate_tasks": str(directory / "activate.yml"),
+            "ca_rotation_reissue_tasks": str(directory / "renew.yml"),
+            "ca_rotation_directory": str(directory / "rotation"),
             "ca_rotation_wait": "4",
         }
-        self.rotate = Playbook(variables, folder / "rotation", inventory, ROTATE, environment(folder))
+        self.rotate = Playbook(variables, directory / "rotation", inventory, ROTATE, environment(directory))
 
     def bundle(self, host: str) -> Path:
-        return self.folder / f"{host}.pem"
+        return self.directory / f"{host}.pem"
 
     def renewed_hosts(self) -> list[str]:
         """Return the hosts whose certificates were reissued."""
-        return sorted(file.name.removeprefix("renewed-") for file in self.folder.glob("renewed-*"))
+        return sorted(file.name.removeprefix("renewed-") for file in self.directory.glob("renewed-*"))
 
     def roots(self, host: str) -> list[str]:
         """Return the names of the roots that the host trusts."""

@@ -36,8 +36,8 @@ def site(lab: Lab) -> Iterator[DrillLab]:
     site.stop()
 
 
-def read_newest_record(folder: Path) -> dict[str, Any]:
-    records = chain.read_records(folder)
+def read_newest_record(directory: Path) -> dict[str, Any]:
+    records = chain.read_records(directory)
     assert chain.find_problems(records) == []
     record = records[-1][1]
     jsonschema.validate(record, SCHEMA, cls=jsonschema.Draft202012Validator)
@@ -327,11 +327,11 @@ def test_second_drill_is_refused(site: DrillLab, tmp_path: Path) -> None:
     ],
 )
 def test_invalid_settings(site: DrillLab, tmp_path: Path, changed: dict[str, Any], tags: str, expected: str) -> None:
-    folder = tmp_path / "records"
-    run = site.drill_playbook(**{"dr_drill_records": str(folder), **changed}).run("--tags", tags)
+    directory = tmp_path / "records"
+    run = site.drill_playbook(**{"dr_drill_records": str(directory), **changed}).run("--tags", tags)
     assert run.rc == 2
     assert expected in run.words
-    assert not folder.exists()
+    assert not directory.exists()
 
 
 def test_no_drill_starts_after_tampering(site: DrillLab, tmp_path: Path) -> None:
@@ -350,12 +350,12 @@ def test_all_parts(site: DrillLab, tmp_path: Path, capsys: pytest.CaptureFixture
     metrics = tmp_path / "drill.prom"
     started = time.monotonic()
     hooks = {name: {"url": f"{site.lab.receiver.http}/hook-{name}"} for name in ("start", "end")}
-    folder = tmp_path / "records"
-    overrides = {"dr_drill_metrics_file": str(metrics), "dr_drill_hooks": hooks, "dr_drill_records": str(folder)}
+    directory = tmp_path / "records"
+    overrides = {"dr_drill_metrics_file": str(metrics), "dr_drill_hooks": hooks, "dr_drill_records": str(directory)}
     run = site.drill_playbook(**overrides).run(timeout=600)
     duration = time.monotonic() - started
     assert run.rc == 0, run.output
-    record = read_newest_record(folder)
+    record = read_newest_record(directory)
     assert (record["mode"], record["outcome"], record["verdict"]) == ("drill", "completed", "passed")
     assert [part["verdict"] for part in record["parts"]] == ["passed"] * len(site.parts)
     with capsys.disabled():
@@ -370,10 +370,10 @@ def test_all_parts(site: DrillLab, tmp_path: Path, capsys: pytest.CaptureFixture
     assert find_part(record, "vault")["measurements"]["rpo_seconds"] > 0
     assert "renewal without the CA failed with status 1" in find_part(record, "certificates")["evidence"]
     assert [node.health() for node in site.dr.nodes] == [501, 501, 501], "the DR cluster is empty again"
-    assert list(folder.glob("recovery-*/*.snap")) == [], "the copy of the snapshot is deleted"
+    assert list(directory.glob("recovery-*/*.snap")) == [], "the copy of the snapshot is deleted"
     passed = re.findall(r'^custodes_drill_last_passed_timestamp_seconds{part="(\w+)"} [1-9]', metrics.read_text(), re.M)
     assert passed == sorted(site.parts)
     assert [len(site.lab.receiver.arrived(f"hook-{name}")) for name in ("start", "end")] == [1, 1]
     secret = site.seed.recovery.secret_id
     assert secret not in run.output
-    assert all(secret not in file.read_text() for file in folder.rglob("*.json"))
+    assert all(secret not in file.read_text() for file in directory.rglob("*.json"))

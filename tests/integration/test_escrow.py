@@ -38,13 +38,13 @@ def lab() -> Iterator[Lab]:
 def origin(lab: Lab) -> Iterator[Origin]:
     origin = make_origin(lab, nodes=1)
     # Every restored copy starts this audit device too.
-    audit_options = {"file_path": str(lab.folder / "audit.log")}
+    audit_options = {"file_path": str(lab.directory / "audit.log")}
     if origin.cluster.server.product == "Vault":
         origin.cluster.client().sys.enable_audit_device("file", options=audit_options)
     else:
-        origin.cluster.configure(audit=audit_stanza(lab.folder))
+        origin.cluster.configure(audit=audit_stanza(lab.directory))
         origin.cluster.restart()
-    snapshot = take_snapshot(origin.cluster, lab.folder / "audited")
+    snapshot = take_snapshot(origin.cluster, lab.directory / "audited")
     yield replace(origin, snapshot=snapshot)
     origin.cluster.stop()
 
@@ -59,7 +59,7 @@ def options(lab: Lab, origin: Origin, tmp_path: Path) -> dict[str, Any]:
         "key_shares": list(origin.keys[: origin.threshold]),
         "seal_type": origin.cluster.seal_type,
         "seal_options": origin.cluster.seal[origin.cluster.seal_type],
-        "extra_config": AUDIT_HCL % lab.folder if origin.cluster.server.product == "OpenBao" else "",
+        "extra_config": AUDIT_HCL % lab.directory if origin.cluster.server.product == "OpenBao" else "",
         "seal_credentials": {"access_key": lab.moto.access_key, "secret_key": SECRET_KEY},
         "stores": [{"type": "filesystem", "path": str(tmp_path / "escrow")}],
         "work_directory": str(tmp_path / "work"),
@@ -69,7 +69,7 @@ def options(lab: Lab, origin: Origin, tmp_path: Path) -> dict[str, Any]:
 
 
 def find_vault_pids(work: str) -> list[int]:
-    """Return the IDs of the Vault processes whose configuration is under this folder."""
+    """Return the IDs of the Vault processes whose configuration is under this directory."""
     return [
         int(file.parent.name)
         for file in Path("/proc").glob("[0-9]*/cmdline")
@@ -194,10 +194,10 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
         assert manifest["audit_stanzas"] == ['audit "file" "main"']
         refusal = ansible.one("vault_escrow_snapshot", **{**options, "extra_config": ""})
         assert "OpenBao would remove the devices" in refusal["msg"]
-        shamir.configure(audit=audit_stanza(lab.folder))
+        shamir.configure(audit=audit_stanza(lab.directory))
         shamir.wipe_and_start()
 
-    # The folder also has a newer snapshot that needs the KMS.
+    # The directory also has a newer snapshot that needs the KMS.
     newer = escrow / f"prod-{datetime.now(timezone.utc):%Y%m%dT%H%M%SZ}.snap"
     shutil.copy2(origin.snapshot, newer)
     newer.with_name(f"{newer.name}.json").write_text(json.dumps(source))

@@ -54,24 +54,28 @@ class Rollout(NamedTuple):
 class Fleet:
     """Simulate hosts with a copy of the collection in which an action plugin replaces the task on a host."""
 
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
-        self.directory = folder / "rollout"
-        collection = folder / "collections" / "ansible_collections" / "custodes" / "security_dr"
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+        self.rollout_directory = directory / "rollout"
+        collection = directory / "collections" / "ansible_collections" / "custodes" / "security_dr"
         actions = collection / "plugins" / "action"
         actions.mkdir(parents=True)
-        for subfolder, excluded in ((Path(), "plugins"), (Path("plugins"), "action"), (Path("plugins", "action"), "")):
-            for path in (ROOT / subfolder).iterdir():
+        for subdirectory, excluded in (
+            (Path(), "plugins"),
+            (Path("plugins"), "action"),
+            (Path("plugins", "action"), ""),
+        ):
+            for path in (ROOT / subdirectory).iterdir():
                 if path.name not in (excluded, ".venv", ".git", "__pycache__"):
-                    (collection / subfolder / path.name).symlink_to(path)
+                    (collection / subdirectory / path.name).symlink_to(path)
         (actions / "agent_service.py").write_text(SIMULATED_ACTION)
         self.playbook = collection / "playbooks" / "deploy_host_detection.yml"
 
     def run(self, outcomes: Sequence[str], *arguments: str, **variables: Any) -> Rollout:
         hosts = {f"app-{number:02}": {"outcome": outcome} for number, outcome in enumerate(outcomes, 1)}
-        inventory = self.folder / "inventory.json"
+        inventory = self.directory / "inventory.json"
         inventory.write_text(json.dumps({"all": {"hosts": hosts, "vars": {"ansible_connection": "local"}}}))
-        extra_vars = {"host_detection_rollout_directory": str(self.directory), **variables}
+        extra_vars = {"host_detection_rollout_directory": str(self.rollout_directory), **variables}
         command = [
             *ansible_playbook(),
             "-i",
@@ -83,19 +87,21 @@ class Fleet:
         ]
         environment = {
             "PATH": "/usr/bin:/bin",
-            "HOME": str(self.folder),
+            "HOME": str(self.directory),
             "LC_ALL": "C.UTF-8",
-            "ANSIBLE_HOME": str(self.folder / ".ansible"),
-            "ANSIBLE_COLLECTIONS_PATH": str(self.folder / "collections"),
+            "ANSIBLE_HOME": str(self.directory / ".ansible"),
+            "ANSIBLE_COLLECTIONS_PATH": str(self.directory / "collections"),
             "ANSIBLE_NOCOLOR": "true",
             "ANSIBLE_LOCALHOST_WARNING": "false",
         }
-        result = subprocess.run(command, capture_output=True, text=True, check=False, cwd=self.folder, env=environment)
+        result = subprocess.run(
+            command, capture_output=True, text=True, check=False, cwd=self.directory, env=environment
+        )
         output = result.stdout + result.stderr
         summary: dict[str, Any] = {"hosts": {}}
-        if self.directory.exists():
-            summary = json.loads((self.directory / "summary.json").read_text())
-        unfinished = self.directory / "unfinished"
+        if self.rollout_directory.exists():
+            summary = json.loads((self.rollout_directory / "summary.json").read_text())
+        unfinished = self.rollout_directory / "unfinished"
         unfinished_hosts = unfinished.read_text().split() if unfinished.exists() else []
         return Rollout(
             result.returncode,
@@ -140,7 +146,7 @@ def test_continues_after_few_failures_and_repeats_them_with_limit(fleet: Fleet) 
     assert "10 hosts: 8 done (8 changed), 1 failed, 1 unreachable, 0 not tried yet" in result.output
     assert "Connection timed out" in result.output
     assert result.unfinished == ["app-03", "app-05"]
-    retry = fleet.run(["good"] * 10, f"--limit=@{fleet.directory / 'unfinished'}")
+    retry = fleet.run(["good"] * 10, f"--limit=@{fleet.rollout_directory / 'unfinished'}")
     assert retry.rc == 0, retry.output
     assert retry.hosts == {"app-03": "changed", "app-05": "changed"}
     assert retry.unfinished == []
@@ -170,7 +176,7 @@ def test_check_mode_writes_nothing(fleet: Fleet) -> None:
     result = fleet.run(["good"] * 2, "--check")
     assert result.rc == 0, result.output
     assert "2 hosts" in result.output
-    assert not fleet.directory.exists()
+    assert not fleet.rollout_directory.exists()
 
 
 def test_runs_few_tasks_per_host(fleet: Fleet) -> None:

@@ -36,8 +36,8 @@ def up():
     cluster = lab.cluster(nodes=1)
     cluster.initialize(wait_voters=False)
     servers = [lab.moto, lab.postgres, *cluster.nodes]
-    folders = [str(lab.folder), str(lab.postgres.cwd)]
-    print(json.dumps({"folders": folders, "pids": [server.pid for server in servers]}), flush=True)
+    directories = [str(lab.directory), str(lab.postgres.cwd)]
+    print(json.dumps({"directories": directories, "pids": [server.pid for server in servers]}), flush=True)
 thread = threading.Thread(target=up)
 thread.start()
 thread.join()
@@ -107,7 +107,7 @@ def test_database_credentials_work_until_they_are_revoked(lab: Lab, cluster: Vau
 
 @pytest.mark.parametrize("service", ["s3", "kms"])
 def test_another_account_cannot_use_the_cloud(lab: Lab, service: str) -> None:
-    other_account = Moto(lab.folder / "stranger")
+    other_account = Moto(lab.directory / "stranger")
     other_account.endpoint = lab.moto.endpoint
     with pytest.raises(ClientError, match=r"InvalidAccessKeyId|403"):
         other_account.s3().list_buckets() if service == "s3" else other_account.create_kms_key()
@@ -131,7 +131,7 @@ def test_database_runs_without_privileges(lab: Lab) -> None:
     assert f"Uid:\t{pwd.getpwnam('nobody').pw_uid}\t" in status
 
 
-def test_lab_removes_the_folder_of_the_database() -> None:
+def test_lab_removes_the_directory_of_the_database() -> None:
     with Lab() as separate_lab:
         data = Path(separate_lab.postgres.query("SHOW data_directory")[0][0])
         assert data.stat().st_mode & 0o777 == data.parent.stat().st_mode & 0o777 == 0o700
@@ -235,16 +235,16 @@ def test_servers_end_with_a_killed_parent() -> None:
         finally:
             parent.send_signal(signal.SIGKILL)
     wait_for("every server has ended", lambda: not any(_is_alive(pid) for pid in started["pids"]), timeout=20)
-    for folder in started["folders"]:
-        shutil.rmtree(folder, ignore_errors=True)
+    for directory in started["directories"]:
+        shutil.rmtree(directory, ignore_errors=True)
 
 
-def test_folder_is_private_and_is_removed_with_the_lab() -> None:
+def test_directory_is_private_and_is_removed_with_the_lab() -> None:
     with Lab() as separate_lab:
         key_file = separate_lab.authority.issue("someone")[1]
-        assert separate_lab.folder.stat().st_mode & 0o777 == 0o700
+        assert separate_lab.directory.stat().st_mode & 0o777 == 0o700
         assert key_file.stat().st_mode & 0o777 == 0o600
-    assert not separate_lab.folder.exists()
+    assert not separate_lab.directory.exists()
 
 
 def _is_alive(pid: int) -> bool:

@@ -29,9 +29,9 @@ from lab.receiver import Receiver
 
 @pytest.fixture(scope="module")
 def loki_servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Loki, Loki, str]]:
-    folder = tmp_path_factory.mktemp("loki_servers")
-    authority = Authority(folder / "pki")
-    pair = Loki(folder / "one", authority=authority), Loki(folder / "two", authority=authority)
+    directory = tmp_path_factory.mktemp("loki_servers")
+    authority = Authority(directory / "pki")
+    pair = Loki(directory / "one", authority=authority), Loki(directory / "two", authority=authority)
     for loki in pair:
         loki.start()
     yield (*pair, str(authority.ca_file))

@@ -69,10 +69,10 @@ class Pipeline:
         changed: options that differ from the defaults.
     """
 
-    def __init__(self, folder: Path, secondary: dict[str, Any] | None = None, **changed: Any) -> None:
-        self.folder = folder
-        self.log = folder / "app.log"
-        self.primary, self.secondary = Loki(folder / "one"), Loki(folder / "two")
+    def __init__(self, directory: Path, secondary: dict[str, Any] | None = None, **changed: Any) -> None:
+        self.directory = directory
+        self.log = directory / "app.log"
+        self.primary, self.secondary = Loki(directory / "one"), Loki(directory / "two")
         self.loki_servers = [self.primary] if secondary else [self.primary, self.secondary]
         self.port = free_port()
         loki = {"type": "loki", "host": "127.0.0.1", "tls": False}
@@ -82,19 +82,19 @@ class Pipeline:
                 "primary": {**loki, "port": self.primary.port},
                 "secondary": secondary or {**loki, "port": self.secondary.port},
             },
-            "local_file": {"path": str(folder / "local")},
+            "local_file": {"path": str(directory / "local")},
             "queue_max_bytes": 50_000_000,
-            "storage_path": str(folder / "storage"),
+            "storage_path": str(directory / "storage"),
             "metrics_port": self.port,
             **changed,
         }
-        (folder / "storage").mkdir(parents=True)
+        (directory / "storage").mkdir(parents=True)
         self.log.touch()
         binary = fluent_bit_binary()
         assert binary
         config = fluent_bit.render(self.options, "yaml")
-        self.fluent_bit = FluentBit(binary, folder / "fluent-bit", config, self.port, {"TOKEN": "t0ken-of-the-test"})
-        self.prometheus = Prometheus(folder / "prometheus")
+        self.fluent_bit = FluentBit(binary, directory / "fluent-bit", config, self.port, {"TOKEN": "t0ken-of-the-test"})
+        self.prometheus = Prometheus(directory / "prometheus")
         self.prometheus.configure({"fluent-bit": self._scrape()}, [RULES])
 
     def _scrape(self) -> dict[str, Any]:
@@ -140,7 +140,7 @@ class Pipeline:
     def wait_complete(self, loki: Loki, count: int, timeout: float = 60) -> float:
         """Wait until Loki has all lines, and return the seconds. Raises LabError."""
         start_time = time.monotonic()
-        wait_for(f"{count} lines in {loki.folder.name}", lambda: len(self.lines(loki)) >= count, timeout)
+        wait_for(f"{count} lines in {loki.directory.name}", lambda: len(self.lines(loki)) >= count, timeout)
         assert set(self.lines(loki)) == set(range(count))
         return time.monotonic() - start_time
 
@@ -150,7 +150,7 @@ class Pipeline:
 
     def local_lines(self) -> Counter[int]:
         """Return the numbers of the lines in the local file and its rotated files."""
-        texts = (file.read_text() for file in (self.folder / "local").iterdir() if file.is_file())
+        texts = (file.read_text() for file in (self.directory / "local").iterdir() if file.is_file())
         return Counter(int(number) for text in texts for number in re.findall(r"line=(\d+) ", text))
 
     def firing(self, name: str) -> set[str]:
@@ -160,7 +160,7 @@ class Pipeline:
 
     def stored(self) -> int:
         """Return the size of the chunks on disk, in bytes."""
-        return sum(file.stat().st_size for file in (self.folder / "storage").rglob("*.flb"))
+        return sum(file.stat().st_size for file in (self.directory / "storage").rglob("*.flb"))
 
 
 @pytest.fixture
@@ -366,10 +366,10 @@ def verify_delivery(pipeline: Pipeline, **variables: Any) -> Finished:
         "ansible_python_interpreter": sys.executable,
         "ansible_become": False,
     }
-    inventory = pipeline.folder / "hosts.json"
+    inventory = pipeline.directory / "hosts.json"
     hosts = {"one": {"ansible_connection": "local"}, "two": {"ansible_connection": "local"}}
     inventory.write_text(json.dumps({"all": {"hosts": hosts}}))
-    playbook = Playbook(defaults, pipeline.folder / "runs", inventory, "playbooks/prove_log_pipeline.yml")
+    playbook = Playbook(defaults, pipeline.directory / "runs", inventory, "playbooks/prove_log_pipeline.yml")
     return playbook.run(**variables)
 
 

@@ -41,7 +41,7 @@ test_monitoring_rules calculates, and 30 s for a busy machine."""
 class Site:
     """All servers on loopback, with the roles' default intervals and routes."""
 
-    def __init__(self, folder: Path, lab: Lab, stack: ExitStack) -> None:
+    def __init__(self, directory: Path, lab: Lab, stack: ExitStack) -> None:
         self.began = time.monotonic()
         self.stopped_at: float | None = None
         self.overdue = False
@@ -53,9 +53,9 @@ class Site:
             "critical": ["webhook"],
             "watchdog": [],
         }
-        config = build_alertmanager_config(routes, Secrets({}, str(folder)))
-        self.alertmanagers = [Alertmanager(folder / f"alertmanager-{number}", url, config) for number in (1, 2)]
-        self.primary, self.secondary = (Prometheus(folder / name, name) for name in ("primary", "secondary"))
+        config = build_alertmanager_config(routes, Secrets({}, str(directory)))
+        self.alertmanagers = [Alertmanager(directory / f"alertmanager-{number}", url, config) for number in (1, 2)]
+        self.primary, self.secondary = (Prometheus(directory / name, name) for name in ("primary", "secondary"))
         self.sealed = lab.cluster("monitored-sealed", nodes=1, awskms=False)
         self.killed = lab.cluster("monitored-killed", nodes=1, awskms=False)
         exporter = stack.enter_context(Exporter(self._metrics))

@@ -49,18 +49,18 @@ class Site:
         return result
 
     def files(self) -> dict[str, str]:
-        folder = self.rules
-        return {file.name: file.read_text() for file in folder.iterdir()} if folder.exists() else {}
+        directory = self.rules
+        return {file.name: file.read_text() for file in directory.iterdir()} if directory.exists() else {}
 
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
-    folder = tmp_path_factory.mktemp("monitoring")
-    rules = folder / "rules"
-    prometheus = Prometheus(folder / "prometheus")
+    directory = tmp_path_factory.mktemp("monitoring")
+    rules = directory / "rules"
+    prometheus = Prometheus(directory / "prometheus")
     prometheus.configure({}, [rules / "*.yml"], scrape_interval="1m")
     prometheus.start()
-    inventory = folder / "inventory.json"
+    inventory = directory / "inventory.json"
     host = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
     inventory.write_text(json.dumps({"prometheus": {"hosts": {"primary": host}}}))
     variables = {
@@ -72,7 +72,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         "monitoring_rules_username": "role",
         "monitoring_rules_password": SECRET,
     }
-    playbook = Playbook(variables, folder / "run", inventory, "playbooks/deploy_monitoring.yml", FORKED_MODULES)
+    playbook = Playbook(variables, directory / "run", inventory, "playbooks/deploy_monitoring.yml", FORKED_MODULES)
     yield Site(prometheus, rules, playbook)
     prometheus.kill()
 
@@ -297,22 +297,22 @@ RETRY_SECONDS = {"PrometheusNotificationsFailing": 60, "AlertmanagerDeliveryFail
 OPERATOR_CONFIG = f"scrape_configs: [{{job_name: theirs, basic_auth: {{username: a, password: {SECRET}}}}}]\n"
 
 
-def make_configure_playbook(site: Site, folder: Path) -> Playbook:
+def make_configure_playbook(site: Site, directory: Path) -> Playbook:
     """Return a playbook that writes the files of monitoring_rules_install, and does nothing else."""
-    play = folder / "play.json"
+    play = directory / "play.json"
     role = {"name": "custodes.security_dr.monitoring_rules", "tasks_from": "configure"}
     tasks = [{"name": "Write the configuration", "ansible.builtin.include_role": role}]
     play.write_text(json.dumps([{"hosts": "prometheus", "gather_facts": False, "tasks": tasks}]))
     variables = {
         "monitoring_rules_install": True,
-        "monitoring_rules_directory": str(folder / "rules"),
+        "monitoring_rules_directory": str(directory / "rules"),
         "monitoring_rules_promtool": str(PROMTOOL),
         # All components in the file monitoring-health, whose alerts have a time limit.
         "monitoring_rules_components": ["alertmanager", "vault", "fluent_bit", "loki", "certificates"],
         "monitoring_rules_targets": {"prometheus": ["a:9090", "b:9090"], "fluent-bit": ["h:2020"]},
         "monitoring_rules_alertmanagers": ["a:9093"],
         "monitoring_rules_config": {"global": {"external_labels": {"region": "eu"}}},
-        "__monitoring_rules_config_file": str(folder / "prometheus.yml"),
+        "__monitoring_rules_config_file": str(directory / "prometheus.yml"),
     }
     return replace(site.playbook, variables=variables, name=str(play))
 
@@ -320,12 +320,12 @@ def make_configure_playbook(site: Site, folder: Path) -> Playbook:
 @pytest.fixture(scope="module")
 def rendered(site: Site, tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return the directory with prometheus.yml and the rules that the role writes with monitoring_rules_install."""
-    folder = tmp_path_factory.mktemp("rendered")
-    run = make_configure_playbook(site, folder)
+    directory = tmp_path_factory.mktemp("rendered")
+    run = make_configure_playbook(site, directory)
     # The second run changes nothing.
     assert [count_changes(run.run()) > 0, count_changes(run.run())] == [True, 0]
-    assert not (folder / "prometheus.yml.orig").exists()
-    return folder
+    assert not (directory / "prometheus.yml.orig").exists()
+    return directory
 
 
 def test_the_operators_configuration_is_kept_and_not_shown(site: Site, tmp_path: Path) -> None:

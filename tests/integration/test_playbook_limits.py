@@ -22,22 +22,22 @@ ROLES = sorted(path.name for path in (ROOT / "roles").iterdir() if path.is_dir()
 RUN_BY_A_PLAYBOOK = {"vault_recovery", "vault_quorum", "ca_rotation", "dr_drill"}
 
 
-def write_inventory(folder: Path) -> Path:
+def write_inventory(directory: Path) -> Path:
     """Write an inventory of unreachable hosts: every task on one of them fails."""
     unreachable = {"ansible_host": "127.0.0.1", "ansible_port": 9, "ansible_ssh_common_args": "-o ConnectTimeout=1"}
     hosts = {group: {"hosts": {f"host-of-{group.replace('_', '-')}": unreachable}} for group in GROUPS}
     roles = {"hosts": {f"role-{role}": unreachable for role in ROLES}}
-    file = folder / "inventory.json"
+    file = directory / "inventory.json"
     file.write_text(json.dumps({"all": {"children": {**hosts, "roles": roles}}}))
     return file
 
 
-def run(folder: Path, *arguments: str) -> tuple[int, str]:
+def run(directory: Path, *arguments: str) -> tuple[int, str]:
     result = subprocess.run(
-        [*ansible_playbook(), "-i", str(write_inventory(folder)), *arguments],
-        cwd=folder,
+        [*ansible_playbook(), "-i", str(write_inventory(directory)), *arguments],
+        cwd=directory,
         # The playbooks write relative paths here.
-        env={**os.environ, "PWD": str(folder)},
+        env={**os.environ, "PWD": str(directory)},
         stdin=subprocess.DEVNULL,
         capture_output=True,
         text=True,

@@ -47,25 +47,25 @@ class Loss:
         return [f"vault-{self.origin.cluster.nodes.index(node) + 1}" for node in nodes]
 
     def lose(self) -> None:
-        """Kill two of the nodes and delete their data. The hosts stay, with empty data folders."""
+        """Kill two of the nodes and delete their data. The hosts stay, with empty data directories."""
         for node in self.lost:
             node.kill()
             shutil.rmtree(node.data)
             node.data.mkdir(mode=0o700)
 
-    def playbook(self, folder: Path, *lost: VaultNode, env: Mapping[str, str] | None = None) -> Playbook:
+    def playbook(self, directory: Path, *lost: VaultNode, env: Mapping[str, str] | None = None) -> Playbook:
         """Return the recovery playbook. It reads the canaries with a root token from key shares (Vault) or a login."""
         origin, role = self.origin, self.origin.seed.recovery
         login = {"auth_method": "approle", "role_id": role.role_id, "secret_id": role.secret_id}
         return Playbook(
             {
                 "vault_quorum_lost": self.names(*lost),
-                "vault_quorum_directory": str(folder / "quorum"),
+                "vault_quorum_directory": str(directory / "quorum"),
                 "vault_recovery_key_shares": list(origin.keys[: origin.threshold]),
                 "vault_recovery_auth": {} if origin.cluster.server.product == "Vault" else login,
                 "vault_recovery_canaries": [origin.seed.canary, "kv1/dr/last"],
             },
-            folder / "quorum",
+            directory / "quorum",
             origin.inventory,
             name="playbooks/recover_vault_quorum.yml",
             env=env or {},
@@ -78,14 +78,16 @@ class Loss:
 
         Args:
             lost: Nodes in vault_quorum_lost.
-            data: Wrong data folder for the lost nodes, if any.
+            data: Wrong data directory for the lost nodes, if any.
             unreachable: Nodes whose API and host are unreachable from the controller.
             options: Further options of the module.
         """
         cluster = self.origin.cluster
-        folders = [data if data and node in lost else str(node.data) for node in cluster.nodes]
+        directories = [data if data and node in lost else str(node.data) for node in cluster.nodes]
         urls = [node.address for node in cluster.nodes]
-        raft_results = ansible.run([task("vault_raft_peers_info", path=folder, urls=urls) for folder in folders])
+        raft_results = ansible.run(
+            [task("vault_raft_peers_info", path=directory, urls=urls) for directory in directories]
+        )
         nodes = [
             {
                 "name": name,
@@ -153,7 +155,11 @@ def test_nodes_that_return_after_the_preflight_are_not_stopped(unsealed_by_kms: 
     assert refused.rc == 2, refused.output
     assert "the state of the cluster has changed since the preflight" in refused.words
     loss.assert_untouched(pid)
-    assert list(cluster.folder.glob("*/data/custodes-backup-*")) == list(cluster.folder.glob("*/recovery.lock")) == []
+    assert (
+        list(cluster.directory.glob("*/data/custodes-backup-*"))
+        == list(cluster.directory.glob("*/recovery.lock"))
+        == []
+    )
 
 
 def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_nodes(

@@ -29,19 +29,19 @@ def lab() -> Iterator[Lab]:
         yield running
 
 
-def recovery(origin: Origin, folder: Path) -> Playbook:
+def recovery(origin: Origin, directory: Path) -> Playbook:
     origin.cluster.client().sys.create_or_update_policy("recovery-verify", documented_recovery_policy())
     playbook = origin.playbook(
-        folder,
+        directory,
         login=origin.seed.recovery,
-        vault_recovery_snapshot=str(folder / "snapshots"),
+        vault_recovery_snapshot=str(directory / "snapshots"),
         vault_recovery_redundancy_timeout=0,
         vault_recovery_dynamic_canaries=[],
     )
     return replace(playbook, env=FORKED_VAULT_MODULES)
 
 
-def test_rekey_and_lost_audit_folder_are_named_before_the_restore(lab: Lab, tmp_path: Path) -> None:
+def test_rekey_and_lost_audit_directory_are_named_before_the_restore(lab: Lab, tmp_path: Path) -> None:
     origin = make_origin(lab, nodes=1, awskms=False, database=False)
     cluster, client, playbook = origin.cluster, origin.cluster.client(), recovery(origin, tmp_path)
     cluster.configure(unsafe_allow_api_audit_creation=True)
@@ -138,7 +138,7 @@ def test_restart_after_an_interrupted_upload_is_not_taken_for_a_restore(lab: Lab
     playbook, node = recovery(origin, tmp_path), origin.cluster.nodes[0]
     back_up(origin.cluster.client(), node.ca_file, tmp_path)
     origin.cluster.destroy()
-    # The server writes an uploaded snapshot to this folder.
+    # The server writes an uploaded snapshot to this directory.
     node.env = {**node.env, "TMPDIR": str(tmp_path / "missing")}
     origin.cluster.start()
     refused = playbook.run().record

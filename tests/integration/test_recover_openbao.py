@@ -31,8 +31,8 @@ def lab() -> Iterator[Lab]:
         yield running
 
 
-def recovery(origin: Origin, folder: Path, **variables: Any) -> Playbook:
-    playbook = origin.playbook(folder, vault_recovery_redundancy_timeout=0, **variables)
+def recovery(origin: Origin, directory: Path, **variables: Any) -> Playbook:
+    playbook = origin.playbook(directory, vault_recovery_redundancy_timeout=0, **variables)
     return replace(playbook, env=FORKED_VAULT_MODULES)
 
 

@@ -128,13 +128,13 @@ def total(
     lab: Lab, origin: Origin, store: dict[str, Any], tmp_path_factory: pytest.TempPathFactory
 ) -> TotalLossRecovery:
     """Run check mode, kill a run during the download and one after it, and then recover."""
-    folder = tmp_path_factory.mktemp("total")
+    directory = tmp_path_factory.mktemp("total")
     if origin.seed.dynamic_canaries:
         lab.postgres.query("ALTER SYSTEM SET log_statement = 'ddl'")
         lab.postgres.query("SELECT pg_reload_conf()")
     origin.cluster.wipe_and_start()
     playbook = origin.playbook(
-        folder, login=origin.seed.recovery, vault_recovery_snapshot="latest", vault_recovery_store=store
+        directory, login=origin.seed.recovery, vault_recovery_snapshot="latest", vault_recovery_store=store
     )
     playbook.env = FORKED_VAULT_MODULES
     check_run = playbook.run("--check")
@@ -144,7 +144,7 @@ def total(
         killed = playbook.start()
         killed.wait_for_task(task)
         killed.kill_all()
-    playbook.env = {"ANSIBLE_LOG_PATH": str(folder / "ansible.log")}
+    playbook.env = {"ANSIBLE_LOG_PATH": str(directory / "ansible.log")}
     run = playbook.start("-vvv")
     run.wait_for_task("Wait for the Raft peers and restore the snapshot on the leader")
     init_file, journal_file = playbook.directory / "init.json", playbook.directory / "journal.json"
@@ -170,7 +170,7 @@ def total(
             if file.is_file() and file.name != "variables.json"
         ),
         journal=journal,
-        log=(folder / "ansible.log").read_text(),
+        log=(directory / "ansible.log").read_text(),
         others={
             file.name: file.read_text(errors="replace")
             for file in playbook.directory.iterdir()
@@ -328,17 +328,17 @@ def test_repeated_command_has_nothing_to_do(
     total: TotalLossRecovery, serving: Origin, store: dict[str, Any], tmp_path: Path
 ) -> None:
     """The operator uses the recovery kit of the backup host, without an inventory."""
-    folder, kit = total.finished.directory, tmp_path / "kit"
+    directory, kit = total.finished.directory, tmp_path / "kit"
     write_kit(str(kit), {"url": serving.cluster.addresses[0], "ca_cert": str(serving.cluster.ca_file)}, [store])
-    variables = {"vault_recovery_nodes": serving.cluster.addresses, "vault_recovery_directory": str(folder)}
-    playbook = Playbook(variables, folder, env={**FORKED_VAULT_MODULES, "PWD": str(kit)})
-    before = sorted(folder.iterdir())
+    variables = {"vault_recovery_nodes": serving.cluster.addresses, "vault_recovery_directory": str(directory)}
+    playbook = Playbook(variables, directory, env={**FORKED_VAULT_MODULES, "PWD": str(kit)})
+    before = sorted(directory.iterdir())
     rerun = playbook.run("-e", f"@{kit}/recovery.yml", "custodes.security_dr.list_vault_snapshots")
     assert rerun.rc == 0, rerun.output
     assert re.search(rf"{serving.snapshot.name} 0h \d+m \d+ KiB \w+ verified", rerun.words)
     assert rerun.words.count("Nothing to do: this cluster was recovered from this snapshot") == 1
     assert "host pattern" not in rerun.words
-    assert sorted(folder.iterdir()) == before
+    assert sorted(directory.iterdir()) == before
     assert serving.cluster.client(token=serving.root_token).read("kv1/later") is not None
 
 

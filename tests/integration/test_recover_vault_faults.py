@@ -272,7 +272,7 @@ def test_node_that_stays_down_is_excluded_and_joins_later(lost: Origin, tmp_path
     assert partial_run.rc == 0, partial_run.output
     for node in (first, second):
         assert serves_origin_data(lost, node), node.name
-    # Simulate the node joining days later, on a new host with an empty data folder.
+    # Simulate the node joining days later, on a new host with an empty data directory.
     dead.data.mkdir(mode=0o700)
     dead.start()
     wait_for("the node that was left out joins and serves", lambda: dead.health() in (200, 429, 473), 60)

@@ -51,10 +51,10 @@ def wipe_standby(origin: Origin) -> VaultNode:
     return node
 
 
-def recovery(origin: Origin, node: VaultNode, folder: Path, **variables: Any) -> Playbook:
+def recovery(origin: Origin, node: VaultNode, directory: Path, **variables: Any) -> Playbook:
     """Return the recovery of one node, run by an operator who is logged in to the live cluster."""
     playbook = origin.playbook(
-        folder,
+        directory,
         login=origin.seed.recovery,
         vault_recovery_nodes=[node.address],
         vault_recovery_redundancy_timeout=0,

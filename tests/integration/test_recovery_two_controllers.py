@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test simultaneous recoveries of the same nodes, with two runs of playbooks/recover-vault.yml in two folders."""
+"""Test simultaneous recoveries of the same nodes, with two runs of playbooks/recover-vault.yml in two directories."""
 
 from __future__ import annotations
 
@@ -42,9 +42,9 @@ def inventory(tmp_path: Path) -> Iterator[Path]:
 
 
 def controller(name: str, inventory: Path, **variables: Any) -> Playbook:
-    folder = inventory.parent / name
-    extra_vars = {"vault_recovery_directory": str(folder), "vault_recovery_key_shares": ["a"], **variables}
-    return Playbook(extra_vars, folder, inventory, env={**FORKED_MODULES, "USER": name, "LOGNAME": name})
+    directory = inventory.parent / name
+    extra_vars = {"vault_recovery_directory": str(directory), "vault_recovery_key_shares": ["a"], **variables}
+    return Playbook(extra_vars, directory, inventory, env={**FORKED_MODULES, "USER": name, "LOGNAME": name})
 
 
 def holders(inventory: Path) -> list[str]:
@@ -71,7 +71,7 @@ def test_refuses_a_recovery_from_another_controller(inventory: Path, tmp_path: P
         assert "Find the newest valid snapshot" not in refused.output
         assert holders(inventory) == ["alice", "alice"]
 
-    # A killed recovery can continue in the same folder.
+    # A killed recovery can continue in the same directory.
     first.kill_all()
     second = alice.start()
     second.wait_for_task(PREFLIGHT_TASK)

@@ -40,7 +40,7 @@ def test_the_rules_are_valid(promtool: str, file: Path) -> None:
     run(promtool, "check", "rules", str(file))
 
 
-def split(file: Path, folder: Path) -> Iterator[Path]:
+def split(file: Path, directory: Path) -> Iterator[Path]:
     """Write each test of a file to its own file, with only the alerts that it names.
 
     promtool evaluates every rule at every step. Alerts without a test would take four fifths of its time.
@@ -54,8 +54,8 @@ def split(file: Path, folder: Path) -> Iterator[Path]:
         alert_names = {case["alertname"] for case in test["alert_rule_test"]}
         rules = [rule for rule in group["rules"] if rule.get("alert", "") in {"", *alert_names}]
         assert alert_names <= {rule.get("alert") for rule in rules}, test["name"]
-        (folder / f"{number}.rules.yml").write_text(json.dumps({"groups": [{**group, "rules": rules}]}))
-        test_file = folder / f"{number}.test.yml"
+        (directory / f"{number}.rules.yml").write_text(json.dumps({"groups": [{**group, "rules": rules}]}))
+        test_file = directory / f"{number}.test.yml"
         test_file.write_text(json.dumps({**tests, "rule_files": [f"{number}.rules.yml"], "tests": [test]}))
         yield test_file
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the backup of a real Vault to a folder and to S3, with all kinds of failures."""
+"""Test the backup of a real Vault to a directory and to S3, with all kinds of failures."""
 
 from __future__ import annotations
 
@@ -108,11 +108,11 @@ BackupFactory = Callable[[Path, FaultyS3], BackupJob]
 
 @pytest.fixture(scope="module")
 def make(lab: Lab, small: VaultCluster, login: AppRole) -> BackupFactory:
-    """Return a function that configures a backup to a folder and, through a proxy, to a bucket."""
+    """Return a function that configures a backup to a directory and, through a proxy, to a bucket."""
     lab.moto.create_bucket(BUCKET)
 
-    def configure(folder: Path, proxy: FaultyS3) -> BackupJob:
-        metrics = folder / "vault_snapshot.prom"
+    def configure(directory: Path, proxy: FaultyS3) -> BackupJob:
+        metrics = directory / "vault_snapshot.prom"
         config = {
             "vault": {
                 "url": small.nodes[0].address,
@@ -122,11 +122,11 @@ def make(lab: Lab, small: VaultCluster, login: AppRole) -> BackupFactory:
                 "secret_id": login.secret_id,
             },
             "destinations": [
-                {"type": "filesystem", "path": str(folder / "backups"), "retention": RETENTION},
+                {"type": "filesystem", "path": str(directory / "backups"), "retention": RETENTION},
                 {
                     "type": "s3",
                     "bucket": BUCKET,
-                    "prefix": folder.name,
+                    "prefix": directory.name,
                     "region": lab.moto.region,
                     "endpoint_url": proxy.endpoint,
                     "access_key": lab.moto.environment["AWS_ACCESS_KEY_ID"],
@@ -137,7 +137,7 @@ def make(lab: Lab, small: VaultCluster, login: AppRole) -> BackupFactory:
                     "retention": RETENTION,
                 },
             ],
-            "state_directory": str(folder / "state"),
+            "state_directory": str(directory / "state"),
             "metrics_file": str(metrics),
         }
         return BackupJob(config, metrics)
@@ -189,12 +189,12 @@ def test_every_destination_has_the_same_verified_snapshot(lab: Lab, run: BackupJ
     report = run.run(seal_key_id="none, it is Shamir's")
     assert (report.result, report.problem, report.warnings) == ("success", None, [])
     assert report.snapshot is not None
-    name, folder, bucket = report.snapshot["name"], *run.stores
+    name, directory, bucket = report.snapshot["name"], *run.stores
     assert run.names == [[name], [name]]
     assert [destination["verification_method"] for destination in report.destinations] == ["read back", "checksum"]
-    assert _read(folder, name) == _read(bucket, name)
-    assert verify_file(Path(folder.label, name)).sha256 == report.snapshot["sha256"]
-    for store in (folder, bucket):
+    assert _read(directory, name) == _read(bucket, name)
+    assert verify_file(Path(directory.label, name)).sha256 == report.snapshot["sha256"]
+    for store in (directory, bucket):
         assert store.read_manifest(name) == report.snapshot
     health = small.nodes[0].request("GET", "sys/health").json()
     assert report.snapshot["cluster_id"] == health["cluster_id"]
@@ -265,12 +265,12 @@ def test_failure_of_s3_fails_the_run_and_deletes_nothing(
     report = run.run(destinations=run.destinations(s3={"timeout": 4 if kind == "hang" else 20}))
     proxy.heal()
     assert (report.ok, report.result) == (False, "failed")
-    folder, bucket = report.destinations
-    assert (folder["verified"], bucket["verified"]) == (True, False)
+    directory, bucket = report.destinations
+    assert (directory["verified"], bucket["verified"]) == (True, False)
     assert f"s3://{BUCKET}/" in (report.problem or "")
     assert bucket["problem"] in (report.problem or "")
     assert run.metric('last_run_result{result="failed"}') == 1
-    # The folder has the new snapshot, and both stores still have the old ones.
+    # The directory has the new snapshot, and both stores still have the old ones.
     assert [set(old) - set(new) for old, new in zip(before, run.names)] == [set(), set()]
     if kind != "corrupt":
         # Unlike S3, moto accepts a damaged part. The unverified copy stays in the bucket without a manifest.
@@ -287,9 +287,9 @@ def test_next_run_succeeds_after_the_failures_of_s3(failing: FaultyBackup) -> No
 
 def _list_rejected(run: BackupJob) -> list[dict[str, str]]:
     """Return the snapshots that a download of the latest one from the bucket skips."""
-    folder = Path(run.config["state_directory"]) / "fetched"
-    folder.mkdir(exist_ok=True)
-    return fetch(run.stores[1:], "latest", folder, 1, datetime.now(timezone.utc)).rejected
+    directory = Path(run.config["state_directory"]) / "fetched"
+    directory.mkdir(exist_ok=True)
+    return fetch(run.stores[1:], "latest", directory, 1, datetime.now(timezone.utc)).rejected
 
 
 def test_unavailable_optional_destination_is_a_warning(run: BackupJob) -> None:
@@ -412,7 +412,7 @@ def test_newest_snapshot_is_damaged_in_the_store(lab: Lab, ansible: Ansible, run
     old, new = run.run(**overrides).snapshot, run.run(_make_future_clock(1), **overrides).snapshot
     assert old is not None
     assert new is not None
-    folder, bucket = run.stores
+    directory, bucket = run.stores
     damaged = bytearray(_read(bucket, new["name"]))
     damaged[len(damaged) // 2] ^= 1
     key = f"{bucket.label.rpartition('/')[2]}/{new['name']}"
@@ -432,7 +432,7 @@ def test_newest_snapshot_is_damaged_in_the_store(lab: Lab, ansible: Ansible, run
         (new["name"], bucket.label)
     ]
     assert json.loads((tmp_path / "1.snap.json").read_text())["sha256"] == old["sha256"]
-    assert (both["name"], both["store"]) == (new["name"], folder.label)
+    assert (both["name"], both["store"]) == (new["name"], directory.label)
     assert by_name["error_type"] == "SnapshotError"
     assert not (tmp_path / "3.snap").exists()
     assert before["name"] == old["name"]

@@ -56,10 +56,10 @@ def healthy_cluster(large: VaultCluster) -> Iterator[VaultCluster]:
 
 
 @pytest.fixture
-def folder(tmp_path: Path) -> Path:
-    folder = tmp_path / "snapshots"
-    folder.mkdir()
-    return folder
+def directory(tmp_path: Path) -> Path:
+    directory = tmp_path / "snapshots"
+    directory.mkdir()
+    return directory
 
 
 @pytest.fixture(scope="module")
@@ -78,8 +78,8 @@ def _standby(cluster: VaultCluster) -> VaultNode:
     return next(node for node in cluster.nodes if node is not leader)
 
 
-def _names(folder: Path) -> list[str]:
-    return sorted(path.name for path in folder.iterdir())
+def _names(directory: Path) -> list[str]:
+    return sorted(path.name for path in directory.iterdir())
 
 
 def _read(data: bytes) -> archive.SnapshotInfo | None:
@@ -149,21 +149,21 @@ def test_detects_a_truncation_between_members(real_snapshot: bytes) -> None:
     assert [len(cut) for cut in cuts if _is_valid(gzip.compress(cut))] == [ends[-1] + 1024]
 
 
-def test_modules_skip_damaged_snapshots(ansible: Ansible, real_snapshot: bytes, folder: Path) -> None:
-    empty = folder / "empty"
+def test_modules_skip_damaged_snapshots(ansible: Ansible, real_snapshot: bytes, directory: Path) -> None:
+    empty = directory / "empty"
     empty.mkdir()
-    good, cut, flipped = (folder / f"prod-2026112{day}T020000Z.snap" for day in (1, 2, 3))
+    good, cut, flipped = (directory / f"prod-2026112{day}T020000Z.snap" for day in (1, 2, 3))
     good.write_bytes(real_snapshot)
     cut.write_bytes(real_snapshot[:-100])
     flipped.write_bytes(real_snapshot[:500] + bytes([real_snapshot[500] ^ 1]) + real_snapshot[501:])
     chosen, too_few, none, damaged, intact, missing = ansible.run(
         [
-            task("vault_raft_snapshot_find", path=str(folder)),
-            task("vault_raft_snapshot_find", path=str(folder), candidates=2),
+            task("vault_raft_snapshot_find", path=str(directory)),
+            task("vault_raft_snapshot_find", path=str(directory), candidates=2),
             task("vault_raft_snapshot_find", path=str(empty)),
             task("vault_raft_snapshot_info", path=str(cut)),
             task("vault_raft_snapshot_info", path=str(good)),
-            task("vault_raft_snapshot_info", path=str(folder / "missing.snap")),
+            task("vault_raft_snapshot_info", path=str(directory / "missing.snap")),
         ]
     )
     assert (chosen["path"], chosen["verified"]) == (str(good), True)
@@ -204,29 +204,29 @@ def _wait_for_successor(cluster: VaultCluster, standby: VaultNode) -> VaultNode:
 
 
 def test_leader_is_killed_during_a_snapshot(
-    healthy_cluster: VaultCluster, folder: Path, monkeypatch: pytest.MonkeyPatch
+    healthy_cluster: VaultCluster, directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    leader, standby, dest = healthy_cluster.leader(), _standby(healthy_cluster), folder / "x.snap"
+    leader, standby, dest = healthy_cluster.leader(), _standby(healthy_cluster), directory / "x.snap"
     dest.write_bytes(b"previous content")
     with monkeypatch.context() as patch:
         _at_first_data(patch, leader.kill)
         with pytest.raises(VaultUnreachableError) as excinfo:
             download.take_snapshot(_client(healthy_cluster, standby), dest, 60)
     assert f"at {leader.address}: the connection was lost" in str(excinfo.value)
-    assert _names(folder) == ["x.snap"]
+    assert _names(directory) == ["x.snap"]
     assert dest.read_bytes() == b"previous content"
     successor = _wait_for_successor(healthy_cluster, standby)
     assert successor is not leader
     snapshot = download.take_snapshot(_client(healthy_cluster, standby), dest, 60)
     assert snapshot.manifest["node"] == successor.address
     assert archive.verify_file(dest).size > LARGE_SNAPSHOT_BYTES
-    assert _names(folder) == ["x.snap", "x.snap.json"]
+    assert _names(directory) == ["x.snap", "x.snap.json"]
 
 
 def test_leader_hangs_during_a_snapshot(
-    ansible: Ansible, healthy_cluster: VaultCluster, folder: Path, monkeypatch: pytest.MonkeyPatch
+    ansible: Ansible, healthy_cluster: VaultCluster, directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    leader, standby, dest = healthy_cluster.leader(), _standby(healthy_cluster), folder / "x.snap"
+    leader, standby, dest = healthy_cluster.leader(), _standby(healthy_cluster), directory / "x.snap"
     with monkeypatch.context() as patch:
         _at_first_data(patch, leader.pause)
         with pytest.raises(VaultUnreachableError) as excinfo:
@@ -240,7 +240,7 @@ def test_leader_hangs_during_a_snapshot(
     (frozen,) = ansible.run([task("vault_raft_snapshot", url=leader.address, connect_timeout=1, **options)])
     assert frozen["error_type"] == "VaultUnreachableError"
     assert f"at {leader.address}: connected, but no TLS handshake within 1 s" in frozen["msg"]
-    assert _names(folder) == []
+    assert _names(directory) == []
     leader.kill()
     _wait_for_successor(healthy_cluster, standby)
     (snapshot,) = ansible.run([task("vault_raft_snapshot", url=standby.address, **options)])
@@ -261,8 +261,10 @@ def _after_upload(monkeypatch: pytest.MonkeyPatch, callback: Callable[[], object
 
 
 @pytest.fixture
-def stored(healthy_cluster: VaultCluster, folder: Path) -> Path:
-    return download.take_snapshot(_client(healthy_cluster, healthy_cluster.leader()), folder / "stored.snap", 60).path
+def stored(healthy_cluster: VaultCluster, directory: Path) -> Path:
+    return download.take_snapshot(
+        _client(healthy_cluster, healthy_cluster.leader()), directory / "stored.snap", 60
+    ).path
 
 
 def test_fails_if_the_leader_is_killed_after_the_upload(
@@ -321,7 +323,7 @@ def test_fails_if_the_leader_is_killed_during_the_upload(
 
 
 def test_full_disk_keeps_the_existing_snapshot(
-    ansible: Ansible, healthy_cluster: VaultCluster, real_snapshot: bytes, tiny: Path, folder: Path
+    ansible: Ansible, healthy_cluster: VaultCluster, real_snapshot: bytes, tiny: Path, directory: Path
 ) -> None:
     old = tiny / "old.snap"
     old.write_bytes(real_snapshot)
@@ -329,7 +331,7 @@ def test_full_disk_keeps_the_existing_snapshot(
         [
             task("vault_raft_snapshot", dest=str(old)),
             task("vault_raft_snapshot", dest=str(tiny)),
-            task("vault_raft_snapshot", dest=str(folder)),
+            task("vault_raft_snapshot", dest=str(directory)),
         ],
         url=_standby(healthy_cluster).address,
         ca_cert=str(healthy_cluster.ca_file),
@@ -339,14 +341,14 @@ def test_full_disk_keeps_the_existing_snapshot(
         assert result["error_type"] == "FileError"
         assert "No space left on device" in result["msg"]
         assert str(tiny) in result["msg"]
-        assert "Free disk space or choose another folder" in result["msg"]
+        assert "Free disk space or choose another directory" in result["msg"]
     assert _names(tiny) == ["old.snap"]
     assert old.read_bytes() == real_snapshot
     assert archive.verify_file(elsewhere["path"]).size > LARGE_SNAPSHOT_BYTES
 
 
-def test_reports_a_file_size_limit(healthy_cluster: VaultCluster, folder: Path) -> None:
-    dest = folder / "x.snap"
+def test_reports_a_file_size_limit(healthy_cluster: VaultCluster, directory: Path) -> None:
+    dest = directory / "x.snap"
     soft, hard = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (4 * 2**20, hard))
     try:
@@ -354,6 +356,6 @@ def test_reports_a_file_size_limit(healthy_cluster: VaultCluster, folder: Path) 
             download.take_snapshot(_client(healthy_cluster, healthy_cluster.leader()), dest, 60)
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
-    assert _names(folder) == []
+    assert _names(directory) == []
     snapshot = download.take_snapshot(_client(healthy_cluster, healthy_cluster.leader()), dest, 60)
     assert archive.verify_file(snapshot.path).size > LARGE_SNAPSHOT_BYTES

@@ -76,12 +76,12 @@ class Site:
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
-    folder = tmp_path_factory.mktemp("site")
-    shared = folder / "shared"
+    directory = tmp_path_factory.mktemp("site")
+    shared = directory / "shared"
     shared.mkdir()
-    with Hosts(folder / "hosts", ["vault-1"], {vault_binary(): "/srv/vault", shared: "/srv/lab"}) as hosts:
+    with Hosts(directory / "hosts", ["vault-1"], {vault_binary(): "/srv/vault", shared: "/srv/lab"}) as hosts:
         host = hosts.host("vault-1")
-        authority = Authority(folder / "pki")
+        authority = Authority(directory / "pki")
         cert_file, key_file = authority.issue("vault-1", ["vault-1", host.address])
         url = f"https://{host.address}:8200"
         for source, name in ((cert_file, "cert.pem"), (key_file, "key.pem"), (authority.ca_file, "ca.pem")):
@@ -100,13 +100,13 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         wait_for("Vault answers", lambda: is_responding(client))
         keys = client.sys.initialize(1, 1)
         client.token = keys["root_token"]
-        inventory = folder / "inventory.json"
+        inventory = directory / "inventory.json"
         nodes = {"vault-1": {**hosts.connection(host), "vault_api_addr": url}}
         write_private(inventory, json.dumps({"vault": {"hosts": nodes}}).encode())
         variables = {
             "vault_snapshot_admin": {"token": keys["root_token"], "ca_cert": str(authority.ca_file)},
         }
-        site = Site(hosts, Playbook(variables, folder / "run", inventory, DEPLOY, FEWER_FORKS), client, keys)
+        site = Site(hosts, Playbook(variables, directory / "run", inventory, DEPLOY, FEWER_FORKS), client, keys)
         site.unseal()
         yield site
 
@@ -182,7 +182,7 @@ def test_first_run_takes_a_verified_snapshot_and_the_second_changes_nothing(
 def test_timer_takes_the_next_snapshot(site: Site) -> None:
     assert site.show("custodes-snapshot.timer", "UnitFileState") == "enabled"
     before = site.snapshots()
-    # The role does not change an existing folder of node_exporter.
+    # The role does not change an existing directory of node_exporter.
     site.run("install", "-d", "-g", "adm", "-m", "0775", "/var/lib/node-metrics")
     finished = site.converge(
         vault_snapshot_on_calendar="*-*-* *:*:00/5",

@@ -50,20 +50,20 @@ def pki(tmp_path_factory: pytest.TempPathFactory) -> Callable[[str], Authority]:
 class Debian:
     """The trust store of a Debian host in a directory, with one root of the distribution."""
 
-    def __init__(self, folder: Path, distribution: Authority) -> None:
+    def __init__(self, directory: Path, distribution: Authority) -> None:
         for name in ("local", "share", "etc", "hooks"):
-            (folder / name).mkdir()
-        shutil.copy(distribution.ca_file, folder / "share/theirs.crt")
-        conf = folder / "ca-certificates.conf"
+            (directory / name).mkdir()
+        shutil.copy(distribution.ca_file, directory / "share/theirs.crt")
+        conf = directory / "ca-certificates.conf"
         conf.write_text("theirs.crt\n")
-        self.links = folder / "etc"
+        self.links = directory / "etc"
         command = (
-            *(str(UPDATE), "--certsconf", str(conf), "--certsdir", str(folder / "share")),
-            *("--localcertsdir", str(folder / "local"), "--etccertsdir", str(self.links)),
-            *("--hooksdir", str(folder / "hooks")),
+            *(str(UPDATE), "--certsconf", str(conf), "--certsdir", str(directory / "share")),
+            *("--localcertsdir", str(directory / "local"), "--etccertsdir", str(self.links)),
+            *("--hooksdir", str(directory / "hooks")),
         )
         self.bundle = self.links / "ca-certificates.crt"
-        self.system = SystemStore(str(folder / "local"), str(self.bundle), command, str(self.links))
+        self.system = SystemStore(str(directory / "local"), str(self.bundle), command, str(self.links))
         assert run(command)[0] == 0
 
     def apply(self, *specs: RootSpec) -> bool:

@@ -67,11 +67,11 @@ class Site:
 def site(tmp_path: Path) -> Site:
     cluster, bundle = tmp_path / "cluster.json", tmp_path / "app.pem"
     cluster.write_text("[]")
-    folder = tmp_path / "collections/ansible_collections/kubernetes/core/plugins/modules"
-    folder.mkdir(parents=True)
+    directory = tmp_path / "collections/ansible_collections/kubernetes/core/plugins/modules"
+    directory.mkdir(parents=True)
     for name, text in _MODULES.items():
         head = "import json\nfrom pathlib import Path\nfrom ansible.module_utils.basic import AnsibleModule\n"
-        (folder / f"{name}.py").write_text(f"#!/usr/bin/python\n{head}FILE = Path({str(cluster)!r})\n{text}")
+        (directory / f"{name}.py").write_text(f"#!/usr/bin/python\n{head}FILE = Path({str(cluster)!r})\n{text}")
     (tmp_path / "play.json").write_text(json.dumps(_PLAY))
     host = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
     (tmp_path / "inventory.json").write_text(json.dumps({"apps": {"hosts": {"app-1": host, "app-2": host}}}))

@@ -163,7 +163,7 @@ def test_init_refuses_to_show_or_lose_the_keys(ansible: Ansible, fresh: VaultClu
         [
             task("vault_operator_init"),
             task("vault_operator_init", output_file=str(existing_file)),
-            task("vault_operator_init", output_file=str(tmp_path / "no" / "folder")),
+            task("vault_operator_init", output_file=str(tmp_path / "no" / "directory")),
             task("vault_operator_init", output_file=str(tmp_path / "init.json"), key_shares=3, key_threshold=4),
             task("vault_operator_init", check=True, no_log=True),
         ],
@@ -238,18 +238,18 @@ def test_init_returns_the_keys_with_no_log_and_they_unseal(ansible: Ansible, fre
 
 
 @pytest.mark.both_products
-def test_takes_snapshots_to_a_file_and_to_a_folder(
+def test_takes_snapshots_to_a_file_and_to_a_directory(
     ansible: Ansible, cluster: VaultCluster, seeded: Seed, standby: VaultNode, tmp_path: Path
 ) -> None:
-    role, file, folder = seeded.snapshot, tmp_path / "one.snap", tmp_path / "many"
-    folder.mkdir()
+    role, file, directory = seeded.snapshot, tmp_path / "one.snap", tmp_path / "many"
+    directory.mkdir()
     results = ansible.run(
         [
             *four_runs("vault_raft_snapshot", dest=str(file), max_age=3600),
-            *four_runs("vault_raft_snapshot", dest=str(folder), max_age=3600),
+            *four_runs("vault_raft_snapshot", dest=str(directory), max_age=3600),
             task("vault_raft_snapshot", dest=str(file)),
             *four_runs("vault_raft_snapshot_info", path=str(file)),
-            *four_runs("vault_raft_snapshot_find", path=str(folder)),
+            *four_runs("vault_raft_snapshot_find", path=str(directory)),
         ],
         **_connection_options(cluster, standby),
         auth_method="approle",
@@ -258,10 +258,10 @@ def test_takes_snapshots_to_a_file_and_to_a_folder(
     )
     assert _changed(results) == [True, True, False, False] * 2 + [True] + [False] * 8
     assert sorted(path.name for path in tmp_path.iterdir()) == ["ansible-home", "many", "one.snap", "one.snap.json"]
-    names = sorted(path.name for path in folder.iterdir())
+    names = sorted(path.name for path in directory.iterdir())
     assert [name[:9] for name in names] == ["shared-20"] * 2
     assert names[1] == f"{names[0]}.json"
-    assert results[5]["path"] == results[7]["path"] == str(folder / names[0])
+    assert results[5]["path"] == results[7]["path"] == str(directory / names[0])
     snapshot, first, info, found = results[8], results[1], results[9], results[13]
     assert snapshot["sha256"] == info["sha256"] == verify_file(file).sha256 != first["sha256"]
     assert found["sha256"] == results[5]["sha256"]
@@ -269,7 +269,7 @@ def test_takes_snapshots_to_a_file_and_to_a_folder(
     assert snapshot["cluster_id"] == cluster.nodes[0].request("GET", "sys/health").json()["cluster_id"]
     assert info["manifest"]["node"] == cluster.leader().address
     assert snapshot["key_counts"]["logical"] > 5
-    assert {path.stat().st_mode & 0o777 for path in (file, *folder.iterdir())} == {0o600}
+    assert {path.stat().st_mode & 0o777 for path in (file, *directory.iterdir())} == {0o600}
 
 
 @pytest.mark.vault

@@ -35,9 +35,9 @@ TEXTS = {
 }
 
 
-def render_template(folder: Path, template: str, **variables: Any) -> str:
+def render_template(directory: Path, template: str, **variables: Any) -> str:
     """Render a template of the role with the role's defaults, on a host of the group `vault`."""
-    folder.mkdir(exist_ok=True)
+    directory.mkdir(exist_ok=True)
     play = {
         "hosts": "vault",
         "gather_facts": False,
@@ -47,18 +47,18 @@ def render_template(folder: Path, template: str, **variables: Any) -> str:
                 "name": "Render the template",
                 "ansible.builtin.copy": {
                     "content": f"{{{{ lookup('ansible.builtin.template', '{ROLE}/templates/{template}') }}}}",
-                    "dest": str(folder / "rendered"),
+                    "dest": str(directory / "rendered"),
                 },
             }
         ],
     }
-    (folder / "play.json").write_text(json.dumps([play]))
-    inventory = folder / "inventory.json"
+    (directory / "play.json").write_text(json.dumps([play]))
+    inventory = directory / "inventory.json"
     host = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
     inventory.write_text(json.dumps({"vault": {"hosts": {"vault-1": host}}}))
-    result = Playbook(variables, folder / "run", inventory, name=str(folder / "play.json")).run()
+    result = Playbook(variables, directory / "run", inventory, name=str(directory / "play.json")).run()
     assert result.rc == 0, result.output
-    return (folder / "rendered").read_bytes().decode()
+    return (directory / "rendered").read_bytes().decode()
 
 
 def test_systemd_reads_every_value_unchanged(tmp_path: Path) -> None:
@@ -71,11 +71,11 @@ def test_systemd_reads_every_value_unchanged(tmp_path: Path) -> None:
     }
     program = "import json, os; print(json.dumps(dict(os.environ)))"
     environments = {}
-    folder = tmp_path / "files"
-    folder.mkdir()
-    with Hosts(tmp_path / "hosts", ["vault-1"], {folder: "/srv/files"}) as hosts:
+    directory = tmp_path / "files"
+    directory.mkdir()
+    with Hosts(tmp_path / "hosts", ["vault-1"], {directory: "/srv/files"}) as hosts:
         for name, content in files.items():
-            (folder / name).write_bytes(content.encode())
+            (directory / name).write_bytes(content.encode())
             file = f"--property=EnvironmentFile=/srv/files/{name}"
             command = ["systemd-run", "--quiet", "--collect", "--wait", "--pipe", file, "python3", "-c", program]
             environments[name] = json.loads(hosts.run("vault-1", *command))

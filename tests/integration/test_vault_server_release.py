@@ -22,14 +22,14 @@ from lab.playbook import FORKED_MODULES, Finished, Playbook
 PROGRAM = "#!/bin/sh\necho Vault v9.9.9\n"
 PLANTED_PROGRAM = "#!/bin/sh\ntouch {marker}\n"
 
-as_root = pytest.mark.skipif(os.geteuid() != 0, reason="installs as root, below folders of root")
+as_root = pytest.mark.skipif(os.geteuid() != 0, reason="installs as root, below directories of root")
 
 
 @pytest.fixture
 def root_only() -> Iterator[Path]:
-    folder = Path(tempfile.mkdtemp(prefix="vault-releases-", dir="/var/lib"))
-    yield folder
-    shutil.rmtree(folder)
+    directory = Path(tempfile.mkdtemp(prefix="vault-releases-", dir="/var/lib"))
+    yield directory
+    shutil.rmtree(directory)
 
 
 @pytest.fixture
@@ -80,7 +80,7 @@ def test_a_release_is_installed_once_and_a_planted_program_is_replaced_before_it
     release = release_path(releases, file)
     assert install(tmp_path, releases, file, "--check").rc == 0
     assert not releases.exists()
-    # Simulate a host with an earlier version, where the link points to a release in another folder.
+    # Simulate a host with an earlier version, where the link points to a release in another directory.
     link.symlink_to(tmp_path / "earlier")
     first = install(tmp_path, releases, file)
     assert (first.rc, link.readlink(), release.read_text()) == (0, release, PROGRAM), first.output
@@ -106,7 +106,7 @@ def test_release_owned_by_another_user_is_refused(tmp_path: Path, root_only: Pat
 
 
 @pytest.mark.parametrize("kind", ["binary", "archive"])
-def test_folder_writable_by_others_is_refused(tmp_path: Path, kind: str, request: pytest.FixtureRequest) -> None:
+def test_directory_writable_by_others_is_refused(tmp_path: Path, kind: str, request: pytest.FixtureRequest) -> None:
     shared = tmp_path / "shared"
     shared.mkdir()
     shared.chmod(0o777)

@@ -24,7 +24,7 @@ restart) {stop}; {start} ;;
 esac
 """
 PYTHON = """#!/bin/sh
-PATH={folder}:$PATH exec {python} "$@"
+PATH={directory}:$PATH exec {python} "$@"
 """
 Nodes = tuple[Path, VaultCluster, list[Any]]
 # Settings that a user's ansible.cfg may contain.
@@ -59,16 +59,16 @@ def nodes(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator
     inventory = json.loads(lab.inventory(cluster).read_text())
     restarts: list[Any] = []
     for (name, host), node in zip(inventory["vault"]["hosts"].items(), cluster.nodes, strict=True):
-        folder = tmp_path / name
-        folder.mkdir()
+        directory = tmp_path / name
+        directory.mkdir()
         commands = {verb: cluster.command(node, verb) for verb in ("stop", "start")}
-        host["ansible_python_interpreter"] = str(folder / "python")
+        host["ansible_python_interpreter"] = str(directory / "python")
         for file, text in (
             ("systemctl", SYSTEMCTL.format(**commands)),
-            ("python", PYTHON.format(folder=folder, python=sys.executable)),
+            ("python", PYTHON.format(directory=directory, python=sys.executable)),
         ):
-            (folder / file).write_text(text)
-            (folder / file).chmod(0o755)
+            (directory / file).write_text(text)
+            (directory / file).chmod(0o755)
 
         def stop(name: str = name, node: VaultNode = node) -> None:
             restarts.append((name, node.health(), {other.health() for other in cluster.nodes if other is not node}))

@@ -36,7 +36,7 @@ S3 and KMS: {lab.moto.endpoint}, bucket {_BUCKET}, region {lab.moto.region}
 PostgreSQL: 127.0.0.1:{lab.postgres.port}
 Ansible inventory: {lab.inventory(cluster)}
 
-Ctrl-C stops everything and removes {lab.folder}
+Ctrl-C stops everything and removes {lab.directory}
 """
 
 

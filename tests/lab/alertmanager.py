@@ -27,16 +27,16 @@ class Alertmanager(Server):
     """One Alertmanager on loopback, which sends every alert to a webhook.
 
     Args:
-        folder: directory for its data, configuration and log.
+        directory: directory for its data, configuration and log.
         webhook: URL of the webhook.
         config: another configuration, which replaces the default one.
     """
 
-    def __init__(self, folder: Path, webhook: str, config: Mapping[str, Any] | None = None) -> None:
+    def __init__(self, directory: Path, webhook: str, config: Mapping[str, Any] | None = None) -> None:
         self.port = free_port()
         self.address = f"127.0.0.1:{self.port}"
         self.url = f"http://{self.address}"
-        self.config_file = folder / "alertmanager.json"
+        self.config_file = directory / "alertmanager.json"
         self._config = config or {
             # Alertmanager's defaults, set explicitly because they determine how long an alert takes.
             "route": {"receiver": "webhook", "group_by": ["alertname"], "group_wait": "30s", "group_interval": "5m"},
@@ -47,16 +47,16 @@ class Alertmanager(Server):
             *_with_template(program),
             str(program),
             f"--config.file={self.config_file}",
-            f"--storage.path={folder / 'alertmanager'}",
+            f"--storage.path={directory / 'alertmanager'}",
             f"--web.listen-address={self.address}",
             "--cluster.listen-address=",
             "--log.level=warn",
         ]
-        super().__init__("alertmanager", command, folder, ready=self.ready)
+        super().__init__("alertmanager", command, directory, ready=self.ready)
 
     def launch(self) -> None:
         """Write the configuration, then start the server."""
-        self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         # JSON is YAML.
         self.config_file.write_text(json.dumps(self._config, indent=2))
         super().launch()

@@ -26,15 +26,15 @@ def documented_recovery_policy() -> str:
     return "".join(blocks) + 'path "kv1/dr/*" { capabilities = ["read"] }'
 
 
-def back_up(admin: hvac.Client, ca_file: Path, folder: Path, **destination: Any) -> Report:
-    """Run the nightly job with its least-privilege policy. It writes `folder`/snapshots and `folder`/metrics.prom."""
+def back_up(admin: hvac.Client, ca_file: Path, directory: Path, **destination: Any) -> Report:
+    """Run the nightly job with its least-privilege policy. It writes `directory`/snapshots and `directory`/metrics.prom."""
     admin.sys.create_or_update_policy("backup", snapshot_policy(RECOVERY_ROLE))
     token = admin.auth.token.create(policies=["backup"], no_default_policy=True)["auth"]["client_token"]
     config = {
         "vault": {"url": admin.url, "ca_cert": str(ca_file), "token": token, "proxies": {}},
-        "destinations": [{"type": "filesystem", "path": str(folder / "snapshots"), **destination}],
-        "state_directory": str(folder / "state"),
-        "metrics_file": str(folder / "metrics.prom"),
+        "destinations": [{"type": "filesystem", "path": str(directory / "snapshots"), **destination}],
+        "state_directory": str(directory / "state"),
+        "metrics_file": str(directory / "metrics.prom"),
         "recovery_role": RECOVERY_ROLE,
     }
     report = run_job(config, {})

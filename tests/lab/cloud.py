@@ -92,13 +92,13 @@ class S3Server(Server):
 class Moto(S3Server):
     """S3 and KMS over HTTP. Buckets and keys are in memory and are lost when the process ends."""
 
-    def __init__(self, folder: Path, address: str = "127.0.0.1") -> None:
+    def __init__(self, directory: Path, address: str = "127.0.0.1") -> None:
         port = free_port()
         self.endpoint = f"http://{address}:{port}"
-        # -I prevents imports of the modules in this folder instead of others with the same name.
+        # -I prevents imports of the modules in this directory instead of others with the same name.
         command = [sys.executable, "-I", str(Path(__file__).with_name("moto_server.py")), address, str(port)]
         env = {"LAB_ACCESS_KEY": self.access_key}
-        super().__init__("moto", command, folder, ready=self._answers, env=env)
+        super().__init__("moto", command, directory, ready=self._answers, env=env)
 
     def create_kms_key(self) -> str:
         """Create a symmetric key and return its ID."""
@@ -143,7 +143,7 @@ class Moto(S3Server):
 class SeaweedFS(S3Server):
     """SeaweedFS, a real S3 server with checksums, versions, object locks and paginated listings."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, directory: Path) -> None:
         ports = {name: free_port() for name in ("master", "volume", "filer", "s3", "admin")}
         self.endpoint = f"http://127.0.0.1:{ports['s3']}"
         # Each server has a second port, for gRPC.
@@ -151,12 +151,12 @@ class SeaweedFS(S3Server):
         options |= {f"{name}.port.grpc": free_port() for name in ports}
         switches = ("webdav=false", "admin.ui=false", "master.telemetry=false", "s3.port.iceberg=0", "metricsPort=0")
         command = [
-            *(str(binary(SEAWEEDFS)), "mini", f"-dir={folder / 'data'}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1"),
+            *(str(binary(SEAWEEDFS)), "mini", f"-dir={directory / 'data'}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1"),
             *(f"-{name}={port}" for name, port in options.items()),
             *(f"-{switch}" for switch in switches),
         ]
-        super().__init__("seaweedfs", command, folder, ready=self._answers, env=self._key())
-        (folder / "data").mkdir(mode=0o700, parents=True)
+        super().__init__("seaweedfs", command, directory, ready=self._answers, env=self._key())
+        (directory / "data").mkdir(mode=0o700, parents=True)
 
     def _key(self) -> dict[str, str]:
         return {"AWS_ACCESS_KEY_ID": self.access_key, "AWS_SECRET_ACCESS_KEY": self.secret_key}

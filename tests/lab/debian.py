@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-from .cache import cache_folder, locked
+from .cache import cache_directory, locked
 from .processes import LabError
 
 
@@ -23,17 +23,17 @@ def debian_program(package: str, program: str) -> Path:
     on_path = shutil.which(program)
     if on_path:
         return Path(on_path)
-    folder = cache_folder() / f"debian-{package}"
-    path = folder / "usr" / "bin" / program
+    directory = cache_directory() / f"debian-{package}"
+    path = directory / "usr" / "bin" / program
     with locked("apt"):
         if not path.exists():
-            _unpack(package, folder)
+            _unpack(package, directory)
     if not path.exists():
         raise LabError(f"The Debian package {package} does not contain usr/bin/{program}.")
     return path
 
 
-def _unpack(package: str, folder: Path) -> None:
+def _unpack(package: str, directory: Path) -> None:
     with tempfile.TemporaryDirectory(prefix="custodes-debian-") as name:
         # apt may download as its own user.
         Path(name).chmod(0o755)
@@ -48,14 +48,14 @@ def _unpack(package: str, folder: Path) -> None:
                 f"Cannot download {package} from Debian: {problem}\nOn Debian or Ubuntu, install it with: "
                 f"sudo apt-get update && sudo apt-get install --yes --no-install-recommends {package}"
             )
-        shutil.rmtree(folder, ignore_errors=True)
-        shutil.move(temp_path, folder)
+        shutil.rmtree(directory, ignore_errors=True)
+        shutil.move(temp_path, directory)
 
 
-def _run(command: list[str], folder: str) -> str:
+def _run(command: list[str], directory: str) -> str:
     """Run a command. Return its error message if it fails, else an empty string."""
     try:
-        result = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+        result = subprocess.run(command, cwd=directory, capture_output=True, text=True, check=False)
     except OSError as error:
         return f"{command[0]}: {error.strerror}"
     return result.stderr.strip() or f"status {result.returncode}" if result.returncode else ""

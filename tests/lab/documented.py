@@ -176,7 +176,7 @@ def _check_playbook(arguments: Sequence[str]) -> Iterator[str]:
         if argument.startswith(COLLECTION)
     ]
     if not playbooks:
-        yield "no playbook is named by its qualified name, which works from any folder"
+        yield "no playbook is named by its qualified name, which works from any directory"
     broken = [output for playbook in playbooks for code, output in [_list_tags(playbook)] if code]
     if broken:
         yield from broken
@@ -234,12 +234,12 @@ def _variables(playbook: str) -> frozenset[str]:
     roles = list(re.findall(rf"{re.escape(COLLECTION)}(\w+)", text))
     visited_roles: set[str] = set()
     while roles:
-        folder = ROOT / "roles" / roles.pop()
-        if folder.name not in visited_roles and (specs := folder / "meta" / "argument_specs.yml").exists():
-            visited_roles.add(folder.name)
+        directory = ROOT / "roles" / roles.pop()
+        if directory.name not in visited_roles and (specs := directory / "meta" / "argument_specs.yml").exists():
+            visited_roles.add(directory.name)
             for spec in yaml.safe_load(specs.read_text())["argument_specs"].values():
                 known |= set(spec.get("options", {}))
-            tasks_text = "".join(file.read_text() for file in (folder / "tasks").glob("*.yml"))
+            tasks_text = "".join(file.read_text() for file in (directory / "tasks").glob("*.yml"))
             roles += re.findall(rf"name: {re.escape(COLLECTION)}(\w+)", tasks_text)
     return frozenset(known)
 

@@ -105,9 +105,9 @@ class DrillLab:
     def __init__(self, lab: Lab) -> None:
         self.lab = lab
         self.env: dict[str, str] = {}
-        self.folder = lab.folder / "drill"
-        self.folder.mkdir(mode=0o700)
-        self.records = self.folder / "records"
+        self.directory = lab.directory / "drill"
+        self.directory.mkdir(mode=0o700)
+        self.records = self.directory / "records"
         self._ends: list[Callable[[], None]] = []
         self.left_out: list[str] = []
         self.variables: dict[str, Any] = {
@@ -136,9 +136,9 @@ class DrillLab:
             "all": {"hosts": self.hosts, "vars": nodes},
             "vault_dr": {"hosts": {name: {} for name in names}},
         }
-        inventory = self.folder / "inventory.json"
+        inventory = self.directory / "inventory.json"
         inventory.write_text(json.dumps(groups, indent=2))
-        return Playbook({**self.variables, **overrides}, self.folder / "work", inventory, DR_DRILL, self.env)
+        return Playbook({**self.variables, **overrides}, self.directory / "work", inventory, DR_DRILL, self.env)
 
     def drill_playbook(self, **overrides: Any) -> Playbook:
         """Return the playbook of a real drill, confirmed and in its maintenance window."""
@@ -158,7 +158,7 @@ class DrillLab:
         return {
             "host": "site",
             "become": False,
-            "folder": str(self.folder / "faults"),
+            "directory": str(self.directory / "faults"),
             "commands": {
                 "inject": [*switch, '{"state": "down"}'],
                 "rollback": [*switch, '{"state": "up"}'],
@@ -171,7 +171,7 @@ class DrillLab:
         origin.initialize(wait_voters=False)
         origin.wait_active()
         self.seed = seed(origin)
-        self.snapshot = take_snapshot(origin, self.folder / "snapshots")
+        self.snapshot = take_snapshot(origin, self.directory / "snapshots")
         # On loopback, no firewall isolates the restored copy from this server.
         origin.stop()
         bucket = self.lab.moto.create_bucket(BUCKET, versioned=True)
@@ -209,9 +209,9 @@ class DrillLab:
         }
 
     def _logs(self) -> None:
-        log = self.folder / "app.log"
+        log = self.directory / "app.log"
         log.touch()
-        servers = {name: Loki(self.folder / f"loki-{name}") for name in ("primary", "secondary")}
+        servers = {name: Loki(self.directory / f"loki-{name}") for name in ("primary", "secondary")}
         for loki in servers.values():
             self._started(loki)
         binary = fluent_bit_binary()
@@ -221,7 +221,7 @@ class DrillLab:
             self.left_out.append("Fluent Bit is not installed. A replacement sends the log lines.")
         else:
             port = free_port()
-            (self.folder / "storage").mkdir()
+            (self.directory / "storage").mkdir()
             outputs = {
                 name: {"type": "loki", "host": "127.0.0.1", "tls": False, "port": loki.port}
                 for name, loki in servers.items()
@@ -229,13 +229,13 @@ class DrillLab:
             options = {
                 "inputs": [{"type": "files", "path": str(log)}],
                 "outputs": outputs,
-                "local_file": {"path": str(self.folder / "local")},
+                "local_file": {"path": str(self.directory / "local")},
                 "queue_max_bytes": 50_000_000,
-                "storage_path": str(self.folder / "storage"),
+                "storage_path": str(self.directory / "storage"),
                 "metrics_port": port,
             }
             config = fluent_bit_config.render(options, "yaml")
-            self._started(FluentBit(binary, self.folder / "fluent-bit", config, port))
+            self._started(FluentBit(binary, self.directory / "fluent-bit", config, port))
         self.primary_loki = servers["primary"]
         backends = {name: {"name": name, "type": "loki", "url": loki.url} for name, loki in servers.items()}
         fault = self._fault("loki", f"{self.primary_loki.url}/ready", self.primary_loki.become)
@@ -256,12 +256,12 @@ class DrillLab:
         root = client.secrets.pki.generate_root("internal", "lab root", {"ttl": "8760h"})["data"]["certificate"]
         role = {"allow_localhost": True, "allow_ip_sans": True, "max_ttl": "72h"}
         client.secrets.pki.create_or_update_role("web", role)
-        node, file, renew_config = ca.nodes[0], self.folder / "web.pem", self.folder / "renew.json"
+        node, file, renew_config = ca.nodes[0], self.directory / "web.pem", self.directory / "renew.json"
         token = {"url": node.address, "token": ca.root_token, "ca_cert": str(ca.ca_file)}
         write_private(renew_config, json.dumps({**token, "file": str(file)}).encode())
-        script = self.folder / "renew.py"
+        script = self.directory / "renew.py"
         script.write_text(_RENEW_SCRIPT)
-        (self.folder / "root.pem").write_text(root + "\n")
+        (self.directory / "root.pem").write_text(root + "\n")
         renew = [sys.executable, str(script), str(renew_config)]
         subprocess.run(renew, check=True, timeout=60)
         self.tls = TlsServer(file)
@@ -277,7 +277,7 @@ class DrillLab:
         self.variables |= {
             "dr_drill_certificates_fault": self._fault("ca", f"{node.address}/v1/sys/health", become),
             "dr_drill_certificates_endpoints": [{"host": "127.0.0.1", "port": self.tls.port}],
-            "dr_drill_certificates_ca_cert": str(self.folder / "root.pem"),
+            "dr_drill_certificates_ca_cert": str(self.directory / "root.pem"),
             "dr_drill_certificates_renew": {"host": "site", "become": False, "command": renew},
         }
 
@@ -290,12 +290,12 @@ class DrillLab:
             "watchdog": [],
         }
         alertmanager = Alertmanager(
-            self.folder / "am", url, build_alertmanager_config(routes, Secrets({}, str(self.folder)))
+            self.directory / "am", url, build_alertmanager_config(routes, Secrets({}, str(self.directory)))
         )
         self._started(alertmanager)
-        rules = self.folder / "rules.json"
+        rules = self.directory / "rules.json"
         rules.write_text(json.dumps(select(yaml.safe_load(RULES.read_text()), ["alertmanager"], {}, "lab", {})))
-        primary, secondary = (Prometheus(self.folder / name, name) for name in ("primary", "secondary"))
+        primary, secondary = (Prometheus(self.directory / name, name) for name in ("primary", "secondary"))
         for prometheus, peer in ((primary, secondary), (secondary, primary)):
             jobs = {"prometheus": [f"127.0.0.1:{peer.port}"], "alertmanager": [alertmanager.address]}
             timing = {"scrape_interval": "10s", "scrape_timeout": "5s", "evaluation_interval": "10s"}
@@ -319,13 +319,13 @@ class DrillLab:
         if os.geteuid() != 0:
             self.parts.remove("host_detection")
             self.left_out.append("host_detection is skipped, because reading all processes needs root.")
-        folder = self.folder / "detection"
-        folder.mkdir(mode=0o700)
-        agent, config = folder / "custodes.pyz", folder / "detect.json"
+        directory = self.directory / "detection"
+        directory.mkdir(mode=0o700)
+        agent, config = directory / "custodes.pyz", directory / "detect.json"
         agent.write_bytes(zipapp.build(sys.executable))
         content = {
-            "state_directory": str(folder / "state"),
-            "log_directory": str(folder / "log"),
+            "state_directory": str(directory / "state"),
+            "log_directory": str(directory / "log"),
             "infrastructure": {"log_store": {"type": "loki", "url": self.primary_loki.url}},
             "delivery": {
                 "destinations": [{"name": "emergency", "type": "webhook", "url": f"{self.lab.receiver.http}/emergency"}]
@@ -339,7 +339,7 @@ class DrillLab:
             "dr_drill_host_detection_host": "site",
             "dr_drill_host_detection_fault": fault,
             "dr_drill_host_detection_receiver": receiver,
-            "dr_drill_host_detection_folder": str(folder),
+            "dr_drill_host_detection_directory": str(directory),
             "dr_drill_host_detection_command": [
                 sys.executable,
                 "-I",

@@ -188,9 +188,9 @@ def _duplicates(ids: Iterable[str]) -> list[tuple[str, int]]:
     return [(name, count) for name, count in Counter(ids).items() if count > 1]
 
 
-def check_new_events(folder: Path, case: Mapping[str, Any]) -> list[str]:
-    """Check a case and store the new state in `folder`. Return one sentence for each problem."""
-    file = folder / f"checked-{case['host']}.json"
+def check_new_events(directory: Path, case: Mapping[str, Any]) -> list[str]:
+    """Check a case and store the new state in `directory`. Return one sentence for each problem."""
+    file = directory / f"checked-{case['host']}.json"
     before = CheckState(**json.loads(file.read_text())) if file.exists() else CheckState()
     errors, after = check_case(case, before)
     # The state is also stored after a failure, so that the next case is checked independently.

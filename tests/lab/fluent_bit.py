@@ -25,23 +25,23 @@ def fluent_bit_binary() -> Path | None:
     return Path(path) if path else None
 
 
-def portable_fluent_bit(folder: Path) -> Path:
+def portable_fluent_bit(directory: Path) -> Path:
     """Create a directory with `fluent-bit` and its libraries, for hosts with other libraries. Raises LabError."""
     binary = fluent_bit_binary()
     if binary is None:
         raise LabError(f"Fluent Bit is not installed. {WHERE_FROM}")
-    folder.mkdir(mode=0o755, parents=True, exist_ok=True)
+    directory.mkdir(mode=0o755, parents=True, exist_ok=True)
     output = subprocess.run(["ldd", str(binary)], capture_output=True, text=True, check=False).stdout
     # ldd prints the path of the loader alone, and that of each library after an arrow.
     for library in re.findall(r"^\s*(?:\S+ => )?(/\S+)", output, re.MULTILINE):
-        shutil.copy2(library, folder / Path(library).name)
-    shutil.copy2(binary, folder / "fluent-bit.bin")
-    loader = next((file.name for file in folder.glob("ld-linux*")), None)
+        shutil.copy2(library, directory / Path(library).name)
+    shutil.copy2(binary, directory / "fluent-bit.bin")
+    loader = next((file.name for file in directory.glob("ld-linux*")), None)
     run = f'"$here/{loader}" --library-path "$here" "$here/fluent-bit.bin"' if loader else '"$here/fluent-bit.bin"'
-    wrapper = folder / "fluent-bit"
+    wrapper = directory / "fluent-bit"
     wrapper.write_text(f'#!/bin/sh\nhere="$(dirname "$(readlink -f "$0")")"\nexec {run} "$@"\n')
     wrapper.chmod(0o755)
-    return folder
+    return directory
 
 
 class FluentBit(Server):
@@ -49,23 +49,23 @@ class FluentBit(Server):
 
     Args:
         binary: path from fluent_bit_binary().
-        folder: directory for its configuration and log.
+        directory: directory for its configuration and log.
         config: the configuration in YAML.
         port: the port of the metrics in the configuration.
         env: environment variables that the configuration uses.
     """
 
     def __init__(
-        self, binary: Path, folder: Path, config: str, port: int, env: Mapping[str, str] | None = None
+        self, binary: Path, directory: Path, config: str, port: int, env: Mapping[str, str] | None = None
     ) -> None:
-        self.config_file = folder / "fluent-bit.yaml"
+        self.config_file = directory / "fluent-bit.yaml"
         self._config = config
         self.metrics = f"http://127.0.0.1:{port}/api/v2/metrics/prometheus"
-        super().__init__("fluent-bit", [str(binary), "-c", str(self.config_file)], folder, ready=self.ready, env=env)
+        super().__init__("fluent-bit", [str(binary), "-c", str(self.config_file)], directory, ready=self.ready, env=env)
 
     def launch(self) -> None:
         """Write the configuration, then start the server."""
-        self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         self.config_file.write_text(self._config)
         super().launch()
 

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Hosts with systemd for tests of roles: podman containers of a Debian image, with ssh.
 
-No image registry is needed: debootstrap creates the image once, and the cache folder keeps it.
+No image registry is needed: debootstrap creates the image once, and the cache directory keeps it.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any
 
-from .cache import cache_folder, locked
+from .cache import cache_directory, locked
 from .processes import LabError, wait_for
 
 USER = "ops"
@@ -60,7 +60,7 @@ _FILES = {
     "etc/ssh/sshd_config.d/lab.conf": "AuthorizedKeysFile /etc/ssh/lab_keys\nStrictModes no\nUseDNS no\n",
     # Installed packages do not need to survive a power failure here.
     "etc/dpkg/dpkg.cfg.d/lab": "force-unsafe-io\npath-exclude=/usr/share/doc/*\npath-exclude=/usr/share/man/*\n",
-    # Enables the bytecode cache in the folder below.
+    # Enables the bytecode cache in the directory below.
     f"etc/python{_PYTHON}/sitecustomize.py": Path(__file__)
     .with_name("bytecode")
     .joinpath("sitecustomize.py")
@@ -92,14 +92,14 @@ class Hosts:
     If a process was killed, the next one removes its hosts. Each run uses its own names of containers.
 
     Args:
-        folder: folder for the ssh key.
+        directory: directory for the ssh key.
         names: names of the hosts.
-        mounts: folders or files of the controller, and their paths on every host, read-only.
+        mounts: directories or files of the controller, and their paths on every host, read-only.
     """
 
-    def __init__(self, folder: Path, names: Sequence[str], mounts: Mapping[Path, str] | None = None) -> None:
-        self.folder = folder
-        self.key_file = folder / "ssh_key"
+    def __init__(self, directory: Path, names: Sequence[str], mounts: Mapping[Path, str] | None = None) -> None:
+        self.directory = directory
+        self.key_file = directory / "ssh_key"
         self.gateway = ""
         self.hosts: list[Host] = []
         self._names = names
@@ -124,7 +124,7 @@ class Hosts:
         """Create the network and the hosts, and wait for systemd and ssh. Raises LabError."""
         image = host_image()
         sweep()
-        self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         if not self.key_file.exists():
             _run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", self._run, "-f", str(self.key_file))
         self._mounts[self.key_file.with_suffix(".pub")] = "/etc/ssh/lab_keys"
@@ -136,7 +136,7 @@ class Hosts:
         for host in self.hosts:
             wait_for(f"systemd has started {host.name}", lambda host=host: _is_up(host), 180)  # type: ignore[misc]
             wait_for(f"{host.name} answers ssh", lambda host=host: _answers(host.address, 22))  # type: ignore[misc]
-            # Outside of containers, systemd does this itself. Without it, the credentials folder of a unit is empty.
+            # Outside of containers, systemd does this itself. Without it, the credentials directory of a unit is empty.
             podman("exec", host.container, "mount", "--make-rshared", "/")
 
     def stop(self) -> None:
@@ -184,19 +184,19 @@ def podman(*arguments: str) -> str:
 
 
 def wheels(*requirements: str) -> Path:
-    """Return a folder of wheels for the Python of the hosts, which have no package index. Download them on first use.
+    """Return a directory of wheels for the Python of the hosts, which have no package index. Download them on first use.
 
     Raises LabError.
     """
     wanted = hashlib.sha256(json.dumps(requirements).encode()).hexdigest()[:16]
-    folder = cache_folder() / f"wheels-{wanted}"
+    directory = cache_directory() / f"wheels-{wanted}"
     with locked("hosts-wheels"):
-        if not folder.exists():
-            unfinished = Path(tempfile.mkdtemp(prefix="wheels-", dir=cache_folder()))
+        if not directory.exists():
+            unfinished = Path(tempfile.mkdtemp(prefix="wheels-", dir=cache_directory()))
             pip = (sys.executable, "-m", "pip", "download", "--quiet", "--disable-pip-version-check")
             _run(*pip, f"--python-version={_PYTHON}", "--only-binary=:all:", "--dest", str(unfinished), *requirements)
-            unfinished.rename(folder)
-    return folder
+            unfinished.rename(directory)
+    return directory
 
 
 def debs(*packages: str) -> Path:
@@ -206,16 +206,16 @@ def debs(*packages: str) -> Path:
     """
     image = host_image()
     wanted = hashlib.sha256(json.dumps([image, *packages]).encode()).hexdigest()[:16]
-    folder = cache_folder() / f"debs-{wanted}"
+    directory = cache_directory() / f"debs-{wanted}"
     with locked("hosts-debs"):
-        if not folder.exists():
-            unfinished = Path(tempfile.mkdtemp(prefix="debs-", dir=cache_folder()))
-            # apt downloads as its own user, who needs access to this folder.
+        if not directory.exists():
+            unfinished = Path(tempfile.mkdtemp(prefix="debs-", dir=cache_directory()))
+            # apt downloads as its own user, who needs access to this directory.
             unfinished.chmod(0o755)
             run = ("run", "--rm", "--network=host", f"--volume={unfinished}:/debs", image, "sh", "-ec", _DOWNLOAD)
             podman(*run, "sh", *packages)
-            unfinished.rename(folder)
-    return folder
+            unfinished.rename(directory)
+    return directory
 
 
 def sweep() -> None:
@@ -231,7 +231,7 @@ def host_image() -> str:
     _install_programs()
     recipe = json.dumps([_SUITE, _INCLUDE, USER, _FILES])
     wanted = hashlib.sha256(recipe.encode()).hexdigest()[:16]
-    name, archive = f"localhost/custodes-lab-host:{wanted}", cache_folder() / f"host-{wanted}.tar.zst"
+    name, archive = f"localhost/custodes-lab-host:{wanted}", cache_directory() / f"host-{wanted}.tar.zst"
     with locked("hosts-image"):
         if not podman("images", "--quiet", name):
             if not archive.exists():
@@ -257,7 +257,7 @@ def _install_programs() -> None:
 
 
 def _bootstrap(archive: Path) -> None:
-    """Install Debian into a folder and create an archive of it."""
+    """Install Debian into a directory and create an archive of it."""
     unfinished = archive.with_suffix(".unfinished")
     with tempfile.TemporaryDirectory(prefix="custodes-host-") as name:
         root = Path(name, "root")
@@ -314,7 +314,7 @@ def _answers(address: str, port: int) -> bool:
 
 
 def _run(*command: str, root: bool = False, given: str = "") -> str:
-    conf = cache_folder() / "containers.conf"
+    conf = cache_directory() / "containers.conf"
     if not conf.exists() or conf.read_text() != _CONTAINERS_CONF:
         conf.write_text(_CONTAINERS_CONF)
     settings = {"CONTAINERS_CONF": str(conf), "PATH": _PATH, "DEBIAN_FRONTEND": "noninteractive"}

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The lab: one folder, one certificate authority, and the servers that a test or a demo needs."""
+"""The lab: one directory, one certificate authority, and the servers that a test or a demo needs."""
 
 from __future__ import annotations
 
@@ -23,18 +23,18 @@ from .vault import VaultCluster
 
 
 class Lab:
-    """Context manager that owns a temporary folder (mode 0700) and the servers of the lab.
+    """Context manager that owns a temporary directory (mode 0700) and the servers of the lab.
 
-    If root runs the lab, the data of PostgreSQL is in another folder.
+    If root runs the lab, the data of PostgreSQL is in another directory.
 
-    The lab removes its folder when it ends. The folder is kept if `keep` is set, or if an exception ends the lab while
+    The lab removes its directory when it ends. The directory is kept if `keep` is set, or if an exception ends the lab while
     LAB_KEEP is set in the environment. Servers that other hosts have to reach listen at `address`.
     """
 
     def __init__(self, *, keep: bool = False, address: str = "127.0.0.1") -> None:
         self.keep = keep
         self.address = address
-        self.folder = Path(tempfile.mkdtemp(prefix="custodes-lab-"))
+        self.directory = Path(tempfile.mkdtemp(prefix="custodes-lab-"))
         self._stops: list[Callable[[], None]] = []
 
     def __enter__(self) -> Lab:
@@ -49,12 +49,12 @@ class Lab:
     @cached_property
     def authority(self) -> Authority:
         """The authority that issues the certificates of all servers in this lab."""
-        return Authority(self.folder / "pki")
+        return Authority(self.directory / "pki")
 
     @cached_property
     def moto(self) -> Moto:
         """S3 and KMS, started on first use."""
-        moto = Moto(self.folder / "moto", self.address)
+        moto = Moto(self.directory / "moto", self.address)
         self._stops.append(moto.stop)
         moto.start()
         return moto
@@ -62,7 +62,7 @@ class Lab:
     @cached_property
     def seaweedfs(self) -> SeaweedFS:
         """A real S3 server, started on first use."""
-        seaweedfs = SeaweedFS(self.folder / "seaweedfs")
+        seaweedfs = SeaweedFS(self.directory / "seaweedfs")
         self._stops.append(seaweedfs.stop)
         seaweedfs.start()
         return seaweedfs
@@ -70,7 +70,7 @@ class Lab:
     @cached_property
     def postgres(self) -> Postgres:
         """PostgreSQL, started on first use."""
-        postgres = Postgres(self.folder / "postgres", self.address)
+        postgres = Postgres(self.directory / "postgres", self.address)
         self._stops += [postgres.remove, postgres.stop]
         postgres.start()
         return postgres
@@ -78,7 +78,7 @@ class Lab:
     @cached_property
     def loki(self) -> Loki:
         """Loki with TLS, started on first use."""
-        loki = Loki(self.folder / "loki", self.address, self.authority)
+        loki = Loki(self.directory / "loki", self.address, self.authority)
         self._stops.append(loki.stop)
         loki.start()
         return loki
@@ -96,7 +96,7 @@ class Lab:
     ) -> VaultCluster:
         """Start an uninitialized Vault cluster, sealed by the KMS of this lab or by Shamir shares."""
         cluster = VaultCluster(
-            self.folder / name,
+            self.directory / name,
             self.authority,
             nodes=nodes,
             kms=self.moto if awskms else None,
@@ -134,19 +134,19 @@ class Lab:
             "all": {"vars": {"vault_recovery_ca_cert": str(cluster.ca_file)}},
             "vault": {"hosts": hosts, "vars": nodes},
         }
-        file = cluster.folder / "inventory.json"
+        file = cluster.directory / "inventory.json"
         file.write_text(json.dumps(groups, indent=2) + "\n")
         return file
 
     def logs(self, command: str) -> str:
         """Return where the logs of the servers are, or how to keep them, for the error message of `command`."""
         if self.keep or os.environ.get("LAB_KEEP"):
-            return f"The servers' logs are in {self.folder}."
+            return f"The servers' logs are in {self.directory}."
         return f"The servers' logs were removed. To keep those of another run: LAB_KEEP=1 {command}"
 
     def stop(self) -> None:
-        """Stop all servers in reverse order, and remove the folder."""
+        """Stop all servers in reverse order, and remove the directory."""
         while self._stops:
             self._stops.pop()()
         if not self.keep:
-            shutil.rmtree(self.folder, ignore_errors=True)
+            shutil.rmtree(self.directory, ignore_errors=True)

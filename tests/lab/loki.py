@@ -22,27 +22,27 @@ class Loki(Server):
     """One Loki, by default on loopback.
 
     Args:
-        folder: directory for its data, configuration and log.
+        directory: directory for its data, configuration and log.
         address: the listen address.
         authority: issues its certificate; without one, it serves plain HTTP.
     """
 
-    def __init__(self, folder: Path, address: str = "127.0.0.1", authority: Authority | None = None) -> None:
+    def __init__(self, directory: Path, address: str = "127.0.0.1", authority: Authority | None = None) -> None:
         self.port, grpc_port = free_port(), free_port()
         self.address = address
         self.url = f"{'https' if authority else 'http'}://{address}:{self.port}"
         self._verify = str(authority.ca_file) if authority else False
-        self._config_file = folder / "loki.json"
-        self._config = loki_config(folder / "data", address, self.port, grpc_port)
+        self._config_file = directory / "loki.json"
+        self._config = loki_config(directory / "data", address, self.port, grpc_port)
         if authority:
             cert_file, key_file = authority.issue("loki", [address, "localhost"])
             self._config["server"]["http_tls_config"] = {"cert_file": str(cert_file), "key_file": str(key_file)}
         command = [str(loki_binary()), f"-config.file={self._config_file}"]
-        super().__init__("loki", command, folder, ready=self.ready)
+        super().__init__("loki", command, directory, ready=self.ready)
 
     def launch(self) -> None:
         """Write the configuration, then start the server."""
-        self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         # JSON is YAML.
         self._config_file.write_text(json.dumps(self._config, indent=2))
         super().launch()

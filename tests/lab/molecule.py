@@ -59,18 +59,18 @@ class Scenario:
     missing: Callable[[], str] = str
 
 
-def _vault_mounts(folder: Path) -> Mapping[Path, str]:
+def _vault_mounts(directory: Path) -> Mapping[Path, str]:
     """Mount Vault, and wheels that pip on the hosts uses instead of a package index."""
-    config = folder / "pip.conf"
+    config = directory / "pip.conf"
     config.write_text("[global]\nno-index = true\nfind-links = /srv/wheels\n")
     index = wheels("hvac>=2.1.0", "boto3>=1.36.0", "requests>=2.31.0")
     return {vault_binary(): _PROGRAM, index: "/srv/wheels", config: "/etc/pip.conf"}
 
 
-def vault_inventory(hosts: Hosts, lab: Lab, folder: Path) -> Inventory:
+def vault_inventory(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
     """Return an inventory with the hosts in the group `vault`. Start S3 and KMS."""
     backends = {
-        "lab_folder": str(folder),
+        "lab_directory": str(directory),
         "lab_vault_program": _PROGRAM,
         "lab_ca_file": str(lab.authority.ca_file),
         "lab_aws": lab.moto.environment,
@@ -89,11 +89,11 @@ def vault_inventory(hosts: Hosts, lab: Lab, folder: Path) -> Inventory:
     return {"all": {"vars": backends}, "vault": {"hosts": nodes}}
 
 
-def _detection(hosts: Hosts, lab: Lab, folder: Path) -> Inventory:
+def _detection(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
     """Return an inventory with the hosts in the group `fleet`. Start Loki and a webhook receiver that controls it."""
     lab.receiver.switches["loki"] = lab.loki.become
     servers = {
-        "lab_folder": str(folder),
+        "lab_directory": str(directory),
         "lab_ca_file": str(lab.authority.ca_file),
         "lab_log_store": lab.loki.url,
         "lab_webhooks": lab.receiver.https,
@@ -106,11 +106,11 @@ def _detection(hosts: Hosts, lab: Lab, folder: Path) -> Inventory:
     }
 
 
-def _log_pipeline(hosts: Hosts, lab: Lab, folder: Path) -> Inventory:
+def _log_pipeline(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
     """Return an inventory with the logging hosts in the group `apps`, and the hosts for Loki in `log_stores`."""
     tokens = {name: secrets.token_urlsafe(24) for name in ("first", "second")}
     variables = {
-        "lab_folder": str(folder),
+        "lab_directory": str(directory),
         "lab_ca_file": str(lab.authority.ca_file),
         "lab_read_token": secrets.token_urlsafe(24),
         "lab_tokens": tokens,
@@ -131,10 +131,10 @@ def _log_pipeline(hosts: Hosts, lab: Lab, folder: Path) -> Inventory:
     return {"all": {"vars": variables}, **{name: {"hosts": members} for name, members in groups.items()}}
 
 
-def _monitoring(hosts: Hosts, lab: Lab, folder: Path) -> Inventory:
+def _monitoring(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
     """Return an inventory with the groups `prometheus`, `alertmanager` and `watchdog`. Start a webhook receiver."""
     servers = {
-        "lab_folder": str(folder),
+        "lab_directory": str(directory),
         "lab_ca_file": str(lab.authority.ca_file),
         "lab_webhooks": lab.receiver.https,
         "lab_control": f"{lab.receiver.http}/control",
@@ -150,9 +150,9 @@ def _monitoring(hosts: Hosts, lab: Lab, folder: Path) -> Inventory:
     }
 
 
-def _trust_store(hosts: Hosts, _lab: Lab, folder: Path) -> Inventory:
+def _trust_store(hosts: Hosts, _lab: Lab, directory: Path) -> Inventory:
     """Return an inventory with the hosts in the group `apps`, each with certificates of an old and a new root."""
-    roots = {name: Authority(folder / name, f"{name} root") for name in ("old", "new", "next")}
+    roots = {name: Authority(directory / name, f"{name} root") for name in ("old", "new", "next")}
     members = {}
     for host in hosts.hosts:
         members[host.name] = hosts.connection(host)
@@ -160,7 +160,7 @@ def _trust_store(hosts: Hosts, _lab: Lab, folder: Path) -> Inventory:
             cert_file, key_file = roots[name].issue(host.name, [host.name, host.address])
             members[host.name] |= {f"lab_{name}_cert_file": str(cert_file), f"lab_{name}_key_file": str(key_file)}
     variables = {
-        "lab_folder": str(folder),
+        "lab_directory": str(directory),
         "lab_roots": {name: str(authority.ca_file) for name, authority in roots.items()},
     }
     return {"all": {"vars": variables}, "apps": {"hosts": members}}
@@ -173,24 +173,27 @@ def _no_fluent_bit() -> str:
 SCENARIOS = {
     "default": Scenario(("vault-1", "vault-2", "vault-3"), _vault_mounts, vault_inventory),
     "host_detection": Scenario(
-        ("app-1", "app-2"), lambda _folder: {_ROOT / "molecule" / "host_detection" / "files": "/srv/lab"}, _detection
+        ("app-1", "app-2"), lambda _directory: {_ROOT / "molecule" / "host_detection" / "files": "/srv/lab"}, _detection
     ),
     "monitoring": Scenario(
         ("mon-1", "mon-2", "bastion"),
-        lambda _folder: {debs("prometheus", "prometheus-alertmanager"): "/srv/debs"},
+        lambda _directory: {debs("prometheus", "prometheus-alertmanager"): "/srv/debs"},
         _monitoring,
     ),
-    "trust_store": Scenario(("app-1", "app-2"), lambda _folder: {}, _trust_store),
+    "trust_store": Scenario(("app-1", "app-2"), lambda _directory: {}, _trust_store),
     "log_pipeline": Scenario(
         ("app-1", "app-2", "loki-1", "loki-2"),
-        lambda folder: {portable_fluent_bit(folder / "fluent-bit"): "/srv/fluent-bit", loki_binary(): "/srv/loki"},
+        lambda directory: {
+            portable_fluent_bit(directory / "fluent-bit"): "/srv/fluent-bit",
+            loki_binary(): "/srv/loki",
+        },
         _log_pipeline,
         _no_fluent_bit,
     ),
 }
 
 
-def _folder(scenario: str) -> Path:
+def _directory(scenario: str) -> Path:
     return _BUILD / f"molecule-{scenario}"
 
 
@@ -203,20 +206,20 @@ def _hold(name: str) -> None:
 
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, handle_signal)
-    scenario, folder = SCENARIOS[name], _folder(name)
-    with Hosts(folder, scenario.names, scenario.mounts(folder)) as hosts, Lab(address=hosts.gateway) as lab:
-        temp_file = folder / "inventory.unfinished"
-        write_private(temp_file, json.dumps(scenario.inventory(hosts, lab, folder), indent=2).encode())
-        temp_file.rename(folder / "inventory.json")
+    scenario, directory = SCENARIOS[name], _directory(name)
+    with Hosts(directory, scenario.names, scenario.mounts(directory)) as hosts, Lab(address=hosts.gateway) as lab:
+        temp_file = directory / "inventory.unfinished"
+        write_private(temp_file, json.dumps(scenario.inventory(hosts, lab, directory), indent=2).encode())
+        temp_file.rename(directory / "inventory.json")
         stop_event.wait()
 
 
 def _up(name: str) -> None:
-    folder = _folder(name)
-    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-    log_file, inventory = folder / "hosts.log", folder / "inventory.json"
+    directory = _directory(name)
+    directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+    log_file, inventory = directory / "hosts.log", directory / "inventory.json"
     if inventory.exists():
-        raise LabError(f"Hosts of {folder} are already running. Stop them with `down` first")
+        raise LabError(f"Hosts of {directory} are already running. Stop them with `down` first")
     with log_file.open("wb") as log:
         holder = subprocess.Popen(
             [sys.executable, "-m", "lab.molecule", "hold", name],
@@ -225,7 +228,7 @@ def _up(name: str) -> None:
             stderr=log,
             start_new_session=True,
         )
-    (folder / "pid").write_text(str(holder.pid))
+    (directory / "pid").write_text(str(holder.pid))
 
     def ready() -> bool:
         if holder.poll() is not None:
@@ -237,14 +240,14 @@ def _up(name: str) -> None:
 
 
 def _down(name: str) -> None:
-    folder = _folder(name)
-    pid_file = folder / "pid"
+    directory = _directory(name)
+    pid_file = directory / "pid"
     if pid_file.exists():
         pid = int(pid_file.read_text())
         if _is_holder(pid):
             os.kill(pid, signal.SIGTERM)
             wait_for("the hosts to stop", lambda: not _is_holder(pid))
-    shutil.rmtree(folder, ignore_errors=True)
+    shutil.rmtree(directory, ignore_errors=True)
     sweep()
 
 
@@ -262,13 +265,13 @@ def _test(name: str) -> None:
         # tests/layers.py counts these lines.
         print(f"Skipping scenario {name}: {missing}")
         return
-    folder = _folder(name)
+    directory = _directory(name)
     _down(name)
     try:
         # `_down` replaces both `destroy` steps of Molecule, which would each run ansible-playbook.
         command = ["molecule", "test", f"--scenario-name={name}", "--destroy=never"]
-        # With its own state folder, Molecule does not skip steps that an earlier run completed.
-        environment = {**os.environ, "MOLECULE_EPHEMERAL_DIRECTORY": str(folder / "molecule")}
+        # With its own state directory, Molecule does not skip steps that an earlier run completed.
+        environment = {**os.environ, "MOLECULE_EPHEMERAL_DIRECTORY": str(directory / "molecule")}
         status = subprocess.run(command, env=environment, check=False).returncode
     finally:
         _down(name)

@@ -22,9 +22,9 @@ LOOPBACK = ("127.0.0.1", "localhost")
 class Authority:
     """A root that signs server certificates. Its key never touches the disk."""
 
-    def __init__(self, folder: Path, name: str = "custodes lab CA", *, days: int = 30) -> None:
-        self.folder = folder
-        self.ca_file = folder / "ca.pem"
+    def __init__(self, directory: Path, name: str = "custodes lab CA", *, days: int = 30) -> None:
+        self.directory = directory
+        self.ca_file = directory / "ca.pem"
         self._key = ec.generate_private_key(ec.SECP256R1())
         self._name = _common_name(name)
         self._identifier = x509.SubjectKeyIdentifier.from_public_key(self._key.public_key())
@@ -36,7 +36,7 @@ class Authority:
             .add_extension(self._identifier, critical=False)
             .sign(self._key, hashes.SHA256())
         )
-        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         self.ca_file.write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
 
     def issue(
@@ -63,7 +63,7 @@ class Authority:
             )
             .sign(self._key, hashes.SHA256())
         )
-        cert_file, key_file = self.folder / f"{name}.pem", self.folder / f"{name}.key"
+        cert_file, key_file = self.directory / f"{name}.pem", self.directory / f"{name}.key"
         cert_file.write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
         write_private(
             key_file,

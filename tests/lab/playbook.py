@@ -61,7 +61,7 @@ class Finished:
 
     @property
     def record_file(self) -> Path:
-        """The newest record in the folder of the recovery. Raises LabError if there is none."""
+        """The newest record in the directory of the recovery. Raises LabError if there is none."""
         files = sorted(self.directory.glob("recovery-*.json"))
         if not files:
             raise LabError(f"There is no record in {self.directory}. The output was:\n{self.output}")
@@ -156,7 +156,7 @@ class Playbook:
 
     Attributes:
         variables: extra variables. They are passed in a file with mode 0600, not on the command line.
-        directory: folder for the records of the recovery.
+        directory: directory for the records of the recovery.
         inventory: path of the inventory; None for a run without one.
     """
 
@@ -172,8 +172,8 @@ class Playbook:
 
     def start(self, *arguments: str, **overrides: Any) -> Run:
         """Start the playbook and return immediately."""
-        folder = Path(tempfile.mkdtemp(prefix="run-", dir=self._home))
-        variables_file, log_file = folder / "variables.json", folder / "output"
+        directory = Path(tempfile.mkdtemp(prefix="run-", dir=self._home))
+        variables_file, log_file = directory / "variables.json", directory / "output"
         write_private(variables_file, json.dumps({**self.variables, **overrides}).encode())
         command = [*ansible_playbook(), "-e", f"@{variables_file}"]
         if self.inventory is not None:
@@ -184,7 +184,7 @@ class Playbook:
 
     @cached_property
     def _home(self) -> Path:
-        """Home folder of the run, for all files outside of the recovery folder."""
+        """Home directory of the run, for all files outside of the recovery directory."""
         home = self.directory.with_name(f"{self.directory.name}-home")
         home.mkdir(mode=0o700, parents=True, exist_ok=True)
         return home
@@ -215,7 +215,7 @@ class Origin:
         root_token: valid again once the cluster is restored.
         keys: unseal or recovery key shares, of which `threshold` are enough.
         accessors: accessors of all tokens before the loss.
-        snapshots: folder with one snapshot, `snapshot`, which has a manifest.
+        snapshots: directory with one snapshot, `snapshot`, which has a manifest.
     """
 
     cluster: VaultCluster
@@ -229,14 +229,14 @@ class Origin:
 
     @property
     def snapshots(self) -> Path:
-        """The folder of its snapshots."""
+        """The directory of its snapshots."""
         return self.snapshot.parent
 
-    def playbook(self, folder: Path, *, login: AppRole | None = None, **variables: Any) -> Playbook:
+    def playbook(self, directory: Path, *, login: AppRole | None = None, **variables: Any) -> Playbook:
         """Return the recovery playbook, which logs in with the AppRole or generates a root token from key shares."""
         defaults: dict[str, Any] = {
             "vault_recovery_snapshot": str(self.snapshots),
-            "vault_recovery_directory": str(folder / "recovery"),
+            "vault_recovery_directory": str(directory / "recovery"),
             "vault_recovery_key_shares": list(self.keys[: self.threshold]),
             "vault_recovery_canaries": [self.seed.canary, self.seed.canary_v1],
             "vault_recovery_dynamic_canaries": list(self.seed.dynamic_canaries),
@@ -247,7 +247,7 @@ class Origin:
                 "role_id": login.role_id,
                 "secret_id": login.secret_id,
             }
-        return Playbook({**defaults, **variables}, folder / "recovery", self.inventory)
+        return Playbook({**defaults, **variables}, directory / "recovery", self.inventory)
 
 
 def make_origin(
@@ -285,7 +285,7 @@ def make_origin(
         threshold=cluster.threshold,
         accessors=tuple(accessors(cluster, cluster.root_token)),
         inventory=lab.inventory(cluster),
-        snapshot=take_snapshot(cluster, cluster.folder / "snapshots"),
+        snapshot=take_snapshot(cluster, cluster.directory / "snapshots"),
     )
 
 
@@ -294,14 +294,14 @@ def accessors(cluster: VaultCluster, token: str) -> list[str]:
     return sorted(cluster.client(token=token).list("auth/token/accessors")["data"]["keys"])
 
 
-def take_snapshot(cluster: VaultCluster, folder: Path, *, manifest: bool = True) -> Path:
-    """Save a snapshot to `folder` with the root token. Return the file, named after the cluster and the time."""
-    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+def take_snapshot(cluster: VaultCluster, directory: Path, *, manifest: bool = True) -> Path:
+    """Save a snapshot to `directory` with the root token. Return the file, named after the cluster and the time."""
+    directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     leader, now = cluster.leader(), datetime.now(timezone.utc)
     response = leader.request("GET", "sys/storage/raft/snapshot", token=cluster.root_token, timeout=60)
     if not response.ok:
         raise LabError(f"{leader.address} returned no snapshot: {response.status_code} {response.text[:300]}")
-    file = folder / f"{cluster.name}-{now:%Y%m%dT%H%M%SZ}.snap"
+    file = directory / f"{cluster.name}-{now:%Y%m%dT%H%M%SZ}.snap"
     write_private(file, response.content)
     info = verify_file(str(file))
     if manifest:

@@ -118,18 +118,18 @@ class Server:
         self,
         name: str,
         command: Sequence[str],
-        folder: Path,
+        directory: Path,
         *,
         ready: Callable[[], bool],
         env: Mapping[str, str] | None = None,
     ) -> None:
         self.name = name
         self.command = list(command)
-        self.folder = folder
-        self.cwd = folder
-        self.log_file = folder / f"{name}.log"
+        self.directory = directory
+        self.cwd = directory
+        self.log_file = directory / f"{name}.log"
         self._ready = ready
-        self.env = {"PATH": os.environ.get("PATH", os.defpath), "HOME": str(folder), **self.base_env, **(env or {})}
+        self.env = {"PATH": os.environ.get("PATH", os.defpath), "HOME": str(directory), **self.base_env, **(env or {})}
         self._process: subprocess.Popen[bytes] | None = None
 
     @property
@@ -146,7 +146,7 @@ class Server:
         """Start the process, unless it is running, and return immediately."""
         if self.running:
             return
-        self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         with self.log_file.open("ab") as log:
             try:
                 self._process = spawn(self.command, log, env=self.env, cwd=self.cwd, death_signal=self.death_signal)

@@ -20,25 +20,25 @@ class Prometheus(Server):
     """One Prometheus on loopback.
 
     Args:
-        folder: directory for its data, configuration and log.
+        directory: directory for its data, configuration and log.
         name: name that distinguishes it from other servers.
         lifecycle: whether it accepts reload requests by HTTP.
     """
 
-    def __init__(self, folder: Path, name: str = "prometheus", *, lifecycle: bool = True) -> None:
+    def __init__(self, directory: Path, name: str = "prometheus", *, lifecycle: bool = True) -> None:
         self.port = free_port()
         self.url = f"http://127.0.0.1:{self.port}"
-        self.config_file = folder / f"{name}.json"
+        self.config_file = directory / f"{name}.json"
         self._config: dict[str, Any] = {"global": {"scrape_interval": "10s", "evaluation_interval": "10s"}}
         command = [
             str(debian_program("prometheus", "prometheus")),
             f"--config.file={self.config_file}",
-            f"--storage.tsdb.path={folder / name}",
+            f"--storage.tsdb.path={directory / name}",
             f"--web.listen-address=127.0.0.1:{self.port}",
             *(["--web.enable-lifecycle"] if lifecycle else []),
             "--log.level=warn",
         ]
-        super().__init__(name, command, folder, ready=self.ready)
+        super().__init__(name, command, directory, ready=self.ready)
 
     def configure(
         self,
@@ -71,7 +71,7 @@ class Prometheus(Server):
 
     def launch(self) -> None:
         """Write the configuration, then start the server."""
-        self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         # JSON is YAML.
         self.config_file.write_text(json.dumps(self._config, indent=2))
         super().launch()

@@ -32,22 +32,22 @@ class StepCaServer(Server):
     """One step-ca with a certificate for its address. It is ready when it reports that it is healthy.
 
     Args:
-        folder: folder for its files and its log.
+        directory: directory for its files and its log.
         address: address to listen on.
         name: name of its root.
     """
 
-    def __init__(self, folder: Path, address: str = "127.0.0.1", name: str = "custodes lab step") -> None:
-        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    def __init__(self, directory: Path, address: str = "127.0.0.1", name: str = "custodes lab step") -> None:
+        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         self.password = secrets.token_urlsafe(12)
         """Password of the provisioner's key."""
         self.port = free_port()
         self.url = f"https://{address}:{self.port}"
-        self.root_file = folder / "root.pem"
-        config = folder / "ca.json"
-        _create_authority(folder, name)
-        write_private(config, json.dumps(self._config(folder, address), indent=2).encode())
-        super().__init__("step-ca", [str(step_ca_binary()), str(config)], folder, ready=self.ready)
+        self.root_file = directory / "root.pem"
+        config = directory / "ca.json"
+        _create_authority(directory, name)
+        write_private(config, json.dumps(self._config(directory, address), indent=2).encode())
+        super().__init__("step-ca", [str(step_ca_binary()), str(config)], directory, ready=self.ready)
 
     def ready(self) -> bool:
         """Return whether ``/health`` returns 200."""
@@ -58,18 +58,18 @@ class StepCaServer(Server):
             except requests.RequestException:
                 return False
 
-    def _config(self, folder: Path, address: str) -> dict[str, Any]:
+    def _config(self, directory: Path, address: str) -> dict[str, Any]:
         """Return the configuration. Source: documentation of smallstep, "Configuring step-ca"."""
         public, encrypted = provisioner_key(self.password)
         provisioner = {"type": "JWK", "name": PROVISIONER, "key": public, "encryptedKey": encrypted}
         return {
             "root": str(self.root_file),
-            "crt": str(folder / "intermediate.pem"),
-            "key": str(folder / "intermediate.key"),
+            "crt": str(directory / "intermediate.pem"),
+            "key": str(directory / "intermediate.key"),
             "address": f"{address}:{self.port}",
             "dnsNames": [address, "localhost"],
             "logger": {"format": "text"},
-            "db": {"type": "badgerv2", "dataSource": str(folder / "db")},
+            "db": {"type": "badgerv2", "dataSource": str(directory / "db")},
             "authority": {"provisioners": [provisioner]},
         }
 
@@ -91,7 +91,7 @@ def provisioner_key(password: str, content: str = "A256GCM", iterations: int = 2
     return public, ".".join([protected, *map(_base64url, parts)])
 
 
-def _create_authority(folder: Path, name: str) -> None:
+def _create_authority(directory: Path, name: str) -> None:
     """Write root.pem, intermediate.pem and the key of the intermediate (mode 0600). Discard the key of the root."""
     now = dt.datetime.now(dt.timezone.utc)
     root_key, key = ec.generate_private_key(ec.SECP256R1()), ec.generate_private_key(ec.SECP256R1())
@@ -108,11 +108,11 @@ def _create_authority(folder: Path, name: str) -> None:
             .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(root_key.public_key()), critical=False)
             .sign(root_key, hashes.SHA256())
         )
-        (folder / f"{file}.pem").write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
+        (directory / f"{file}.pem").write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
     key_pem = key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
-    write_private(folder / "intermediate.key", key_pem)
+    write_private(directory / "intermediate.key", key_pem)
 
 
 def _base64url(raw: bytes) -> str:

@@ -32,14 +32,14 @@ _SERVING = (200, 429, 473)
 class VaultNode(Server):
     """One Vault server. It is ready when its API answers, sealed or not."""
 
-    def __init__(self, name: str, folder: Path, binary: Path, ca_file: Path, env: dict[str, str]) -> None:
+    def __init__(self, name: str, directory: Path, binary: Path, ca_file: Path, env: dict[str, str]) -> None:
         self.port, self.cluster_port = free_port(), free_port()
         self.address = f"https://127.0.0.1:{self.port}"
-        self.data = folder / "data"
-        self.config_file = folder / "vault.json"
+        self.data = directory / "data"
+        self.config_file = directory / "vault.json"
         self.ca_file = ca_file
         command = [str(binary), "server", "-config", str(self.config_file)]
-        super().__init__(name, command, folder, ready=lambda: self.health() is not None, env=env)
+        super().__init__(name, command, directory, ready=lambda: self.health() is not None, env=env)
 
     def request(self, method: str, path: str, *, token: str = "", timeout: float = 30.0, **kwargs: Any) -> Any:
         """Send a request to this node without following redirects. Return the requests.Response with any status."""
@@ -77,7 +77,7 @@ class VaultCluster:
 
     def __init__(
         self,
-        folder: Path,
+        directory: Path,
         authority: Authority,
         *,
         nodes: int = 3,
@@ -86,23 +86,23 @@ class VaultCluster:
         name: str = "vault",
     ) -> None:
         self.name = name
-        self.folder = folder
+        self.directory = directory
         self.ca_file = authority.ca_file
         self.root_token = ""
-        self.root_token_file = folder / "root-token"
+        self.root_token_file = directory / "root-token"
         self.keys: list[str] = []
         self.threshold = 0
         self.auto_unseal = kms is not None
         self.server = server()
         env = kms.environment if kms else {}
         self.nodes = [
-            VaultNode(f"{name}-{number}", folder / f"{name}-{number}", self.server.path, self.ca_file, env)
+            VaultNode(f"{name}-{number}", directory / f"{name}-{number}", self.server.path, self.ca_file, env)
             for number in range(1, nodes + 1)
         ]
         self.seal = self._seal(kms, key_id or kms.key_id) if kms else {}
         for node in self.nodes:
             cert_file, key_file = authority.issue(node.name)
-            node.folder.mkdir(mode=0o700, parents=True)
+            node.directory.mkdir(mode=0o700, parents=True)
             config = self._config(node, cert_file, key_file, self.seal)
             write_private(node.config_file, json.dumps(config, indent=2).encode())
         if self.server.version.startswith("1.14."):
@@ -149,13 +149,13 @@ class VaultCluster:
 
     def command(self, node: VaultNode, verb: str) -> str:
         """Return a shell command that replaces ``systemctl stop vault`` (or ``start``) on the host of the node."""
-        request_file = node.folder / f"{verb}-order"
+        request_file = node.directory / f"{verb}-order"
         return f"touch {request_file}; echo >{self._wake_up_pipe}; while [ -e {request_file} ]; do sleep 0.1; done"
 
     @cached_property
     def _wake_up_pipe(self) -> Path:
         """A named pipe that wakes up the thread that handles the requests from `command`."""
-        pipe = self.folder / "orders"
+        pipe = self.directory / "orders"
         os.mkfifo(pipe, 0o600)
         # Because it is also open for writing, the pipe never reports an end of file.
         threading.Thread(target=self._take_orders, args=(os.open(pipe, os.O_RDWR),), daemon=True).start()
@@ -166,7 +166,7 @@ class VaultCluster:
         while os.read(pipe, 64):
             for node in self.nodes:
                 for verb, action in (("stop", node.stop), ("start", node.launch)):
-                    request_file = node.folder / f"{verb}-order"
+                    request_file = node.directory / f"{verb}-order"
                     if request_file.exists():
                         action()
                         request_file.unlink()
@@ -312,9 +312,9 @@ class VaultCluster:
         return {"static": {"current_key_id": key_id, "current_key": key}}
 
 
-def audit_stanza(folder: Path) -> list[dict[str, Any]]:
-    """Return OpenBao's `audit` setting for a device that writes audit.log in this folder."""
-    return [{"file": {"main": {"description": "lab", "options": {"file_path": str(folder / "audit.log")}}}}]
+def audit_stanza(directory: Path) -> list[dict[str, Any]]:
+    """Return OpenBao's `audit` setting for a device that writes audit.log in this directory."""
+    return [{"file": {"main": {"description": "lab", "options": {"file_path": str(directory / "audit.log")}}}}]
 
 
 def _seal_status(node: VaultNode) -> dict[str, Any]:

@@ -24,35 +24,35 @@ from tools.checkout import ROOT, files
 
 GENERATED_FILES = {"MANIFEST.json", "FILES.json"}
 SHIPPED = {"LICENSE", "README.md", "docs", "meta", "playbooks", "plugins", "roles"}
-"""Top-level files and folders that have to be completely in the artefact."""
+"""Top-level files and directories that have to be completely in the artefact."""
 
 IMPORTER = {"GALAXY_IMPORTER_RUN_ANSIBLE_DOC": "false", "GALAXY_IMPORTER_RUN_ANSIBLE_LINT": "false"}
 # `make docs` reads the generated pages, which takes most of the time.
 LINT = ["antsibull-docs", "lint-collection-docs", "--plugin-docs", "--validate-collection-refs=self", "--skip-rstcheck"]
 
 
-def passes_galaxy_checks(tarball: Path, folder: Path) -> bool:
-    """Check the artefact with the tools of Galaxy in `folder`. Return whether they accept it without a warning."""
+def passes_galaxy_checks(tarball: Path, directory: Path) -> bool:
+    """Check the artefact with the tools of Galaxy in `directory`. Return whether they accept it without a warning."""
     docs.install()
-    collection = folder / "collections" / "ansible_collections" / "custodes" / "security_dr"
+    collection = directory / "collections" / "ansible_collections" / "custodes" / "security_dr"
     shutil.unpack_archive(tarball, collection)
-    env = {**docs.environment(folder / "collections"), **IMPORTER}
+    env = {**docs.environment(directory / "collections"), **IMPORTER}
     importer = [str(docs.VENV / "bin" / "python"), "-m", "galaxy_importer.main", str(tarball)]
-    result = subprocess.run(importer, cwd=folder, env=env, capture_output=True, text=True, check=False)
+    result = subprocess.run(importer, cwd=directory, env=env, capture_output=True, text=True, check=False)
     clean = result.returncode == 0 and not re.search(r"^(WARNING|ERROR)", result.stdout, re.MULTILINE)
     print("galaxy-importer: no warning" if clean else result.stdout + result.stderr)
-    return subprocess.run([*LINT, str(collection)], cwd=folder, env=env, check=False).returncode == 0 and clean
+    return subprocess.run([*LINT, str(collection)], cwd=directory, env=env, check=False).returncode == 0 and clean
 
 
 def main() -> int:
     """Report every problem of the artefact. Return the exit code."""
     with tempfile.TemporaryDirectory(prefix="custodes-artefact-") as name:
-        folder = Path(name)
+        directory = Path(name)
         subprocess.run(["ansible-galaxy", "collection", "build", "--output-path", name], cwd=ROOT, check=True)
-        (tarball,) = folder.glob("*.tar.gz")
+        (tarball,) = directory.glob("*.tar.gz")
         with tarfile.open(tarball) as archive:
             shipped = {member.name for member in archive.getmembers() if not member.isdir()}
-        is_accepted = passes_galaxy_checks(tarball, folder)
+        is_accepted = passes_galaxy_checks(tarball, directory)
     checkout_files = {str(path) for path in files()}
     ignored = sorted(shipped - checkout_files - GENERATED_FILES)
     missing = sorted(name for name in checkout_files - shipped if name.split("/")[0] in SHIPPED)

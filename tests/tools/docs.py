@@ -47,7 +47,7 @@ def install() -> None:
 
 
 def environment(collections: Path) -> dict[str, str]:
-    """Return the environment variables for the tools, with the collections of one folder only."""
+    """Return the environment variables for the tools, with the collections of one directory only."""
     return {
         **{name: value for name, value in os.environ.items() if name != "PYTHONPATH"},
         "PATH": f"{VENV / 'bin'}{os.pathsep}{os.environ.get('PATH', os.defpath)}",
@@ -60,12 +60,12 @@ def environment(collections: Path) -> dict[str, str]:
 def main() -> None:
     """Build the site. Raises subprocess.CalledProcessError if a tool reports a warning."""
     install()
-    with tempfile.TemporaryDirectory(prefix="custodes-docs-") as folder:
-        pages = Path(folder, "pages")
+    with tempfile.TemporaryDirectory(prefix="custodes-docs-") as directory:
+        pages = Path(directory, "pages")
         pages.mkdir()
         env = environment(ROOT / ".venv" / "collections")
         generate = ["antsibull-docs", "collection", "--use-current", "--squash-hierarchy", "--fail-on-error"]
-        subprocess.run([*generate, "--dest-dir", str(pages), COLLECTION], cwd=folder, env=env, check=True)
+        subprocess.run([*generate, "--dest-dir", str(pages), COLLECTION], cwd=directory, env=env, check=True)
         links = [
             f".. _{label}:\n\n{label.replace('_', ' ').capitalize()}\n{'-' * len(label)}\n\n"
             f"See https://docs.ansible.com/ansible/latest/{page}\n"
@@ -83,7 +83,7 @@ def main() -> None:
         }
         options = [f"-D{name}={value}" for name, value in settings.items()]
         build = ["sphinx-build", "-C", "-q", "-W", "--keep-going", *options, str(pages), str(OUTPUT)]
-        subprocess.run(build, cwd=folder, env=env, check=True)
+        subprocess.run(build, cwd=directory, env=env, check=True)
     print(f"docs: open {(OUTPUT / 'index.html').relative_to(ROOT)} in a browser")
 
 

@@ -1,11 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run `ansible-test sanity` on a copy of the checkout, without changes in the home folder of the developer.
+"""Run `ansible-test sanity` on a copy of the checkout, without changes in the home directory of the developer.
 
 ansible-test requires a checkout at .../ansible_collections/custodes/security_dr, removes PIP_* variables, and downloads
 pip from a server that not every network can reach. So it runs on a copy of the checkout with a HOME in the cache
-folder. That HOME has a pip.conf with the current pip settings, and a bootstrap of pip that needs no download.
+directory. That HOME has a pip.conf with the current pip settings, and a bootstrap of pip that needs no download.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ import sys
 from importlib.util import find_spec
 from pathlib import Path
 
-from lab.cache import cache_folder, locked
+from lab.cache import cache_directory, locked
 from tools.checkout import ROOT, files
 
 GET_PIP = '''"""Replacement of get-pip.py that installs pip with ensurepip, and then the requested packages."""
@@ -97,7 +97,7 @@ def prepare_home(home: Path) -> None:
 
 def main(arguments: list[str]) -> int:
     """Run all sanity tests, or those in the arguments (`--test pylint`). Return the exit code of ansible-test."""
-    base = cache_folder() / "sanity"
+    base = cache_directory() / "sanity"
     home = base / "home"
     home.mkdir(parents=True, exist_ok=True)
     with locked("sanity"):

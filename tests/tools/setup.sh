@@ -4,7 +4,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 #
 # Creates .venv for all layers of the tests, unless it is up to date.
-# A change of tests/requirements.lock, of the Python version or of the folder rebuilds it.
+# A change of tests/requirements.lock, of the Python version or of the directory rebuilds it.
 set -euo pipefail
 
 root="$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)"
@@ -86,7 +86,7 @@ locked=(--require-hashes --only-binary=:all:)
 pip=("$venv/bin/python" -m pip install --quiet --disable-pip-version-check --no-compile "${locked[@]}")
 
 # pip installs uv from the lock file, and uv installs the packages. If that fails, for example because uv cannot reach the package
-# index, pip installs the same lock file. --no-config: uv must not use configuration files in parent folders.
+# index, pip installs the same lock file. --no-config: uv must not use configuration files in parent directories.
 install_with_uv() {
     local problem
     # A real file, because pip cannot read a process substitution on some systems.

@@ -29,8 +29,10 @@ MAX_MAIN_LINES = 40
 MAX_MODULE_UTIL_LINES = 400
 
 
-def python_files(*folders: str) -> list[Path]:
-    return sorted(path for folder in folders for path in (ROOT / folder).rglob("*.py") if path.name != "__init__.py")
+def python_files(*directories: str) -> list[Path]:
+    return sorted(
+        path for directory in directories for path in (ROOT / directory).rglob("*.py") if path.name != "__init__.py"
+    )
 
 
 MODULES = [path for path in python_files("plugins/modules") if not path.name.startswith("_")]
@@ -112,7 +114,7 @@ def module_exists(name: str) -> bool:
         return (PLUGINS / "modules" / f"{name.removeprefix(f'{COLLECTION}.')}.py").is_file()
     if name.startswith("ansible.builtin."):
         short_name = name.removeprefix("ansible.builtin.")
-        return any(Path(folder, f"{short_name}.py").is_file() for folder in [*builtin_modules, *builtin_actions])
+        return any(Path(directory, f"{short_name}.py").is_file() for directory in [*builtin_modules, *builtin_actions])
     return False
 
 
@@ -124,18 +126,18 @@ def test_finds_the_files_to_check() -> None:
 
 def test_module_utils_have_no_circular_or_upward_imports() -> None:
     """Check both files and packages. `host` imports no other package, because all others depend on it."""
-    utils_folder = PLUGINS / "module_utils"
+    utils_directory = PLUGINS / "module_utils"
     files: dict[str, set[str]] = {}
     packages: dict[str, set[str]] = {}
     for path in MODULE_UTILS:
-        name = ".".join(path.relative_to(utils_folder).with_suffix("").parts)
+        name = ".".join(path.relative_to(utils_directory).with_suffix("").parts)
         imported_names = files.setdefault(name, set())
         for node in ast.walk(parse(path)):
             if isinstance(node, ast.ImportFrom) and node.level:
-                folder = path.parents[node.level - 1] / (node.module or "").replace(".", "/")
-                targets = [folder / f"{alias.name}.py" for alias in node.names] + [folder.with_suffix(".py")]
+                directory = path.parents[node.level - 1] / (node.module or "").replace(".", "/")
+                targets = [directory / f"{alias.name}.py" for alias in node.names] + [directory.with_suffix(".py")]
                 imported_names.update(
-                    ".".join(target.relative_to(utils_folder).with_suffix("").parts)
+                    ".".join(target.relative_to(utils_directory).with_suffix("").parts)
                     for target in targets
                     if target.is_file()
                 )
@@ -253,8 +255,8 @@ def test_file_has_a_license_header(path: Path) -> None:
 @pytest.mark.parametrize("role", sorted(path.name for path in (ROOT / "roles").iterdir()))
 def test_boolean_role_options_use_the_bool_filter(role: str) -> None:
     """`-e NAME=false` passes the string "false", which is truthy."""
-    folder = ROOT / "roles" / role
-    entries = yaml.safe_load((folder / "meta/argument_specs.yml").read_text())["argument_specs"].values()
+    directory = ROOT / "roles" / role
+    entries = yaml.safe_load((directory / "meta/argument_specs.yml").read_text())["argument_specs"].values()
     options = {name: option for entry in entries for name, option in entry["options"].items()}
     names = "|".join(name for name, option in options.items() if option["type"] == "bool")
     if not names:
@@ -263,7 +265,9 @@ def test_boolean_role_options_use_the_bool_filter(role: str) -> None:
     unfiltered_pattern = re.compile(rf"(?<![\w'])(?<!set )({names})\b(?! \| bool\b)")
     violations = [
         f"{file.relative_to(ROOT)}: {line.strip()}"
-        for file in sorted([*folder.glob("tasks/*.yml"), *folder.glob("vars/*.yml"), *folder.glob("templates/*")])
+        for file in sorted(
+            [*directory.glob("tasks/*.yml"), *directory.glob("vars/*.yml"), *directory.glob("templates/*")]
+        )
         for line in file.read_text().splitlines()
         if unfiltered_pattern.search(line)
         and not (file.parent.name == "tasks" and re.fullmatch(rf' *\w+: "{{{{ ({names}) }}}}"', line))
@@ -288,7 +292,9 @@ def test_a_role_gathers_the_facts_that_it_reads(role: str) -> None:
 
 def test_private_variables_are_defined() -> None:
     """The `default` filter hides a misspelled variable."""
-    text = "".join(file.read_text() for folder in ("roles", "playbooks") for file in (ROOT / folder).rglob("*.yml"))
+    text = "".join(
+        file.read_text() for directory in ("roles", "playbooks") for file in (ROOT / directory).rglob("*.yml")
+    )
     defined = {*re.findall(r"(__\w+)'?:", text), *re.findall(r"(?:register|_var): (__\w+)", text)}
     # __param_target is a label of Prometheus.
     assert set(re.findall(r"\b__[a-z]\w+[a-z]\b", text)) - defined - {"__param_target"} == set()

@@ -7,7 +7,7 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     nodes: "{{ groups['vault'] | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
     api: "{{ nodes | first }}/v1"
-    root: "{{ (lookup('ansible.builtin.file', lab_folder ~ '/init.json') | from_json).root_token }}"
+    root: "{{ (lookup('ansible.builtin.file', lab_directory ~ '/init.json') | from_json).root_token }}"
   module_defaults:
     group/custodes.security_dr.vault:
       ca_cert: "{{ lab_ca_file }}"
@@ -23,7 +23,7 @@
         url: "{{ nodes | first }}"
         key_shares: 3
         key_threshold: 2
-        output_file: "{{ lab_folder }}/init.json"
+        output_file: "{{ lab_directory }}/init.json"
 
     # By default, a new node votes only after it was stable for 10 seconds.
     - name: Reduce the stabilization time of Raft nodes to one second

@@ -3,7 +3,7 @@
   ansible.builtin.import_playbook: ../../../playbooks/deploy_vault_snapshots.yml
   vars:
     vault_snapshot_admin:
-      token: "{{ (lookup('ansible.builtin.file', lab_folder ~ '/init.json') | from_json).root_token }}"
+      token: "{{ (lookup('ansible.builtin.file', lab_directory ~ '/init.json') | from_json).root_token }}"
       ca_cert: "{{ lab_ca_file }}"
 
 - name: Wait for the first snapshot

@@ -20,7 +20,7 @@
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     vault_recovery_snapshot: latest
     vault_recovery_store: "{{ lab_bucket_store }}"
-    vault_recovery_directory: "{{ lab_folder }}/restart"
+    vault_recovery_directory: "{{ lab_directory }}/restart"
     vault_recovery_ca_cert: "{{ lab_ca_file }}"
   tasks:
     - name: Begin a recovery

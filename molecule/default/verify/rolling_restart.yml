@@ -5,8 +5,8 @@
   any_errors_fatal: true
   vars: &vars
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
-    # By default, Ansible writes to $HOME and reads from the home folder in /etc/passwd. They can differ in CI.
-    ansible_async_dir: "{{ lab_folder }}/async"
+    # By default, Ansible writes to $HOME and reads from the home directory in /etc/passwd. They can differ in CI.
+    ansible_async_dir: "{{ lab_directory }}/async"
     nodes: "{{ groups['vault'] | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
   tasks:
     - name: Find the leader
@@ -18,7 +18,7 @@
 
     - name: Start reading the canary from every node
       ansible.builtin.command:
-        argv: "{{ [ansible_playbook_python, '-m', 'lab.watch', lab_ca_file, lab_folder ~ '/init.json', secret, lab_folder ~ '/stop'] + nodes }}"
+        argv: "{{ [ansible_playbook_python, '-m', 'lab.watch', lab_ca_file, lab_directory ~ '/init.json', secret, lab_directory ~ '/stop'] + nodes }}"
       async: 900
       poll: 0
       register: watching
@@ -32,7 +32,7 @@
     vault_server_log_level: debug
     vault_server_audit_file: /var/log/vault/audit.log
     vault_server_auth:
-      token: "{{ (lookup('ansible.builtin.file', lab_folder ~ '/init.json') | from_json).root_token }}"
+      token: "{{ (lookup('ansible.builtin.file', lab_directory ~ '/init.json') | from_json).root_token }}"
 
 - name: Verify that the cluster stayed available
   hosts: localhost
@@ -42,7 +42,7 @@
   tasks:
     - name: Stop reading the canary
       ansible.builtin.copy:
-        dest: "{{ lab_folder }}/stop"
+        dest: "{{ lab_directory }}/stop"
         content: ""
         mode: "0600"
 
@@ -56,7 +56,7 @@
 
     - name: Remove the stop file
       ansible.builtin.file:
-        path: "{{ lab_folder }}/stop"
+        path: "{{ lab_directory }}/stop"
         state: absent
 
     - name: Check that one node at a time was down, the leader last, and that the canary stayed readable

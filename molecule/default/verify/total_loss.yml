@@ -17,9 +17,9 @@
   vars:
     vault_recovery_snapshot: latest
     vault_recovery_store: "{{ lab_bucket_store }}"
-    vault_recovery_directory: "{{ lab_folder }}/recovery"
+    vault_recovery_directory: "{{ lab_directory }}/recovery"
     vault_recovery_ca_cert: "{{ lab_ca_file }}"
-    vault_recovery_key_shares: "{{ (lookup('ansible.builtin.file', lab_folder ~ '/init.json') | from_json).recovery_keys_b64 }}"
+    vault_recovery_key_shares: "{{ (lookup('ansible.builtin.file', lab_directory ~ '/init.json') | from_json).recovery_keys_b64 }}"
     vault_recovery_canaries: [secret/dr/canary]
 
 - name: Verify the recovered data
@@ -32,7 +32,7 @@
         url: "{{ hostvars[item].vault_api_addr }}/v1/secret/data/dr/canary"
         ca_path: "{{ lab_ca_file }}"
         headers:
-          X-Vault-Token: "{{ (lookup('ansible.builtin.file', lab_folder ~ '/init.json') | from_json).root_token }}"
+          X-Vault-Token: "{{ (lookup('ansible.builtin.file', lab_directory ~ '/init.json') | from_json).root_token }}"
       loop: "{{ groups['vault'] }}"
       register: canary
       failed_when: canary.json.data.data.value | default('') != lab_kms_key_id

@@ -31,7 +31,7 @@ all:
     lab_hold_seconds: 5
 fleet:
   vars:
-    host_detection_rollout_directory: "{{ lab_folder }}/rollout"
+    host_detection_rollout_directory: "{{ lab_directory }}/rollout"
     host_detection_infrastructure:
       timeout: 5
       log_store:

@@ -1,5 +1,5 @@
 ---
-# remaining_files.stdout_lines: remaining files of host detection. Folders are ignored: the agent's other commands may use them.
+# remaining_files.stdout_lines: remaining files of host detection. Directories are ignored: the agent's other commands may use them.
 - name: Look for files of host detection
   ansible.builtin.shell:
     cmd: >-

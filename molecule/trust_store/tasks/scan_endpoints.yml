@@ -2,7 +2,7 @@
 - name: Create a bundle with both roots
   ansible.builtin.copy:
     content: "{{ root_old.content }}\n{{ root_new.content }}\n"
-    dest: "{{ lab_folder }}/both.pem"
+    dest: "{{ lab_directory }}/both.pem"
     mode: "0644"
   delegate_to: localhost
   become: false
@@ -15,7 +15,7 @@
       - {host: "{{ hostvars['app-1'].ansible_host }}", port: 8444}
       - {host: "{{ hostvars['app-2'].ansible_host }}", port: 8443}
       - {host: "{{ hostvars['app-2'].ansible_host }}", port: 8444}
-    ca_cert: "{{ lab_folder }}/both.pem"
+    ca_cert: "{{ lab_directory }}/both.pem"
     required: true
   delegate_to: localhost
   become: false

@@ -25,7 +25,7 @@ def read_config(path: str, environ: Mapping[str, str]) -> dict[str, Any]:
     """Read a configuration file. Replace each ``X_credential: NAME`` with ``X``, set to the credential's value.
 
     Credentials are files in ``$CREDENTIALS_DIRECTORY``, which systemd sets for the service. For a manual run they are
-    in the ``credentials`` folder next to the configuration.
+    in the ``credentials`` directory next to the configuration.
 
     Raises:
         ConfigError: a file is missing or damaged, or a configuration with secrets is world-readable.
@@ -44,8 +44,8 @@ def read_config(path: str, environ: Mapping[str, str]) -> dict[str, Any]:
             f"Use {inline[0]}{CREDENTIAL_SUFFIX} with the name of a credential instead, or run: chmod o-r {path}. "
             "Then rotate the exposed secret."
         )
-    folder = environ.get("CREDENTIALS_DIRECTORY") or os.path.join(os.path.dirname(path), "credentials")
-    resolved: dict[str, Any] = _resolve_credentials(config, folder)
+    directory = environ.get("CREDENTIALS_DIRECTORY") or os.path.join(os.path.dirname(path), "credentials")
+    resolved: dict[str, Any] = _resolve_credentials(config, directory)
     return resolved
 
 
@@ -56,24 +56,24 @@ def _find_inline_secrets(value: Any) -> set[str]:
     return set().union(*map(_find_inline_secrets, value)) if isinstance(value, list) else set()
 
 
-def _resolve_credentials(value: Any, folder: str) -> Any:
+def _resolve_credentials(value: Any, directory: str) -> Any:
     if isinstance(value, list):
-        return [_resolve_credentials(item, folder) for item in value]
+        return [_resolve_credentials(item, directory) for item in value]
     if not isinstance(value, dict):
         return value
     resolved = {}
     for name, item in value.items():
         if name.endswith(CREDENTIAL_SUFFIX):
-            resolved[name[: -len(CREDENTIAL_SUFFIX)]] = _read_credential(folder, name, item)
+            resolved[name[: -len(CREDENTIAL_SUFFIX)]] = _read_credential(directory, name, item)
         else:
-            resolved[name] = _resolve_credentials(item, folder)
+            resolved[name] = _resolve_credentials(item, directory)
     return resolved
 
 
-def _read_credential(folder: str, option: str, name: Any) -> str:
+def _read_credential(directory: str, option: str, name: Any) -> str:
     if not isinstance(name, str) or not name or "/" in name:
-        raise ConfigError(f"{option} must be the name of a file in {folder}, not a path and not the secret itself.")
-    path = os.path.join(folder, name)
+        raise ConfigError(f"{option} must be the name of a file in {directory}, not a path and not the secret itself.")
+    path = os.path.join(directory, name)
     try:
         with open(path, encoding="utf-8") as file:
             value = file.read().strip()
@@ -88,20 +88,20 @@ def _read_credential(folder: str, option: str, name: Any) -> str:
     return value
 
 
-def switch_to_folder_owner(folder: Optional[str]) -> None:
-    """As root, switch to the owner of the folder, so that a manual run creates no files that the service cannot write.
+def switch_to_directory_owner(directory: Optional[str]) -> None:
+    """As root, switch to the owner of the directory, so that a manual run creates no files that the service cannot write.
 
     Raises ConfigError if the owner's user ID has no name on this host.
     """
-    if folder is None or os.geteuid() != 0 or not os.path.isdir(folder):
+    if directory is None or os.geteuid() != 0 or not os.path.isdir(directory):
         return
-    owner = os.stat(folder).st_uid
+    owner = os.stat(directory).st_uid
     if owner == 0:
         return
     try:
         user = pwd.getpwuid(owner)
     except KeyError as error:
-        raise ConfigError(f"{folder} belongs to the user ID {owner}, which has no name on this host.") from error
+        raise ConfigError(f"{directory} belongs to the user ID {owner}, which has no name on this host.") from error
     os.initgroups(user.pw_name, user.pw_gid)
     os.setgid(user.pw_gid)
     os.setuid(user.pw_uid)

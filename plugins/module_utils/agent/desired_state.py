@@ -18,7 +18,7 @@ from . import zipapp
 from .config import CREDENTIAL_SUFFIX, SECRET_OPTIONS
 from .errors import ServiceError
 
-CONFIG_FOLDER, UNITS_FOLDER = "/etc/custodes", "/etc/systemd/system"
+CONFIG_DIRECTORY, UNITS_DIRECTORY = "/etc/custodes", "/etc/systemd/system"
 MASK = "(hidden)"
 PYTHON = "/usr/bin/python3"
 """Interpreter to use if none is configured and no agent is installed."""
@@ -55,7 +55,7 @@ class DesiredState(NamedTuple):
 
     @property
     def config_file(self) -> str:
-        return f"{CONFIG_FOLDER}/{self.command}.json"
+        return f"{CONFIG_DIRECTORY}/{self.command}.json"
 
     def validate(self) -> None:
         """Raise ServiceError if a name is invalid or the units are not exactly one service and one timer."""
@@ -90,7 +90,7 @@ class File(NamedTuple):
 
 
 class Host:
-    """Access to a host's files. `root` is the folder to use as "/"."""
+    """Access to a host's files. `root` is the directory to use as "/"."""
 
     def __init__(self, root: str = "/") -> None:
         self.root = root
@@ -135,8 +135,8 @@ class Host:
     def list_other_configs(self, command: str) -> list[str]:
         """Return the configurations of the agent's other commands."""
         return sorted(
-            f"{CONFIG_FOLDER}/{path.name}"
-            for path in self.path(CONFIG_FOLDER).glob("*.json")
+            f"{CONFIG_DIRECTORY}/{path.name}"
+            for path in self.path(CONFIG_DIRECTORY).glob("*.json")
             if path.name != f"{command}.json"
         )
 
@@ -167,7 +167,7 @@ def build_desired_files(host: Host, desired: DesiredState, agent: bytes, interpr
         File(desired.config_file, config, 0o600, "configuration", before, format_for_diff(desired.config))
     )
     for name, content in sorted(desired.units.items()):
-        path = f"{UNITS_FOLDER}/{name}"
+        path = f"{UNITS_DIRECTORY}/{name}"
         text = content if content.endswith("\n") else f"{content}\n"
         before = host.read(path).decode(errors="replace")
         expected_files.append(File(path, text.encode(), 0o644, f"unit {name}", before, text))
@@ -176,7 +176,7 @@ def build_desired_files(host: Host, desired: DesiredState, agent: bytes, interpr
 
 def credential_path(name: str) -> str:
     """Return the path of a credential."""
-    return f"{CONFIG_FOLDER}/credentials/{name}"
+    return f"{CONFIG_DIRECTORY}/credentials/{name}"
 
 
 def credential_names(config: Any) -> set[str]:

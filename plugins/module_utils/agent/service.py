@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Install an agent command as a systemd service with a timer, verify it with a test run, or remove it completely.
 
-All files are validated in a temporary folder before they replace anything. If a run is killed, the next run completes
+All files are validated in a temporary directory before they replace anything. If a run is killed, the next run completes
 its work: it compares the existing files with the expected ones. Removal uses the configuration to find the other files,
 so the configuration is deleted last.
 """
@@ -24,9 +24,9 @@ from ..host.files import explain
 from ..host.run_lock import LOCK
 from ..notify.events import SEVERITIES
 from .desired_state import (
-    CONFIG_FOLDER,
+    CONFIG_DIRECTORY,
     PYTHON,
-    UNITS_FOLDER,
+    UNITS_DIRECTORY,
     DesiredState,
     File,
     Host,
@@ -41,13 +41,13 @@ from .errors import ServiceError
 CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]]
 """Runs a program with additional environment variables. Returns exit code, standard output, standard error."""
 
-FOLDERS = {"state_directory": 0o700, "log_directory": 0o700}
-"""Configuration options that specify a folder. Missing folders are created."""
+DIRECTORIES = {"state_directory": 0o700, "log_directory": 0o700}
+"""Configuration options that specify a directory. Missing directories are created."""
 PURGE_PATTERNS = {
     "state_directory": ("baseline.json*", "state.json*", LOCK, ".*.partial"),
     "log_directory": ("alerts.log*", "degraded-mode.log*", ".*.partial"),
 }
-"""Files that a purge deletes in these folders. Other files there are kept."""
+"""Files that a purge deletes in these directories. Other files there are kept."""
 JOURNAL_LINES = 20
 MAX_SUMMARY_ITEMS = 10
 """Maximum number of findings, and of blind spots, to return for one host."""
@@ -81,7 +81,7 @@ class Service:
     Args:
         desired: the expected files.
         run: runs a program.
-        root: folder to use as "/".
+        root: directory to use as "/".
         check_mode: whether to run in check mode. The new files are still validated.
     """
 
@@ -104,7 +104,7 @@ class Service:
         )
         if changed_files:
             self._validate_files(all_files, changed_files, interpreter)
-        self._create_folders()
+        self._create_directories()
         for file in changed_files:
             self._apply_change(file.description, self.host.write, file)
         for name in unused_credentials:
@@ -118,12 +118,12 @@ class Service:
         self._preflight()
         desired = self.desired
         config = {**desired.config, **self.host.read_config(desired.config_file)}
-        units = [f"{UNITS_FOLDER}/{name}" for name in sorted(desired.units, reverse=True)]
+        units = [f"{UNITS_DIRECTORY}/{name}" for name in sorted(desired.units, reverse=True)]
         before = {path: self.host.read(path).decode(errors="replace") for path in units}
         loaded_units = [
             name for name, unit in self._read_unit_properties().items() if unit.get("LoadState") != "not-found"
         ]
-        if self._exists(f"{UNITS_FOLDER}/{desired.timer}"):
+        if self._exists(f"{UNITS_DIRECTORY}/{desired.timer}"):
             self._apply_change("timer disabled", self._systemctl, "disable", desired.timer)
         # Stop the timer first, because it would start the service again.
         for name in sorted(loaded_units, reverse=True):
@@ -140,13 +140,15 @@ class Service:
             self._apply_change("", self._systemctl, "daemon-reload")
             # Otherwise a failed unit would remain in the list of units.
             self._apply_change("", self._run, ["systemctl", "reset-failed", *loaded_units], {})
-        folders = [f"{CONFIG_FOLDER}/credentials", CONFIG_FOLDER]
-        folders += [str(config[name]) for name in FOLDERS if purge and name in config]
-        folders += [folder for folder in map(os.path.dirname, folders) if os.path.basename(folder) == "custodes"]
-        for folder in [] if self._check_mode else folders:
-            # A folder with other files is still in use.
+        directories = [f"{CONFIG_DIRECTORY}/credentials", CONFIG_DIRECTORY]
+        directories += [str(config[name]) for name in DIRECTORIES if purge and name in config]
+        directories += [
+            directory for directory in map(os.path.dirname, directories) if os.path.basename(directory) == "custodes"
+        ]
+        for directory in [] if self._check_mode else directories:
+            # A directory with other files is still in use.
             with suppress(OSError):
-                self.host.path(folder).rmdir()
+                self.host.path(directory).rmdir()
         diffs = [
             {"before_header": path, "after_header": path, "before": before.get(path) or f"{path}\n", "after": ""}
             for path in removed
@@ -175,41 +177,41 @@ class Service:
             raise ServiceError(f"Cannot remove {path}: {explain(error)}. Fix the cause and run this again.") from error
 
     def _list_purgeable_files(self, config: Mapping[str, Any]) -> list[str]:
-        """Return the agent's own files in its folders."""
+        """Return the agent's own files in its directories."""
         paths = []
         for option, patterns in PURGE_PATTERNS.items():
-            folder = str(config.get(option) or "")
-            for pattern in patterns if folder else ():
-                names = sorted(path.name for path in self.host.path(folder).glob(pattern) if not path.is_dir())
-                paths += [f"{folder}/{name}" for name in names]
+            directory = str(config.get(option) or "")
+            for pattern in patterns if directory else ():
+                names = sorted(path.name for path in self.host.path(directory).glob(pattern) if not path.is_dir())
+                paths += [f"{directory}/{name}" for name in names]
         return paths
 
-    def _create_folders(self) -> None:
+    def _create_directories(self) -> None:
         config = self.desired.config
-        modes = {CONFIG_FOLDER: 0o755, f"{CONFIG_FOLDER}/credentials": 0o700}
-        modes.update((config[name], mode) for name, mode in FOLDERS.items() if config.get(name))
+        modes = {CONFIG_DIRECTORY: 0o755, f"{CONFIG_DIRECTORY}/credentials": 0o700}
+        modes.update((config[name], mode) for name, mode in DIRECTORIES.items() if config.get(name))
         if config.get("metrics_file"):
             modes[os.path.dirname(config["metrics_file"])] = 0o755
         modes[os.path.dirname(self.desired.path)] = 0o755
         for path, mode in modes.items():
             if not self.host.path(path).is_dir():
-                self._apply_change(f"folder {path}", self._create_folder, path, mode)
+                self._apply_change(f"directory {path}", self._create_directory, path, mode)
 
-    def _create_folder(self, path: str, mode: int) -> None:
-        folder = self.host.path(path)
+    def _create_directory(self, path: str, mode: int) -> None:
+        directory = self.host.path(path)
         try:
-            folder.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
-            folder.mkdir(mode=mode, exist_ok=True)
-            folder.chmod(mode)
+            directory.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
+            directory.mkdir(mode=mode, exist_ok=True)
+            directory.chmod(mode)
         except OSError as error:
             raise ServiceError(f"Cannot create {path}: {explain(error)}. Fix the cause and run this again.") from error
 
     @contextmanager
-    def _staging_folder(self) -> Iterator[Path]:
-        """Yield a locked, root-only temporary folder in memory. Delete any files left by a killed run."""
-        folder = self.host.path(f"/run/custodes-{self.desired.command}.new")
-        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
-        handle = os.open(folder, os.O_RDONLY | os.O_NOFOLLOW)
+    def _staging_directory(self) -> Iterator[Path]:
+        """Yield a locked, root-only temporary directory in memory. Delete any files left by a killed run."""
+        directory = self.host.path(f"/run/custodes-{self.desired.command}.new")
+        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        handle = os.open(directory, os.O_RDONLY | os.O_NOFOLLOW)
         try:
             fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
@@ -219,40 +221,40 @@ class Service:
             ) from None
         try:
             for name in ("agent", "config", "credentials", "units"):
-                shutil.rmtree(folder / name, ignore_errors=True)
-                (folder / name).mkdir(mode=0o700)
-            yield folder
+                shutil.rmtree(directory / name, ignore_errors=True)
+                (directory / name).mkdir(mode=0o700)
+            yield directory
         finally:
-            shutil.rmtree(folder, ignore_errors=True)
+            shutil.rmtree(directory, ignore_errors=True)
             os.close(handle)
 
     def _validate_files(self, all_files: Sequence[File], changed_files: Sequence[File], interpreter: str) -> None:
         """Validate the new configuration with the new agent, and the new units with systemd. Raises ServiceError."""
-        with self._staging_folder() as folder:
-            config, credentials = folder / "config" / "new.json", folder / "credentials"
+        with self._staging_directory() as directory:
+            config, credentials = directory / "config" / "new.json", directory / "credentials"
             self._copy_credentials(credentials)
             for file in all_files:
                 target = {
-                    self.desired.path: folder / "agent" / "custodes",
+                    self.desired.path: directory / "agent" / "custodes",
                     self.desired.config_file: config,
                     **{credential_path(name): credentials / name for name in self.desired.credentials},
-                }.get(file.path, folder / "units" / os.path.basename(file.path))
+                }.get(file.path, directory / "units" / os.path.basename(file.path))
                 handle = os.open(target, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
                 with os.fdopen(handle, "wb") as stream:
                     stream.write(self._get_staged_content(file, interpreter))
             if any(file.description == "agent" for file in changed_files):
                 self._check_python(interpreter)
             if any(not file.description.startswith("unit ") for file in changed_files):
-                self._check_config(interpreter, folder / "agent" / "custodes", config, credentials)
+                self._check_config(interpreter, directory / "agent" / "custodes", config, credentials)
             if any(file.description.startswith("unit ") for file in changed_files):
-                self._check_units(folder / "units")
+                self._check_units(directory / "units")
 
-    def _copy_credentials(self, folder: Path) -> None:
+    def _copy_credentials(self, directory: Path) -> None:
         """Copy the credentials that the configuration references but that this task does not manage."""
         for name in credential_names(self.desired.config) - set(self.desired.credentials):
             content = self.host.read(credential_path(name))
             if content:
-                handle = os.open(folder / name, os.O_WRONLY | os.O_CREAT, 0o600)
+                handle = os.open(directory / name, os.O_WRONLY | os.O_CREAT, 0o600)
                 with os.fdopen(handle, "wb") as stream:
                     stream.write(content)
 
@@ -275,13 +277,13 @@ class Service:
         code, out, err = self._run(command, {"CREDENTIALS_DIRECTORY": str(credentials)})
         if code != 0:
             output = (err or out).strip().replace(str(config), self.desired.config_file)
-            output = output.replace(str(credentials), f"{CONFIG_FOLDER}/credentials")
+            output = output.replace(str(credentials), f"{CONFIG_DIRECTORY}/credentials")
             raise ServiceError(f"The configuration is invalid: {output[-1500:]} Nothing was changed.")
 
-    def _check_units(self, folder: Path) -> None:
-        names = [str(folder / name) for name in sorted(self.desired.units)]
+    def _check_units(self, directory: Path) -> None:
+        names = [str(directory / name) for name in sorted(self.desired.units)]
         code, out, err = self._run(["systemd-analyze", "verify", "--man=no", *names], {"SYSTEMD_LOG_COLOR": "0"})
-        output = [line.replace(f"{folder}/", "") for line in (out + err).splitlines() if str(folder) in line]
+        output = [line.replace(f"{directory}/", "") for line in (out + err).splitlines() if str(directory) in line]
         # systemd only warns about an invalid value and ignores it, which could leave a timer that never fires. Unknown
         # directives are accepted because older systemd versions do not support all of them.
         ignored = [line for line in output if "ignoring" in line and "Unknown" not in line]

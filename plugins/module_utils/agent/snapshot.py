@@ -13,7 +13,7 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any, Optional, TextIO
 
 from ..errors import ConfigError, CustodesError
-from .config import read_config, switch_to_folder_owner
+from .config import read_config, switch_to_directory_owner
 
 if TYPE_CHECKING:
     import argparse
@@ -34,7 +34,9 @@ class Snapshot:
         mode = parser.add_mutually_exclusive_group(required=True)
         mode.add_argument("--once", action="store_true", help="take one snapshot now")
         mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
-        mode.add_argument("--recovery-kit", metavar="FOLDER", help="create a folder with recovery.yml for this backup")
+        mode.add_argument(
+            "--recovery-kit", metavar="DIRECTORY", help="create a directory with recovery.yml for this backup"
+        )
         parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
         parser.add_argument("--json", action="store_true", help="print the whole report as one JSON object")
         parser.add_argument(
@@ -74,7 +76,7 @@ class Snapshot:
             return OK
         if options.accept_flagged:
             config["accept_flagged"] = True
-        switch_to_folder_owner(config.get("state_directory"))
+        switch_to_directory_owner(config.get("state_directory"))
         # systemd sends SIGTERM when a run takes too long. Record such a run as failed, with metrics.
         signal.signal(signal.SIGTERM, _handle_sigterm)
         report = job.run_job(config, environ)
@@ -83,19 +85,19 @@ class Snapshot:
         return OK if report.ok else FAILED
 
 
-def _write_recovery_kit(folder: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> str:
+def _write_recovery_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> str:
     """Write the recovery kit, and return the next steps for the operator. Raises ConfigError."""
     from ..snapshot.recovery_kit import write_kit  # noqa: PLC0415
 
     try:
-        warnings = write_kit(folder, vault, destinations)
+        warnings = write_kit(directory, vault, destinations)
     except CustodesError as error:
         raise ConfigError(str(error)) from error
     return "".join(f"Warning: {warning}\n" for warning in warnings) + (
-        f"Created {folder}. It may contain the credentials of the snapshot store. Next:\n"
-        "  1. Move the folder to the Ansible controller, and fill in the lines marked TODO in recovery.yml.\n"
+        f"Created {directory}. It may contain the credentials of the snapshot store. Next:\n"
+        "  1. Move the directory to the Ansible controller, and fill in the lines marked TODO in recovery.yml.\n"
         "  2. Encrypt the file: ansible-vault encrypt recovery.yml\n"
-        "  3. Keep the folder and its password with the key shares, outside of Vault.\n"
+        "  3. Keep the directory and its password with the key shares, outside of Vault.\n"
     )
 
 

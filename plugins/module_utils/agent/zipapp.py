@@ -79,8 +79,8 @@ def collect_sources(read: FileReader = read_package_file) -> dict[str, bytes]:
             break
     # zipimport needs this file to find packages; in the repository most packages have none.
     for path in list(files):
-        for folder in _list_parents(path):
-            files.setdefault(f"{folder}__init__.py", b"")
+        for directory in _list_parents(path):
+            files.setdefault(f"{directory}__init__.py", b"")
     return files
 
 
@@ -180,7 +180,7 @@ def read_installed(dest: Path) -> tuple[bytes, int]:
     except FileNotFoundError:
         return b"", 0
     except OSError as error:
-        raise FileError(f"Cannot read {dest}: {explain(error)}. Choose a file in an existing folder.") from error
+        raise FileError(f"Cannot read {dest}: {explain(error)}. Choose a file in an existing directory.") from error
 
 
 def write(dest: Path, content: bytes) -> None:

@@ -38,22 +38,22 @@ class Secrets:
 
     Args:
         values: the secrets by name.
-        folder: the directory that contains one file per secret, named after the secret.
+        directory: the directory that contains one file per secret, named after the secret.
 
     Attributes:
         used: the names of the secrets that the configuration reads from files.
     """
 
-    def __init__(self, values: Mapping[str, Any], folder: str) -> None:
+    def __init__(self, values: Mapping[str, Any], directory: str) -> None:
         self._values = values
-        self._folder = folder
+        self._directory = directory
         self.used: set[str] = set()
 
     def file(self, name: str, owner: str) -> str:
         """Return the path of the secret's file. Raises AlertingError."""
         self.value(name, owner)
         self.used.add(name)
-        return f"{self._folder}/{name}"
+        return f"{self._directory}/{name}"
 
     def value(self, name: str, owner: str) -> str:
         """Return the secret without surrounding whitespace, such as a trailing newline from a prompt or file.

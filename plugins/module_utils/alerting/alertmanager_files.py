@@ -26,10 +26,10 @@ from .errors import AlertingError
 from .prometheus import Http
 
 HEADER = b"# Written by custodes.security_dr.alertmanager_config, which replaces all of it. Previous file: *.orig\n"
-SECRETS_FOLDER = "alertmanager-secrets"
+SECRETS_DIRECTORY = "alertmanager-secrets"
 """The secrets directory, located next to the configuration."""
 FILE_MODE = 0o640
-FOLDER_MODE = 0o750
+DIRECTORY_MODE = 0o750
 MAX_FILE_BYTES = 1024 * 1024
 """Maximum size of a configuration or a secret, in bytes."""
 RETRY_SECONDS = 0.5
@@ -134,7 +134,7 @@ class ConfigFiles:
         self, dest: str, group: str, check: Callable[[str], tuple[int, str]], server: Optional[AlertmanagerServer]
     ) -> None:
         self.dest = dest
-        self.secrets_folder = os.path.join(os.path.dirname(dest), SECRETS_FOLDER)
+        self.secrets_directory = os.path.join(os.path.dirname(dest), SECRETS_DIRECTORY)
         self._original = f"{dest}.orig"
         self._check = check
         self._server = server
@@ -151,7 +151,8 @@ class ConfigFiles:
         """Return the changes for state=present: first the secrets, then the configuration, then the files to remove."""
         current = read(self.dest, MAX_FILE_BYTES)
         candidates = [
-            self._plan_write(os.path.join(self.secrets_folder, name), text.encode()) for name, text in secrets.items()
+            self._plan_write(os.path.join(self.secrets_directory, name), text.encode())
+            for name, text in secrets.items()
         ]
         if current and not current.data.startswith(HEADER):
             candidates.append(Change(self._original, read(self._original, MAX_FILE_BYTES), current))
@@ -182,12 +183,12 @@ class ConfigFiles:
 
     def _plan_secret_removal(self, names_to_keep: Sequence[str] | Mapping[str, str]) -> list[Change]:
         try:
-            names = sorted(os.listdir(self.secrets_folder))
+            names = sorted(os.listdir(self.secrets_directory))
         except FileNotFoundError:
             return []
         except OSError as error:
-            raise AlertingError(f"Cannot read {self.secrets_folder}: {explain(error)}.") from error
-        paths = [os.path.join(self.secrets_folder, name) for name in names if name not in names_to_keep]
+            raise AlertingError(f"Cannot read {self.secrets_directory}: {explain(error)}.") from error
+        paths = [os.path.join(self.secrets_directory, name) for name in names if name not in names_to_keep]
         return [Change(path, read(path, MAX_FILE_BYTES), None) for path in paths]
 
     def check(self, changes: Sequence[Change]) -> None:
@@ -217,9 +218,9 @@ class ConfigFiles:
 
     def apply(self, changes: Sequence[Change]) -> None:
         """Write the files, reload Alertmanager and verify that it uses them. On failure, restore all files."""
-        existed = os.path.isdir(self.secrets_folder)
+        existed = os.path.isdir(self.secrets_directory)
         try:
-            self._make_folder(changes)
+            self._make_directory(changes)
             for change in changes:
                 if change.after is not None:
                     put(change.path, change.after)
@@ -228,7 +229,7 @@ class ConfigFiles:
             for change in changes:
                 put(change.path, change.before)
             if not existed:
-                self._remove_folder()
+                self._remove_directory()
             with suppress(AlertingError, FileError):
                 self._reload()
             raise AlertingError(f"{error} The previous files were restored.") from error
@@ -236,7 +237,7 @@ class ConfigFiles:
         for change in changes:
             if change.after is None:
                 put(change.path, None)
-        self._remove_folder()
+        self._remove_directory()
 
     def _reload(self) -> None:
         if self._server is None:
@@ -249,23 +250,23 @@ class ConfigFiles:
                 "points to another file, or the address belongs to another Alertmanager."
             )
 
-    def _make_folder(self, changes: Sequence[Change]) -> None:
-        if not any(change.after and os.path.dirname(change.path) == self.secrets_folder for change in changes):
+    def _make_directory(self, changes: Sequence[Change]) -> None:
+        if not any(change.after and os.path.dirname(change.path) == self.secrets_directory for change in changes):
             return
         try:
             # Never follow a link that Alertmanager's user may have created.
-            if not os.path.islink(self.secrets_folder):
-                os.makedirs(self.secrets_folder, exist_ok=True)
-            handle = os.open(self.secrets_folder, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC)
+            if not os.path.islink(self.secrets_directory):
+                os.makedirs(self.secrets_directory, exist_ok=True)
+            handle = os.open(self.secrets_directory, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC)
             try:
                 os.fchown(handle, -1, self._gid)
-                os.fchmod(handle, FOLDER_MODE)
+                os.fchmod(handle, DIRECTORY_MODE)
             finally:
                 os.close(handle)
         except OSError as error:
-            raise AlertingError(f"Cannot create {self.secrets_folder}: {explain(error)}.") from error
+            raise AlertingError(f"Cannot create {self.secrets_directory}: {explain(error)}.") from error
 
-    def _remove_folder(self) -> None:
+    def _remove_directory(self) -> None:
         # Keep the directory if it still contains secrets.
         with suppress(OSError):
-            os.rmdir(self.secrets_folder)
+            os.rmdir(self.secrets_directory)

@@ -32,37 +32,37 @@ def append(path: str, events: Sequence[Mapping[str, Any]], max_bytes: int, keep:
     """Append the events that the log does not contain yet, and sync it. Create the log if it does not exist.
 
     Args:
-        path: path to the log. Its folder is created with mode 0700; the parent folder must exist.
+        path: path to the log. Its directory is created with mode 0700; the parent directory must exist.
         events: the events from ScanState.update. Events that an interrupted run has already written are skipped.
         max_bytes: the log is rotated before it exceeds this size. Events from one call go to the same file.
         keep: number of rotated files to keep.
 
     Returns the checkpoint that `detect_tampering` needs in the next run.
 
-    Raises DetectionError if the log cannot be written or the folder is not safe. Retry with the same events.
+    Raises DetectionError if the log cannot be written or the directory is not safe. Retry with the same events.
     """
     lines = {str(event["id"]): _encode_event(event) for event in events}
-    with _translate_os_errors(path), _open_folder(path) as folder:
+    with _translate_os_errors(path), _open_directory(path) as directory:
         name = os.path.basename(path)
         if lines:
             search_bytes = sum(map(len, lines.values())) + EXTRA_SEARCH_BYTES
-            for event_id in _find_logged_ids(folder, name, lines.keys(), search_bytes, keep):
+            for event_id in _find_logged_ids(directory, name, lines.keys(), search_bytes, keep):
                 lines.pop(event_id, None)
-        return _append(folder, path, b"".join(lines.values()), max_bytes, keep)
+        return _append(directory, path, b"".join(lines.values()), max_bytes, keep)
 
 
 def append_text(path: str, line: str, now: float, max_bytes: int, keep: int) -> None:
     """Append a timestamped line of text. This works like `append`, but does not sync the file."""
     text = f"{format_utc(now)} {one_line(line)}\n"
-    with _translate_os_errors(path), _open_folder(path) as folder:
-        _append(folder, path, text.encode(), max_bytes, keep, sync=False)
+    with _translate_os_errors(path), _open_directory(path) as directory:
+        _append(directory, path, text.encode(), max_bytes, keep, sync=False)
 
 
 def detect_tampering(path: str, checkpoint: Mapping[str, Any]) -> list[Finding]:
     """Return a finding if the log was removed, replaced or truncated since `append` returned this checkpoint.
 
-    A log that was renamed in the same folder (alerts.log.1, alerts.log-20260101) was rotated, which is legitimate.
-    Raises DetectionError if the folder exists but cannot be read.
+    A log that was renamed in the same directory (alerts.log.1, alerts.log-20260101) was rotated, which is legitimate.
+    Raises DetectionError if the directory exists but cannot be read.
     """
     if checkpoint.get("path") != path:
         return []
@@ -80,17 +80,17 @@ def detect_tampering(path: str, checkpoint: Mapping[str, Any]) -> list[Finding]:
 
 
 def _find_current_size(path: str, inode: int) -> Optional[int]:
-    """Return the size of the previous log (possibly renamed within its folder), or None if it does not exist."""
-    folder, name = os.path.split(path)
+    """Return the size of the previous log (possibly renamed within its directory), or None if it does not exist."""
+    directory, name = os.path.split(path)
     try:
-        sibling_names = [file_name for file_name in os.listdir(folder) if file_name.startswith(name)]
+        sibling_names = [file_name for file_name in os.listdir(directory) if file_name.startswith(name)]
     except FileNotFoundError:
         return None
     except OSError as error:
-        raise DetectionError(f"Cannot read {folder}: {explain(error)}.") from error
+        raise DetectionError(f"Cannot read {directory}: {explain(error)}.") from error
     for file_name in sibling_names:
         with suppress(FileNotFoundError):
-            info = os.lstat(os.path.join(folder, file_name))
+            info = os.lstat(os.path.join(directory, file_name))
             if info.st_ino == inode:
                 return info.st_size
     return None
@@ -114,37 +114,37 @@ def _translate_os_errors(path: str) -> Iterator[None]:
 
 
 @contextmanager
-def _open_folder(path: str) -> Iterator[int]:
-    """Open the log's folder, so that it cannot be replaced while in use. Raises OSError and DetectionError."""
-    folder = os.path.dirname(path)
+def _open_directory(path: str) -> Iterator[int]:
+    """Open the log's directory, so that it cannot be replaced while in use. Raises OSError and DetectionError."""
+    directory = os.path.dirname(path)
     with suppress(FileExistsError):
-        os.mkdir(folder, 0o700)
-        _sync(os.path.dirname(folder))
-    handle = os.open(folder, _READ | os.O_DIRECTORY)
+        os.mkdir(directory, 0o700)
+        _sync(os.path.dirname(directory))
+    handle = os.open(directory, _READ | os.O_DIRECTORY)
     try:
         info = os.fstat(handle)
         if info.st_uid != os.geteuid() or info.st_mode & 0o022:
             raise DetectionError(
-                f"{folder} belongs to user ID {info.st_uid} and has mode {stat.S_IMODE(info.st_mode):04o}: others "
-                f"could replace the log. Set the folder's owner to user ID {os.geteuid()} and its mode to 0700."
+                f"{directory} belongs to user ID {info.st_uid} and has mode {stat.S_IMODE(info.st_mode):04o}: others "
+                f"could replace the log. Set the directory's owner to user ID {os.geteuid()} and its mode to 0700."
             )
         yield handle
     finally:
         os.close(handle)
 
 
-def _append(folder: int, path: str, text: bytes, max_bytes: int, keep: int, *, sync: bool = True) -> dict[str, Any]:
+def _append(directory: int, path: str, text: bytes, max_bytes: int, keep: int, *, sync: bool = True) -> dict[str, Any]:
     name = os.path.basename(path)
-    handle = _open(folder, path)
+    handle = _open(directory, path)
     try:
         info = os.fstat(handle)
         if text and info.st_size and info.st_size + len(text) > max_bytes:
             _terminate_line(handle, info.st_size)
             os.fsync(handle)
-            _rotate(folder, name, keep)
+            _rotate(directory, name, keep)
             os.close(handle)
             handle = -1
-            handle = _open(folder, path)
+            handle = _open(directory, path)
         elif info.st_size:
             _terminate_line(handle, info.st_size)
         while text:
@@ -158,14 +158,14 @@ def _append(folder: int, path: str, text: bytes, max_bytes: int, keep: int, *, s
             os.close(handle)
 
 
-def _open(folder: int, path: str) -> int:
+def _open(directory: int, path: str) -> int:
     """Open the log for appending; create it if it is missing. Raises OSError and DetectionError."""
     name = os.path.basename(path)
     try:
-        handle = os.open(name, _APPEND, dir_fd=folder)
+        handle = os.open(name, _APPEND, dir_fd=directory)
     except FileNotFoundError:
-        handle = os.open(name, _APPEND | os.O_CREAT | os.O_EXCL, 0o600, dir_fd=folder)
-        os.fsync(folder)
+        handle = os.open(name, _APPEND | os.O_CREAT | os.O_EXCL, 0o600, dir_fd=directory)
+        os.fsync(directory)
     info = os.fstat(handle)
     if not stat.S_ISREG(info.st_mode) or info.st_uid != os.geteuid():
         os.close(handle)
@@ -183,38 +183,38 @@ def _terminate_line(handle: int, size: int) -> None:
         os.write(handle, b"\n")
 
 
-def _rotate(folder: int, name: str, keep: int) -> None:
+def _rotate(directory: int, name: str, keep: int) -> None:
     """Rename the log and the rotated files. If an interrupted rotation left a gap, fill only this gap."""
     numbers = range(1, keep + 1)
-    gap = next((number for number in numbers if not _exists(folder, f"{name}.{number}")), keep)
+    gap = next((number for number in numbers if not _exists(directory, f"{name}.{number}")), keep)
     for number in range(gap, 0, -1):
         source_name = name if number == 1 else f"{name}.{number - 1}"
-        os.rename(source_name, f"{name}.{number}", src_dir_fd=folder, dst_dir_fd=folder)
-    os.fsync(folder)
+        os.rename(source_name, f"{name}.{number}", src_dir_fd=directory, dst_dir_fd=directory)
+    os.fsync(directory)
 
 
-def _exists(folder: int, name: str) -> bool:
+def _exists(directory: int, name: str) -> bool:
     try:
-        os.stat(name, dir_fd=folder, follow_symlinks=False)
+        os.stat(name, dir_fd=directory, follow_symlinks=False)
     except FileNotFoundError:
         return False
     return True
 
 
-def _sync(folder: str) -> None:
-    handle = os.open(folder or ".", _READ | os.O_DIRECTORY)
+def _sync(directory: str) -> None:
+    handle = os.open(directory or ".", _READ | os.O_DIRECTORY)
     try:
         os.fsync(handle)
     finally:
         os.close(handle)
 
 
-def _find_logged_ids(folder: int, name: str, event_ids: Iterable[str], search_bytes: int, keep: int) -> set[str]:
+def _find_logged_ids(directory: int, name: str, event_ids: Iterable[str], search_bytes: int, keep: int) -> set[str]:
     """Return the IDs that are in complete lines within the last `search_bytes` of the log and the rotated files."""
     ids_by_prefix = {b'{"id":"%s"' % number.encode(): number for number in event_ids}
     logged_ids: set[str] = set()
     for file_name in (name, *(f"{name}.{number}" for number in range(1, keep + 1))):
-        data = _read_tail(folder, file_name, search_bytes)
+        data = _read_tail(directory, file_name, search_bytes)
         search_bytes -= len(data)
         for line in data.split(b"\n"):
             number = ids_by_prefix.get(line[: line.find(b'"', 7) + 1])
@@ -233,10 +233,10 @@ def _is_complete_line(line: bytes) -> bool:
     return True
 
 
-def _read_tail(folder: int, name: str, max_bytes: int) -> bytes:
+def _read_tail(directory: int, name: str, max_bytes: int) -> bytes:
     """Return the last bytes of a file (empty if it does not exist or is not a regular file). Raises OSError."""
     try:
-        handle = os.open(name, _READ, dir_fd=folder)
+        handle = os.open(name, _READ, dir_fd=directory)
     except FileNotFoundError:
         return b""
     try:

@@ -128,7 +128,7 @@ def list_reportable_changes(old: Baseline, inventory: Inventory) -> list[Change]
     """Return the changes to report.
 
     A missing at job or a missing file in /run is not reported: at jobs end on their own, and /run is empty after a
-    restart. A folder is reported only if its owner or mode changed.
+    restart. A directory is reported only if its owner or mode changed.
     """
     return [change for change in diff_items(old.items, inventory.items) if _is_reportable(change, inventory)]
 
@@ -184,7 +184,7 @@ def _is_always_reported(path: str, item: Item) -> bool:
 def describe_change(change: Change, reader: Reader) -> str:
     """Describe a change in one line: "A cron job was added: /etc/cron.d/x (root, 0644)"."""
     item = change.item
-    noun = "A folder" if item.kind == "folder" else RULES[item.rule].noun
+    noun = "A directory" if item.kind == "folder" else RULES[item.rule].noun
     action = (
         change.differences[0]
         if change.after is None or change.before is None

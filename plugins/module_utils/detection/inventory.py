@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Record a host's files and folders in a form that can be compared between runs.
+"""Record a host's files and directories in a form that can be compared between runs.
 
 The files are untrusted: an intruder may have created them, and may change them during the scan. The reader opens only
 regular files, limits every read, and never touches a network file system, because an unavailable server would block
@@ -26,9 +26,9 @@ MAX_FILE_BYTES = 4 * 2**20
 MAX_HASHED_BYTES = 256 * 2**20
 """Maximum bytes to hash in one run: a user can create thousands of links to a big file. Root has its own limit."""
 MAX_ENTRIES = 20_000
-"""Maximum number of entries to read from one folder."""
+"""Maximum number of entries to read from one directory."""
 MAX_ENTRIES_PER_RUN = 100_000
-"""Maximum number of entries to read in one run. The limit is ten times higher for root-owned folders."""
+"""Maximum number of entries to read in one run. The limit is ten times higher for root-owned directories."""
 ROOT_UID = 0
 MAX_SYMLINKS = 40
 """Maximum number of symbolic links in one path, as in Linux (path_resolution(7))."""
@@ -38,7 +38,7 @@ _FLAGS = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC | os.O_NOCTT
 _KINDS = {
     stat.S_IFREG: "file",
     stat.S_IFLNK: "link",
-    stat.S_IFDIR: "folder",
+    stat.S_IFDIR: "folder",  # Existing baselines contain this name.
     stat.S_IFIFO: "fifo",
     stat.S_IFSOCK: "socket",
 }
@@ -55,11 +55,11 @@ Result = TypeVar("Result")
 
 
 class Item(NamedTuple):
-    """A file, link, folder or account.
+    """A file, link, directory or account.
 
     Attributes:
         rule: the rule that reports its addition, change or deletion, a key of RULES.
-        kind: file, link, folder, fifo, socket, device or account.
+        kind: file, link, directory, fifo, socket, device or account.
         sha256: hash of the content (for a link, the target's content), or "" if the content is not read.
         uid, gid, mode: for a link, these describe the target if its content is read. The mode has twelve bits.
         note: target of a link, or size of a file that is too long to hash completely.
@@ -120,11 +120,11 @@ def merge(*parts: Inventory) -> Inventory:
 
 
 class _SkippedError(OSError):
-    """A path is in a skipped folder or on a network file system (`folder`, `kind`)."""
+    """A path is in a skipped directory or on a network file system (`directory`, `kind`)."""
 
-    def __init__(self, folder: str, kind: str) -> None:
-        super().__init__(f"{folder} is skipped")
-        self.folder, self.kind = folder, kind
+    def __init__(self, directory: str, kind: str) -> None:
+        super().__init__(f"{directory} is skipped")
+        self.directory, self.kind = directory, kind
 
 
 class _LimitExceededError(OSError):
@@ -139,13 +139,13 @@ class Reader:
     """Reads the files of one host for one run, and caches resolved paths and results.
 
     Args:
-        root: folder to use as "/". Links are resolved within it.
-        skip: folders to skip deliberately; they are not reported as blind spots.
+        root: directory to use as "/". Links are resolved within it.
+        skip: directories to skip deliberately; they are not reported as blind spots.
     """
 
     def __init__(self, root: str = "/", skip: Sequence[str] = ()) -> None:
         self.root = root.rstrip("/")
-        self._skipped_folders = {**_find_network_mounts(self.root), **{path.rstrip("/"): "" for path in skip}}
+        self._skipped_directories = {**_find_network_mounts(self.root), **{path.rstrip("/"): "" for path in skip}}
         self._link_targets: dict[str, str] = {}
         self._resolved_paths: dict[str, str] = {}
         # Separate budgets, so that users cannot prevent the scan of root's files.
@@ -195,7 +195,7 @@ class Reader:
 
     def _read_link(self, path: str) -> str:
         """Return the target of a link, or "" if the path is not a link."""
-        kind = self._skipped_folders.get(path)
+        kind = self._skipped_directories.get(path)
         if kind is not None:
             raise _SkippedError(path, kind)
         try:
@@ -213,9 +213,9 @@ class Reader:
         Args:
             follow: also read the target of a link.
         """
-        folder, slash, name = path.rpartition("/")
+        directory, slash, name = path.rpartition("/")
         try:
-            path = f"{self.resolve_path(folder).rstrip('/')}{slash}{name}"
+            path = f"{self.resolve_path(directory).rstrip('/')}{slash}{name}"
             inventory.items[path] = self._read_item(path, rule, follow=follow)
         except OSError as error:
             self.record_error(inventory, path, error)
@@ -223,35 +223,37 @@ class Reader:
     def add_entry(
         self, inventory: Inventory, path: str, entry: os.DirEntry[str], rule: str, *, follow: bool = True
     ) -> None:
-        """Add an entry from `list_folder`. `path` is the folder's resolved path with the entry's name."""
+        """Add an entry from `list_directory`. `path` is the directory's resolved path with the entry's name."""
         try:
-            if entry.is_file(follow_symlinks=False) and path not in self._skipped_folders:
+            if entry.is_file(follow_symlinks=False) and path not in self._skipped_directories:
                 inventory.items[path] = self._read_file_item(path, rule)
             else:
                 inventory.items[path] = self._read_item(path, rule, follow=follow)
         except OSError as error:
             self.record_error(inventory, path, error)
 
-    def add_folder(self, inventory: Inventory, path: str, rule: str, name_filter: Callable[[str], bool] = bool) -> None:
-        """Add a folder and its entries, except subfolders.
+    def add_directory(
+        self, inventory: Inventory, path: str, rule: str, name_filter: Callable[[str], bool] = bool
+    ) -> None:
+        """Add a directory and its entries, except subdirectories.
 
         Args:
             name_filter: returns whether to add the entry with this name.
         """
-        real_path, entries = self.list_folder(inventory, path)
+        real_path, entries = self.list_directory(inventory, path)
         if real_path:
             self.add_file(inventory, real_path, rule)
         for entry in entries:
             if name_filter(entry.name) and not entry.is_dir(follow_symlinks=False):
                 self.add_entry(inventory, f"{real_path}/{entry.name}", entry, rule)
 
-    def list_folder(
+    def list_directory(
         self, inventory: Inventory, path: str, visited: Optional[set[str]] = None
     ) -> tuple[str, list[os.DirEntry[str]]]:
-        """Return the resolved path of a folder, "" if it does not exist, and at most MAX_ENTRIES entries, unsorted.
+        """Return the resolved path of a directory, "" if it does not exist, and at most MAX_ENTRIES entries, unsorted.
 
         Args:
-            visited: resolved paths of folders to skip; this folder is added.
+            visited: resolved paths of directories to skip; this directory is added.
         """
         try:
             real_path = self.resolve_path(path)
@@ -305,17 +307,17 @@ class Reader:
         """Record why a path could not be read, unless nothing exists there."""
         if isinstance(error, _SkippedError):
             if error.kind:
-                message = f"{error.folder} was not scanned: it is a network or FUSE file system ({error.kind})."
-                inventory.add_blind_spot(error.folder, message)
-            inventory.unscanned_paths.update((error.folder, path))
+                message = f"{error.directory} was not scanned: it is a network or FUSE file system ({error.kind})."
+                inventory.add_blind_spot(error.directory, message)
+            inventory.unscanned_paths.update((error.directory, path))
         elif isinstance(error, _LimitExceededError):
             inventory.add_blind_spot(path, error.message)
         elif error.errno not in _NOT_FOUND_ERRNOS:
             inventory.add_blind_spot(path, f"{path} cannot be read: {error.strerror or error}.")
 
     def _read_item(self, path: str, rule: str, *, follow: bool, link_owner_uid: Optional[int] = None) -> Item:
-        """Return the item at a path whose folder is resolved. Raises OSError."""
-        mount_type = self._skipped_folders.get(path)
+        """Return the item at a path whose directory is resolved. Raises OSError."""
+        mount_type = self._skipped_directories.get(path)
         if mount_type is not None:
             raise _SkippedError(path, mount_type)
         full_path = self.root + path

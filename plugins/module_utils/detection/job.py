@@ -71,7 +71,7 @@ def scan_host(
         if background is None:
             probes = stack.enter_context(infrastructure.start(settings.infrastructure, now))
             background = Background(probes, stack.enter_context(programs.start(settings, root)))
-        reader = Reader(root, settings.persistence.skip_folders)
+        reader = Reader(root, settings.persistence.skip_directories)
         inventory = _collect_inventory(reader, settings)
         old, baseline_findings, report = _load_baseline(settings, scan_state, inventory, now, record=record)
         accept = settings.accept_package_changes
@@ -313,7 +313,7 @@ def rebaseline(
     Raises FileError, BusyError, DetectionError.
     """
     with locked(settings.state_directory, "scan"):
-        reader = Reader(root, settings.persistence.skip_folders)
+        reader = Reader(root, settings.persistence.skip_directories)
         inventory = _collect_inventory(reader, settings)
         old = None
         with suppress(BaselineMissing, BaselineDamaged):

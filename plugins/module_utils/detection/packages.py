@@ -32,7 +32,7 @@ ENABLED = {
     "/etc/systemd/system/": "/var/lib/systemd/deb-systemd-helper-enabled/",
     "/etc/systemd/user/": "/var/lib/systemd/deb-systemd-user-helper-enabled/",
 }
-"""Folders in which deb-systemd-helper(1p) records the links that package scripts created."""
+"""Directories in which deb-systemd-helper(1p) records the links that package scripts created."""
 MAX_DPKG_FILE_BYTES = 64 * 2**20
 """Maximum bytes to read from a dpkg file."""
 
@@ -154,8 +154,8 @@ def _list_packages_newest_first(reader: Reader) -> list[str]:
 
 def _is_package_link(reader: Reader, link: str, package: str) -> bool:
     """Return whether the package contains the link, or one of its scripts created the link to enable a unit."""
-    for folder, record_folder in ENABLED.items():
-        if link.startswith(folder) and os.path.lexists(f"{reader.root}{record_folder}{link[len(folder) :]}"):
+    for directory, record_directory in ENABLED.items():
+        if link.startswith(directory) and os.path.lexists(f"{reader.root}{record_directory}{link[len(directory) :]}"):
             return True
     package_files = _read(reader, f"{INFO}/{package}.list").split(b"\n")
     return any(os.fsencode(name) in package_files for name in _list_dpkg_names(link))

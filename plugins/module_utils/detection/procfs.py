@@ -106,7 +106,7 @@ class Proc:
     def find_live_thread(self, pid: str) -> str | None:
         """Return a thread that still runs a program in a process whose first thread has ended, or None."""
         task = f"{self.root}/{pid}/task"
-        # The folder has one link per thread plus 2. This check is cheap, and there are hundreds of kernel threads.
+        # The directory has one link per thread plus 2. This check is cheap, and there are hundreds of kernel threads.
         if os.stat(task).st_nlink < 4:
             return None
         for thread in sorted(os.listdir(task), key=int)[1:9]:
@@ -212,7 +212,7 @@ class Proc:
         return {name: value for name, colon, value in (line.partition(b":") for line in lines) if colon}
 
     def list_pid_mounts(self) -> list[tuple[str, str]]:
-        """Return the mounts over processes' folders: mount point, and the mounted path within its file system."""
+        """Return the mounts over processes' directories: mount point, and the mounted path within its file system."""
         pattern = re.compile(rb"^\S+ \S+ \S+ (\S+) (/proc/\d+)(?:/\S*)? ", re.MULTILINE)
         mountinfo = b"".join(_read_chunks(f"{self.root}/self/mountinfo"))
         return [(os.fsdecode(point), os.fsdecode(source)) for source, point in pattern.findall(mountinfo)]
@@ -237,39 +237,39 @@ class Proc:
                 problems.append(self._format_read_error(f"net/{protocol}", error))
         return sockets, problems
 
-    def list_connections(self, ports: frozenset[int], folder: str = "net") -> tuple[list[Socket], list[str]]:
+    def list_connections(self, ports: frozenset[int], directory: str = "net") -> tuple[list[Socket], list[str]]:
         """Return established or pending TCP connections to the remote `ports`, and any read errors.
 
-        `folder` is "net" for this network namespace, whose listeners are then cached, or "ID/net" for that of a
+        `directory` is "net" for this network namespace, whose listeners are then cached, or "ID/net" for that of a
         process.
         """
         sockets, problems = [], []
         for protocol in ("tcp", "tcp6"):
             try:
-                listeners, connections = self._read_table(protocol, ports, folder)
+                listeners, connections = self._read_table(protocol, ports, directory)
             except (OSError, ValueError) as error:
-                problems.append(self._format_read_error(f"{folder}/{protocol}", error))
+                problems.append(self._format_read_error(f"{directory}/{protocol}", error))
                 continue
             sockets += connections
-            if folder == "net":
+            if directory == "net":
                 self._listeners[protocol] = listeners
         return sockets, problems
 
-    def may_have_connections(self, folder: str) -> bool:
+    def may_have_connections(self, directory: str) -> bool:
         """Return whether a network namespace may have TCP connections. Reads only its counter CurrEstab (RFC 4022)."""
         try:
-            match = re.search(rb"^Tcp:(?: -?\d+){8} (\d+)", self.read(f"{folder}/snmp"), re.MULTILINE)
+            match = re.search(rb"^Tcp:(?: -?\d+){8} (\d+)", self.read(f"{directory}/snmp"), re.MULTILINE)
         except OSError:
             return True
         return match is None or int(match.group(1)) > 0
 
-    def _read_table(self, protocol: str, ports: frozenset[int], folder: str) -> tuple[list[Socket], list[Socket]]:
+    def _read_table(self, protocol: str, ports: frozenset[int], directory: str) -> tuple[list[Socket], list[Socket]]:
         # To read a table, the kernel walks the connections of all namespaces.
         # This takes milliseconds even if the table is empty.
-        if self._is_table_empty(protocol, folder):
+        if self._is_table_empty(protocol, directory):
             return [], []
         try:
-            chunks = _read_chunks(f"{self.root}/{folder}/{protocol}")
+            chunks = _read_chunks(f"{self.root}/{directory}/{protocol}")
             return (parse_udp(chunks), []) if protocol.startswith("udp") else parse_tcp(chunks, ports)
         except FileNotFoundError:
             # A kernel without IPv6 has no such table.
@@ -277,10 +277,10 @@ class Proc:
                 return [], []
             raise
 
-    def _is_table_empty(self, protocol: str, folder: str) -> bool:
+    def _is_table_empty(self, protocol: str, directory: str) -> bool:
         suffix = "6" if protocol.endswith("6") else ""
         try:
-            counts = self.read(f"{folder}/sockstat{suffix}")
+            counts = self.read(f"{directory}/sockstat{suffix}")
         except OSError:
             return False
         return bool(re.search(rb"^%s: inuse 0\b" % protocol.upper().encode(), counts, re.MULTILINE))
@@ -295,9 +295,9 @@ class Proc:
         pid_by_inode: dict[int, str] = {}
         permission_denied, budget = False, MAX_OPEN_FILES
         for pid in self.pids() if inode_by_link else ():
-            folder = f"{self.root}/{pid}/fd"
+            directory = f"{self.root}/{pid}/fd"
             try:
-                names = os.listdir(folder)
+                names = os.listdir(directory)
             except PermissionError:
                 permission_denied = True
                 continue
@@ -305,7 +305,7 @@ class Proc:
                 continue
             for name in names[:budget]:
                 try:
-                    inode = inode_by_link.pop(os.readlink(f"{folder}/{name}"), None)
+                    inode = inode_by_link.pop(os.readlink(f"{directory}/{name}"), None)
                 except OSError:
                     continue
                 if inode is not None:

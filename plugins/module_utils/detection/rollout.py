@@ -53,24 +53,24 @@ def summarize_host(result: Optional[Mapping[str, Any]]) -> dict[str, Any]:
     }
 
 
-def add_batch(folder: Path, batch: Batch, now: datetime, *, write: bool = True) -> dict[str, Any]:
+def add_batch(directory: Path, batch: Batch, now: datetime, *, write: bool = True) -> dict[str, Any]:
     """Add a batch to the saved summary. Return the `format_table` lines and the batch's failure `reasons` by host.
 
-    If the folder cannot be written, the table includes a warning and the rollout continues.
+    If the directory cannot be written, the table includes a warning and the rollout continues.
     """
     batch_outcomes = {host: summarize_host(batch.results.get(host)) for host in batch.hosts}
     hosts: Hosts = {}
     if not batch.is_first:
         with suppress(FileNotFoundError, FileError):
-            hosts = dict(read_json(folder / SUMMARY).get("hosts") or {})
+            hosts = dict(read_json(directory / SUMMARY).get("hosts") or {})
     hosts.update(batch_outcomes)
     unfinished = [host for host in batch.all_hosts if hosts.get(host, {}).get("state", "failed") in _FAILURE_STATES]
     lines = format_table(hosts, [host for host in batch.all_hosts if host not in hosts])
     if write:
         try:
-            _write(folder, hosts, unfinished, now)
-            lines += ["", f"Full summary: {folder / SUMMARY}"]
-            lines += [f"To continue, add: --limit @{folder / UNFINISHED}"] if unfinished else []
+            _write(directory, hosts, unfinished, now)
+            lines += ["", f"Full summary: {directory / SUMMARY}"]
+            lines += [f"To continue, add: --limit @{directory / UNFINISHED}"] if unfinished else []
         except FileError as error:
             lines += ["", f"The summary was not saved. {error}"]
     failed = {host: entry["reason"] for host, entry in batch_outcomes.items() if entry["state"] in _FAILURE_STATES}
@@ -101,13 +101,13 @@ def format_table(hosts: Mapping[str, Mapping[str, Any]], waiting: Sequence[str])
     ]
 
 
-def _write(folder: Path, hosts: Hosts, unfinished: Iterable[str], now: datetime) -> None:
+def _write(directory: Path, hosts: Hosts, unfinished: Iterable[str], now: datetime) -> None:
     try:
-        folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     except OSError as error:
-        raise FileError(f"Cannot create {folder}: {explain(error)}. Choose a folder that is writable.") from error
-    write_json(folder / SUMMARY, {"updated": now.strftime("%Y-%m-%dT%H:%M:%SZ"), "hosts": hosts})
-    with new_file(folder / UNFINISHED) as file:
+        raise FileError(f"Cannot create {directory}: {explain(error)}. Choose a directory that is writable.") from error
+    write_json(directory / SUMMARY, {"updated": now.strftime("%Y-%m-%dT%H:%M:%SZ"), "hosts": hosts})
+    with new_file(directory / UNFINISHED) as file:
         file.write("".join(f"{host}\n" for host in unfinished).encode())
 
 

@@ -101,7 +101,7 @@ RULES = {
     "process.hidden": Rule(
         severity="critical",
         technique="T1564.013",
-        detects="a mount over the folder of a process in `/proc`",
+        detects="a mount over the directory of a process in `/proc`",
         false_positives="",
         advice="Remove the mount, then inspect the process that it was hiding. " + _PROCESS_ADVICE,
     ),
@@ -176,7 +176,7 @@ RULES = {
     "persistence.setuid": Rule(
         severity="high",
         technique="T1548.001",
-        detects="a setuid or setgid file in the scanned folders",
+        detects="a setuid or setgid file in the scanned directories",
         false_positives="software that was installed without a package",
         advice=_CHANGE_ADVICE,
         noun="A setuid or setgid file",

@@ -226,7 +226,7 @@ class ScanState:
     def _make_damage_findings(self) -> list[Finding]:
         if not self.load_error:
             return []
-        summary = f"The record of earlier scans was damaged: {self.load_error}. A copy is in the same folder."
+        summary = f"The record of earlier scans was damaged: {self.load_error}. A copy is in the same directory."
         return [create_finding("state.damaged", "state.json", summary, {}, [self.load_error])]
 
     def _find_ended_episodes(

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tamper-evident drill records: each record contains its own hash and the hash of the previous record.
 
-Anyone with write access to the folder can rebuild the hash chain. To detect a rebuilt chain, sign the records or store
+Anyone with write access to the directory can rebuild the hash chain. To detect a rebuilt chain, sign the records or store
 a hash elsewhere, such as in the drill's ticket.
 """
 
@@ -100,7 +100,7 @@ def _check_record(name: str, record: Record, predecessor: Optional[tuple[str, Re
         messages.append(f"{name} contains a hash for {expected['file']} that does not match that record.")
     else:
         messages.append(
-            f"The previous record of {name} is {_get_file_name(previous)}, but the folder has {expected['file']} in "
+            f"The previous record of {name} is {_get_file_name(previous)}, but the directory has {expected['file']} in "
             "its place: a record was removed, added or renamed."
         )
     return messages
@@ -110,14 +110,14 @@ def _get_file_name(previous: Any) -> str:
     return str(previous.get("file")) if isinstance(previous, Mapping) else repr(previous)
 
 
-def read_records(folder: Path) -> list[tuple[str, dict[str, Any]]]:
-    """Return the file name and content of each finished record in a folder, oldest first.
+def read_records(directory: Path) -> list[tuple[str, dict[str, Any]]]:
+    """Return the file name and content of each finished record in a directory, oldest first.
 
     Raises:
         DrillError: a record cannot be read.
     """
     try:
-        names = sorted(path.name for path in folder.glob("drill-*.json"))
-        return [(name, read_json(folder / name)) for name in names]
+        names = sorted(path.name for path in directory.glob("drill-*.json"))
+        return [(name, read_json(directory / name)) for name in names]
     except (FileError, OSError) as error:
-        raise DrillError(f"Cannot read the drill records in {folder}: {error}") from error
+        raise DrillError(f"Cannot read the drill records in {directory}: {error}") from error

@@ -5,7 +5,7 @@
 
 Before the fault is injected, a rollback timer is started on the host: a transient systemd timer, or a background
 process on hosts without systemd. It rolls the fault back after a time limit, even if the controller is lost.
-The drill_fault module uses this file. It writes NAME.json to the state folder, and the timer writes NAME.rolled-back.
+The drill_fault module uses this file. It writes NAME.json to the state directory, and the timer writes NAME.rolled-back.
 """
 
 from __future__ import annotations
@@ -25,9 +25,9 @@ from ..host.files import FileError, explain, read_json, write_json
 from .errors import DrillError
 from .times import format_timestamp
 
-FOLDER = Path("/run/custodes-drill")
+DIRECTORY = Path("/run/custodes-drill")
 SYSTEMD = Path("/run/systemd/system")
-"""This folder exists if systemd is the init system. Source: sd_booted(3)."""
+"""This directory exists if systemd is the init system. Source: sd_booted(3)."""
 _NAME = re.compile(r"[a-z][a-z0-9-]{0,40}\Z")
 _POLL_SECONDS = 0.2
 _TIMEOUT = 120.0
@@ -137,20 +137,20 @@ class FaultInjector:
     """Inject and roll back the faults of one host.
 
     Args:
-        folder: folder for the state of the injected faults. It is in /run, so a reboot deletes it.
+        directory: directory for the state of the injected faults. It is in /run, so a reboot deletes it.
         run, now, sleep: dependencies that tests can replace.
         systemd: whether systemd is the init system. If None, this is detected automatically.
     """
 
     def __init__(
         self,
-        folder: Path = FOLDER,
+        directory: Path = DIRECTORY,
         run: Run = run_command,
         now: Callable[[], datetime] = lambda: datetime.now(timezone.utc),
         sleep: Callable[[float], None] = time.sleep,
         systemd: Optional[bool] = None,
     ) -> None:
-        self._folder = folder
+        self._directory = directory
         self._run = run
         self._now = now
         self._sleep = sleep
@@ -315,10 +315,10 @@ class FaultInjector:
             os.killpg(pid, signal.SIGTERM)
 
     def _state_file(self, name: str) -> Path:
-        return self._folder / f"{name}.json"
+        return self._directory / f"{name}.json"
 
     def _timer_file(self, name: str) -> Path:
-        return self._folder / f"{name}.rolled-back"
+        return self._directory / f"{name}.rolled-back"
 
     def state(self, name: str) -> Optional[dict[str, Any]]:
         """Return the state of an injected fault, or None if no fault of this name is injected. Raises FileError."""
@@ -329,9 +329,9 @@ class FaultInjector:
 
     def _write_state(self, name: str, state: dict[str, Any]) -> None:
         try:
-            self._folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+            self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         except OSError as error:
-            raise FileError(f"Cannot create {self._folder}: {explain(error)}. Use become.") from error
+            raise FileError(f"Cannot create {self._directory}: {explain(error)}. Use become.") from error
         write_json(self._state_file(name), state)
 
     def _delete_state(self, name: str) -> None:

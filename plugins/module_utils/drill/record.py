@@ -34,22 +34,22 @@ DEFAULT_DUE_DAYS = 30
 METRIC_RETENTION_DAYS = 200
 """Days without a drill or rehearsal after which a part is considered retired and its metric is dropped."""
 
-# Text that differs in each drill: log markers, recovery folders and recovery records.
+# Text that differs in each drill: log markers, recovery directories and recovery records.
 _VARIABLE_TEXT = re.compile(r"\bmarker-[0-9a-f-]{8,}|\brecovery-\d{8}T[\w.-]+")
 
 Json = dict[str, Any]
 
 
 class Drill:
-    """The records folder and the drill in progress.
+    """The records directory and the drill in progress.
 
     Args:
-        folder: created with mode 0700 if it does not exist.
+        directory: created with mode 0700 if it does not exist.
         check_mode: if True, no files are written.
     """
 
-    def __init__(self, folder: Path, check_mode: bool = False) -> None:
-        self.folder = folder
+    def __init__(self, directory: Path, check_mode: bool = False) -> None:
+        self.directory = directory
         self.check_mode = check_mode
 
     def start(self, details: Mapping[str, Any], closed: Sequence[Mapping[str, Any]], now: datetime) -> Json:
@@ -63,27 +63,27 @@ class Drill:
             ``drill``, the journal, and ``killed_record``, the name of the record of a killed drill or None.
 
         Raises:
-            FileError: another drill is running, or the folder cannot be used.
+            FileError: another drill is running, or the directory cannot be used.
             DrillError: a record cannot be read, the chain of records is broken, or a finding to close does not exist.
         """
         killed_record = None
         if not self.check_mode:
             try:
-                self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+                self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
             except OSError as error:
-                raise FileError(f"Cannot create {self.folder}: {explain(error)}. Use another folder.") from error
-            playbook_lock.acquire(self.folder, playbook_lock.current_holder(), LOCK)
+                raise FileError(f"Cannot create {self.directory}: {explain(error)}. Use another directory.") from error
+            playbook_lock.acquire(self.directory, playbook_lock.current_holder(), LOCK)
             killed_drill = self._read_journal()
             if killed_drill is not None:
                 killed_record = self._write_record(
                     killed_drill, ABORTED, "The drill was killed, or its controller was lost.", now
                 )
-        records = chain.read_records(self.folder)
+        records = chain.read_records(self.directory)
         problems = chain.find_problems(records)
         if problems:
             raise DrillError(
-                f"Cannot start a drill: the records in {self.folder} were tampered with. {' '.join(problems)} Keep the "
-                "folder as evidence, find the cause, and use an empty folder for new drills."
+                f"Cannot start a drill: the records in {self.directory} were tampered with. {' '.join(problems)} Keep the "
+                "directory as evidence, find the cause, and use an empty directory for new drills."
             )
         findings = _carry_over_findings(records, closed, now)
         if records and f"drill-{now.astimezone(timezone.utc):%Y%m%dT%H%M%SZ}.json" <= records[-1][0]:
@@ -156,7 +156,7 @@ class Drill:
             return {"changed": True, "drill": drill}
         if part is None:
             raise DrillError(
-                f"Cannot finish the part {name}: it was not started in {self.folder / JOURNAL}. Start it first, with "
+                f"Cannot finish the part {name}: it was not started in {self.directory / JOURNAL}. Start it first, with "
                 "state: started."
             )
         drill.pop(PENDING_RESULT_KEY, None)
@@ -189,10 +189,10 @@ class Drill:
         """
         drill = self._current_drill()
         name = self._write_record(drill, ABORTED if abort_reason else "completed", abort_reason, now)
-        record = drill if self.check_mode else read_json(self.folder / name)
+        record = drill if self.check_mode else read_json(self.directory / name)
         if not self.check_mode:
-            playbook_lock.release(self.folder, playbook_lock.current_holder(), LOCK)
-        return {"changed": True, "record": record, "record_file": str(self.folder / name)}
+            playbook_lock.release(self.directory, playbook_lock.current_holder(), LOCK)
+        return {"changed": True, "record": record, "record_file": str(self.directory / name)}
 
     def _write_record(self, drill: Mapping[str, Any], outcome: str, abort_reason: Optional[str], now: datetime) -> str:
         parts = [{**part, "finished_at": part["finished_at"] or format_timestamp(now)} for part in drill["parts"]]
@@ -210,15 +210,17 @@ class Drill:
         if self.check_mode:
             return name
         # If the drill is killed between the next two steps, both its record and its journal exist.
-        if not (self.folder / name).exists():
-            records = chain.read_records(self.folder)
-            write_json(self.folder / name, {**chain.link(record, records[-1] if records else None), "signature": None})
-        (self.folder / JOURNAL).unlink(missing_ok=True)
+        if not (self.directory / name).exists():
+            records = chain.read_records(self.directory)
+            write_json(
+                self.directory / name, {**chain.link(record, records[-1] if records else None), "signature": None}
+            )
+        (self.directory / JOURNAL).unlink(missing_ok=True)
         return name
 
     def _read_journal(self) -> Optional[Json]:
         try:
-            return read_json(self.folder / JOURNAL)
+            return read_json(self.directory / JOURNAL)
         except FileNotFoundError:
             return None
 
@@ -227,12 +229,12 @@ class Drill:
         if drill is None and self.check_mode:
             return {"id": "check", "mode": "rehearsal", "operator": "", "scope": [], "parts": [], "findings": []}
         if drill is None:
-            raise DrillError(f"No drill was started in {self.folder}. Start one first, with state: started.")
+            raise DrillError(f"No drill was started in {self.directory}. Start one first, with state: started.")
         return drill
 
     def _save_journal(self, drill: Json) -> None:
         if not self.check_mode:
-            write_json(self.folder / JOURNAL, drill)
+            write_json(self.directory / JOURNAL, drill)
 
 
 def _get_failure_reason(part: Mapping[str, Any], result: Mapping[str, Any], mode: str) -> Optional[str]:

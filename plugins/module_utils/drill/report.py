@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The report of all drills in a folder, for managers and auditors, as one self-contained HTML page or as Markdown.
+"""The report of all drills in a directory, for managers and auditors, as one self-contained HTML page or as Markdown.
 
 The newest drill comes first. Rehearsals measure nothing, so the report lists them separately and without trends.
 """

@@ -23,7 +23,7 @@ from ..vault.config_changes import read_stanzas
 from ..vault.products import OPENBAO
 from . import isolation
 from .errors import EscrowError
-from .node import EphemeralNode, temporary_folder
+from .node import EphemeralNode, temporary_directory
 from .snapshot import Seal, Steps, migrate, verify_escrow
 
 CHUNK = 1024 * 1024
@@ -42,7 +42,7 @@ class Request:
         canaries: KV paths that must be readable in the escrow snapshot.
         must_not_reach: ``host:port`` of the systems whose leases a restored copy would revoke.
         binary: Path or name of the vault program.
-        work_directory: Parent folder for the data of the ephemeral nodes.
+        work_directory: Parent directory for the data of the ephemeral nodes.
         timeout: Timeout for a single operation, in seconds.
         extra_config: HCL for both ephemeral nodes.
     """
@@ -58,9 +58,9 @@ class Request:
     timeout: float
     extra_config: str = ""
 
-    def create_node(self, folder: Path, environ: Mapping[str, str]) -> EphemeralNode:
+    def create_node(self, directory: Path, environ: Mapping[str, str]) -> EphemeralNode:
         """Return an ephemeral node that is not started yet."""
-        return EphemeralNode(folder, self.binary, environ, self.timeout, extra_config=self.extra_config)
+        return EphemeralNode(directory, self.binary, environ, self.timeout, extra_config=self.extra_config)
 
 
 def kms_node_environment(environ: Mapping[str, str]) -> dict[str, str]:
@@ -137,7 +137,7 @@ def _check_audit_stanzas(source: Mapping[str, Any], extra_config: str) -> None:
         raise EscrowError(
             f"Cannot create the escrow snapshot: OpenBao would remove the devices that have no stanza ({missing}). "
             "Nothing was started. Copy the origin's audit stanzas unchanged to vault_escrow_extra_config (in the "
-            "module: extra_config), and create their log folders on this host."
+            "module: extra_config), and create their log directories on this host."
         )
 
 
@@ -145,13 +145,13 @@ def _create(
     request: Request, environ: Mapping[str, str], source: Mapping[str, Any], stores: Sequence[Store]
 ) -> dict[str, Any]:
     steps = Steps()
-    with temporary_folder(request.work_directory) as folder:
-        escrow_file = folder / "escrow.snap"
-        with request.create_node(folder / "kms", kms_node_environment(environ)) as node:
+    with temporary_directory(request.work_directory) as directory:
+        escrow_file = directory / "escrow.snap"
+        with request.create_node(directory / "kms", kms_node_environment(environ)) as node:
             _unused, manifest = migrate(
                 node, request.seal, request.source, request.shares, escrow_file, request.timeout, steps
             )
-        with request.create_node(folder / "shamir", shamir_node_environment(environ)) as node:
+        with request.create_node(directory / "shamir", shamir_node_environment(environ)) as node:
             secrets = verify_escrow(node, escrow_file, request.shares, request.canaries, request.timeout, steps)
         with steps.step("Store the escrow snapshot and verify every copy"):
             # The name and taken_at come from the source snapshot: a recovery loses all writes since that time.
@@ -174,13 +174,13 @@ def _verify_existing(
 ) -> dict[str, Any]:
     """Verify an existing escrow snapshot in full, because its manifest alone is not proof. Raise EscrowError."""
     steps, name = Steps(), manifest["name"]
-    with temporary_folder(request.work_directory) as folder:
-        copy = folder / "escrow.snap"
+    with temporary_directory(request.work_directory) as directory:
+        copy = directory / "escrow.snap"
         with store.reader(name) as chunks, new_file(copy, sync=False) as file:
             for chunk in chunks:
                 file.write(chunk)
         try:
-            with request.create_node(folder / "shamir", shamir_node_environment(environ)) as node:
+            with request.create_node(directory / "shamir", shamir_node_environment(environ)) as node:
                 secrets = verify_escrow(node, copy, request.shares, request.canaries, request.timeout, steps)
         except CustodesError as error:
             raise EscrowError(

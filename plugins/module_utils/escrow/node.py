@@ -22,8 +22,8 @@ from pathlib import Path
 from types import FrameType
 from typing import Any, Optional
 
+from ..host.directories import Directory, open_directory
 from ..host.files import FileError, explain
-from ..host.folders import Folder, open_folder
 from ..vault.client import Connection, VaultClient
 from ..vault.errors import VaultError, VaultUnreachableError
 from ..vault.health import read_health
@@ -40,36 +40,38 @@ _PR_SET_PDEATHSIG = 1
 
 
 @contextlib.contextmanager
-def temporary_folder(parent: Path) -> Iterator[Path]:
-    """Create a folder of mode 0700, and remove it when the block ends. After a SIGKILL, the next run removes it.
+def temporary_directory(parent: Path) -> Iterator[Path]:
+    """Create a directory of mode 0700, and remove it when the block ends. After a SIGKILL, the next run removes it.
 
     During the block, SIGTERM and SIGHUP raise an exception, as Ctrl-C does.
 
     Raises:
-        FileError: The folder cannot be created or removed.
+        FileError: The directory cannot be created or removed.
     """
     try:
-        with open_folder(parent) as parent_folder:
-            for name in parent_folder.names():
+        with open_directory(parent) as parent_directory:
+            for name in parent_directory.names():
                 if name.startswith(PREFIX):
-                    _remove_unless_in_use(parent_folder, name)
-        folder = Path(tempfile.mkdtemp(prefix=PREFIX, dir=parent))
-        lock = os.open(folder / "lock", os.O_RDWR | os.O_CREAT, 0o600)
+                    _remove_unless_in_use(parent_directory, name)
+        directory = Path(tempfile.mkdtemp(prefix=PREFIX, dir=parent))
+        lock = os.open(directory / "lock", os.O_RDWR | os.O_CREAT, 0o600)
     except OSError as error:
-        raise FileError(f"Cannot create a work folder in {parent}: {explain(error)}. Choose another folder.") from error
+        raise FileError(
+            f"Cannot create a work directory in {parent}: {explain(error)}. Choose another directory."
+        ) from error
     exit_signals = (signal.SIGTERM, signal.SIGHUP)
     previous_handlers = {number: signal.signal(number, _exit_on_signal) for number in exit_signals}
     try:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        yield folder
+        yield directory
     finally:
         for number in exit_signals:
             signal.signal(number, signal.SIG_IGN)
         try:
-            shutil.rmtree(folder)
+            shutil.rmtree(directory)
         except OSError as error:
             raise FileError(
-                f"Cannot remove {folder}: {explain(error)}. It contains a copy of Vault's data: remove it now."
+                f"Cannot remove {directory}: {explain(error)}. It contains a copy of Vault's data: remove it now."
             ) from error
         finally:
             os.close(lock)
@@ -81,9 +83,9 @@ def _exit_on_signal(number: int, _frame: Optional[FrameType]) -> None:
     raise SystemExit(128 + number)
 
 
-def _remove_unless_in_use(parent: Folder, name: str) -> None:
-    """Remove the folder of a killed run. Skip a folder of another user, who controls its content."""
-    with contextlib.suppress(OSError), parent.open_subfolder(name) as leftover:
+def _remove_unless_in_use(parent: Directory, name: str) -> None:
+    """Remove the directory of a killed run. Skip a directory of another user, who controls its content."""
+    with contextlib.suppress(OSError), parent.open_subdirectory(name) as leftover:
         if leftover.status.st_uid == os.geteuid():
             with leftover.read("lock") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -94,7 +96,7 @@ class EphemeralNode:
     """A single Vault node on 127.0.0.1, with TLS.
 
     Args:
-        folder: New folder for the files of this node. It is created here.
+        directory: New directory for the files of this node. It is created here.
         binary: Path or name of the vault program.
         environ: Complete environment of the Vault process.
         timeout: Maximum time to wait for the node to reach a state, in seconds.
@@ -103,7 +105,7 @@ class EphemeralNode:
 
     def __init__(
         self,
-        folder: Path,
+        directory: Path,
         binary: str,
         environ: Mapping[str, str],
         timeout: float,
@@ -112,12 +114,12 @@ class EphemeralNode:
         extra_config: str = "",
     ) -> None:
         self._extra_config = extra_config
-        self.folder, self.timeout = folder, timeout
-        self._binary, self._environ = binary, {**environ, "HOME": str(folder)}
+        self.directory, self.timeout = directory, timeout
+        self._binary, self._environ = binary, {**environ, "HOME": str(directory)}
         self._sleep, self._monotonic = sleep, monotonic
         self._process: Optional[subprocess.Popen[bytes]] = None
-        self._log = folder / "vault.log"
-        (folder / "data").mkdir(mode=0o700, parents=True)
+        self._log = directory / "vault.log"
+        (directory / "data").mkdir(mode=0o700, parents=True)
         certificate, key = loopback_certificate(datetime.now(timezone.utc))
         self._write("ca.pem", certificate)
         self._write("key.pem", key)
@@ -133,7 +135,7 @@ class EphemeralNode:
             found = find_cause(self._log.read_text(errors="replace"))
             if found["cause"]:
                 error.args = (f"{error} {found['cause']} Log of the ephemeral node on this host: '{found['line']}'.",)
-        shutil.rmtree(self.folder, ignore_errors=True)
+        shutil.rmtree(self.directory, ignore_errors=True)
 
     @property
     def address(self) -> str:
@@ -143,16 +145,16 @@ class EphemeralNode:
     def client(self, token: Optional[str] = None) -> VaultClient:
         """Return a client for this node."""
         # Proxies set in the environment must not be used for loopback.
-        connection = Connection(self.address, ca_cert=str(self.folder / "ca.pem"), proxies={}, retries=0)
+        connection = Connection(self.address, ca_cert=str(self.directory / "ca.pem"), proxies={}, retries=0)
         return VaultClient(connection, token)
 
     def start(self, seal: Mapping[str, Mapping[str, Any]]) -> None:
         """Start Vault with this seal stanza (none if empty) and wait for its API. Raise EscrowError if it fails."""
         self._write("vault.json", json.dumps(self._config(seal)).encode())
-        command = [self._binary, "server", "-config", str(self.folder / "vault.json")]
+        command = [self._binary, "server", "-config", str(self.directory / "vault.json")]
         if self._extra_config:
             self._write("extra.hcl", self._extra_config.encode())
-            command += ["-config", str(self.folder / "extra.hcl")]
+            command += ["-config", str(self.directory / "extra.hcl")]
         parent = os.getpid()
 
         def die_with_parent() -> None:
@@ -168,7 +170,7 @@ class EphemeralNode:
                     stdout=log,
                     stderr=subprocess.STDOUT,
                     env=self._environ,
-                    cwd=self.folder,
+                    cwd=self.directory,
                     start_new_session=True,
                     preexec_fn=die_with_parent,  # noqa: PLW1509
                 )
@@ -221,7 +223,7 @@ class EphemeralNode:
         return " / ".join((problem_lines or lines)[-4:]) or "(nothing)"
 
     def _write(self, name: str, content: bytes) -> None:
-        with os.fdopen(os.open(self.folder / name, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
+        with os.fdopen(os.open(self.directory / name, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
             file.write(content)
 
     def _config(self, seal: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:
@@ -234,14 +236,14 @@ class EphemeralNode:
             # listener option. Other versions log that the options are unknown. Only this host can reach the node.
             "enable_unauthenticated_access": ["generate-root"],
             "storage": {
-                "raft": {"path": str(self.folder / "data"), "node_id": "escrow", "performance_multiplier": "1"}
+                "raft": {"path": str(self.directory / "data"), "node_id": "escrow", "performance_multiplier": "1"}
             },
             "listener": {
                 "tcp": {
                     "address": f"{LOOPBACK}:{port}",
                     "cluster_address": f"{LOOPBACK}:{cluster_port}",
-                    "tls_cert_file": str(self.folder / "ca.pem"),
-                    "tls_key_file": str(self.folder / "key.pem"),
+                    "tls_cert_file": str(self.directory / "ca.pem"),
+                    "tls_key_file": str(self.directory / "key.pem"),
                     "disable_unauthed_generate_root_endpoints": False,
                 }
             },

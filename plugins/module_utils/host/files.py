@@ -47,21 +47,21 @@ def new_file(dest: Name, *, sync: bool = True) -> Iterator[IO[bytes]]:
     its old content or be empty after a power failure.
 
     Raises:
-        FileError: the folder cannot be written, or the disk is full.
+        FileError: the directory cannot be written, or the disk is full.
     """
-    folder, name = os.path.split(os.fspath(dest))
-    folder = folder or "."
+    directory, name = os.path.split(os.fspath(dest))
+    directory = directory or "."
     prefix, suffix = f".{name}.", ".partial"
     # Avoid tempfile: importing it would account for a tenth of a host scan's run time.
-    partial = os.path.join(folder, f"{prefix}{os.urandom(8).hex()}{suffix}")
+    partial = os.path.join(directory, f"{prefix}{os.urandom(8).hex()}{suffix}")
     try:
-        for entry in os.listdir(folder):
+        for entry in os.listdir(directory):
             if entry.startswith(prefix) and entry.endswith(suffix):
-                remove_unless_in_use(os.path.join(folder, entry))
+                remove_unless_in_use(os.path.join(directory, entry))
         handle = os.open(partial, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
     except OSError as error:
         raise FileError(
-            f"Cannot write to {folder}: {explain(error)}. Create the folder, or choose one that this user can write to."
+            f"Cannot write to {directory}: {explain(error)}. Create the directory, or choose one that this user can write to."
         ) from error
     try:
         with os.fdopen(handle, "wb") as file:
@@ -72,13 +72,13 @@ def new_file(dest: Name, *, sync: bool = True) -> Iterator[IO[bytes]]:
                 os.fsync(file.fileno())
             os.replace(partial, dest)
             if sync:
-                sync_folder(folder)
+                sync_directory(directory)
     except OSError as error:
         if error.filename is not None and os.fspath(error.filename) not in (partial, os.fspath(dest)):
             raise
         raise FileError(
             f"Cannot write {dest}: {explain(error)}. No partial file was left, and any existing file is unchanged. "
-            "Free disk space or choose another folder, then run this again."
+            "Free disk space or choose another directory, then run this again."
         ) from error
     finally:
         with suppress(FileNotFoundError):
@@ -99,9 +99,9 @@ def _open_nonblocking(path: str, flags: int) -> int:
     return os.open(path, flags | os.O_NOFOLLOW | os.O_NONBLOCK)
 
 
-def sync_folder(folder: Name) -> None:
-    """Sync a folder, so that renames and deletions in it survive a power failure. Raises OSError."""
-    handle = os.open(folder, os.O_RDONLY)
+def sync_directory(directory: Name) -> None:
+    """Sync a directory, so that renames and deletions in it survive a power failure. Raises OSError."""
+    handle = os.open(directory, os.O_RDONLY)
     try:
         os.fsync(handle)
     finally:
@@ -120,7 +120,7 @@ def check_unused(dest: Path) -> None:
         has_content = dest.exists() and dest.read_bytes().strip()
     except OSError as error:
         raise FileError(
-            f"Cannot write {dest}: {explain(error)}. Choose a folder that this user can write to."
+            f"Cannot write {dest}: {explain(error)}. Choose a directory that this user can write to."
         ) from error
     if has_content:
         raise _exists_error(dest)
@@ -145,7 +145,7 @@ def reserved_json(dest: Path) -> Iterator[Callable[[Mapping[str, Any]], None]]:
         handle = _open_for_keys(dest)
     except OSError as error:
         raise FileError(
-            f"Cannot write {dest}: {explain(error)}. Choose a folder that this user can write to."
+            f"Cannot write {dest}: {explain(error)}. Choose a directory that this user can write to."
         ) from error
     with os.fdopen(handle, "r+b") as file:
         if file.read().strip():
@@ -181,11 +181,11 @@ def _open_for_keys(dest: Path) -> int:
     flags = os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
     with suppress(FileExistsError):
         return os.open(dest, flags | os.O_CREAT | os.O_EXCL, 0o600)
-    # In a folder that other users can write to, an attacker could prepare a file or a link, and would then receive the
+    # In a directory that other users can write to, an attacker could prepare a file or a link, and would then receive the
     # keys.
     refusal = FileError(
         f"Cannot write keys to {dest}: it already exists and is not a private file owned by this user. Nothing was "
-        "changed. Find out who created it, rename it, and choose a folder that only this user can write to."
+        "changed. Find out who created it, rename it, and choose a directory that only this user can write to."
     )
     try:
         handle = os.open(dest, flags)

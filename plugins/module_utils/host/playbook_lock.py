@@ -191,7 +191,7 @@ def _try_lock(file: IO[str], path: Path) -> bool:
         return False
     except OSError as error:
         raise FileError(
-            f"Cannot lock {path}: {explain(error)}. Choose a folder on a file system that supports locks."
+            f"Cannot lock {path}: {explain(error)}. Choose a directory on a file system that supports locks."
         ) from error
     return True
 
@@ -200,13 +200,13 @@ def _open(path: Path, run_kind: str) -> IO[str]:
     try:
         return os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600), "r+", encoding="utf-8")
     except OSError as error:
-        hint, foreign_owner = "Choose a folder that this user can write to.", False
+        hint, foreign_owner = "Choose a directory that this user can write to.", False
         with suppress(OSError):
             foreign_owner = path.parent.stat().st_uid not in (os.geteuid(), 0)
         if isinstance(error, PermissionError) and (foreign_owner or os.path.lexists(path)):
             hint = (
                 f"It belongs to another user, whose {run_kind} may be running. Ask them before you choose another "
-                "folder."
+                "directory."
             )
         raise FileError(f"Cannot lock {path}: {explain(error)}. {hint} Nothing was changed.") from error
 

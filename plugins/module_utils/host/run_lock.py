@@ -24,12 +24,12 @@ def locked(directory: Name, run_kind: str) -> Iterator[None]:
     """Hold the lock during the block. The kernel releases it when the process ends, for whatever reason.
 
     Args:
-        directory: state folder of this kind of run; created if missing.
+        directory: state directory of this kind of run; created if missing.
         run_kind: kind of run for the message, such as "snapshot run".
 
     Raises:
         BusyError: another run is in progress. The message contains its process ID.
-        FileError: the folder cannot be created or written.
+        FileError: the directory cannot be created or written.
     """
     path = os.path.join(directory, LOCK)
     try:
@@ -37,7 +37,7 @@ def locked(directory: Name, run_kind: str) -> Iterator[None]:
         handle = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
     except OSError as error:
         raise FileError(
-            f"Cannot write {path}: {explain(error)}. Set state_directory to a folder that this user can write to."
+            f"Cannot write {path}: {explain(error)}. Set state_directory to a directory that this user can write to."
         ) from error
     with os.fdopen(handle, "r+b", buffering=0) as file:
         try:

@@ -27,7 +27,7 @@ CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str]]
 """Runs a program with additional environment variables; returns exit code and output."""
 ReadinessProbe = Callable[[], bool]
 
-UNITS_FOLDER = "/etc/systemd/system"
+UNITS_DIRECTORY = "/etc/systemd/system"
 MASK = "(hidden)"
 STARTUP_TIMEOUT = 30.0
 """Seconds to wait for Fluent Bit to start."""
@@ -147,22 +147,22 @@ class Installation:
                     "Nothing was changed."
                 )
             return False
-        folder = tempfile.mkdtemp(prefix="custodes-fluent-bit-")
+        directory = tempfile.mkdtemp(prefix="custodes-fluent-bit-")
         try:
             temp_paths = {
-                file.path: os.path.join(folder, os.path.basename(file.path)) for file in self._files_to_validate
+                file.path: os.path.join(directory, os.path.basename(file.path)) for file in self._files_to_validate
             }
             for file in self._files_to_validate:
                 with open(temp_paths[file.path], "w", encoding="utf-8", opener=_open_private) as stream:
                     stream.write(file.content or "")
             self._validate_units(temp_paths)
-            return self._dry_run(temp_paths[self._files_to_validate[0].path], folder)
+            return self._dry_run(temp_paths[self._files_to_validate[0].path], directory)
         finally:
-            shutil.rmtree(folder, ignore_errors=True)
+            shutil.rmtree(directory, ignore_errors=True)
 
-    def _dry_run(self, config: str, folder: str) -> bool:
+    def _dry_run(self, config: str, directory: str) -> bool:
         code, output = self._run([self._binary, "--dry-run", "-c", config], self._secrets)
-        messages = [match.replace(f"{folder}/", "") for match in _MESSAGE.findall(output)]
+        messages = [match.replace(f"{directory}/", "") for match in _MESSAGE.findall(output)]
         if code == 0 and not messages:
             return True
         if any("unknown configuration property 'rotate" in message for message in messages):

@@ -11,9 +11,9 @@ from typing import Any
 
 from . import fluent_bit, kubernetes, preflight
 from .errors import LogsError
-from .install import UNITS_FOLDER, Change, CommandRunner, File, Installation, environment_file, metrics_ready
+from .install import UNITS_DIRECTORY, Change, CommandRunner, File, Installation, environment_file, metrics_ready
 
-LOCAL_FOLDER = "/var/log/fluent-bit-local"
+LOCAL_DIRECTORY = "/var/log/fluent-bit-local"
 _OPTIONS = {
     "input": {"type", "path", "exclude", "read_from_tail"},
     "output": {
@@ -81,7 +81,7 @@ def _build_options(params: Mapping[str, Any]) -> dict[str, Any]:
     _reject_unknown("local_file", params["local_file"], "local_file")
     inputs = [_convert_input(number, spec) for number, spec in enumerate(params["inputs"])]
     outputs = {alias: _convert_output(alias, params[alias]) for alias in (fluent_bit.PRIMARY, fluent_bit.SECONDARY)}
-    local_file = {"path": LOCAL_FOLDER, **params["local_file"]}
+    local_file = {"path": LOCAL_DIRECTORY, **params["local_file"]}
     options = {
         "inputs": inputs,
         "outputs": outputs,
@@ -149,13 +149,13 @@ def _list_token_variables(options: Mapping[str, Any]) -> list[str]:
 
 def _render_config(params: Mapping[str, Any], options: Mapping[str, Any]) -> list[File]:
     """Return the files that Fluent Bit reads. The first one is the configuration."""
-    folder, config_format = params["config_directory"], params["format"]
+    directory, config_format = params["config_directory"], params["format"]
     text = fluent_bit.render(options, config_format)
     if config_format == "yaml":
-        return [File(f"{folder}/custodes.yaml", text)]
+        return [File(f"{directory}/custodes.yaml", text)]
     return [
-        File(f"{folder}/custodes.conf", text),
-        File(f"{folder}/{fluent_bit.PARSERS_FILE}", fluent_bit.render_parsers(options)),
+        File(f"{directory}/custodes.conf", text),
+        File(f"{directory}/{fluent_bit.PARSERS_FILE}", fluent_bit.render_parsers(options)),
     ]
 
 
@@ -166,19 +166,19 @@ def _plan_files(
     if params["manifest"]:
         absent = params["state"] == "absent"
         return [File(params["manifest"], None if absent else kubernetes.render_config_map(options, params["format"]))]
-    folder = params["config_directory"]
+    directory = params["config_directory"]
     # The variables come first: without them, Fluent Bit could not authenticate.
     desired_files = (
-        [File(f"{folder}/custodes.env", environment_file(secrets), 0o600, secret=True), *config] if config else []
+        [File(f"{directory}/custodes.env", environment_file(secrets), 0o600, secret=True), *config] if config else []
     )
     if config and params["unit"] is not None:
-        desired_files.append(File(f"{UNITS_FOLDER}/{fluent_bit.UNIT}", params["unit"]))
+        desired_files.append(File(f"{UNITS_DIRECTORY}/{fluent_bit.UNIT}", params["unit"]))
     kept_paths = {file.path for file in desired_files}
-    managed_paths = [f"{folder}/{name}" for name in ("custodes.yaml", "custodes.conf", fluent_bit.PARSERS_FILE)]
+    managed_paths = [f"{directory}/{name}" for name in ("custodes.yaml", "custodes.conf", fluent_bit.PARSERS_FILE)]
     if not config:
         managed_paths += [
-            f"{folder}/custodes.env",
-            *([f"{UNITS_FOLDER}/{fluent_bit.UNIT}"] if params["unit"] is not None else []),
+            f"{directory}/custodes.env",
+            *([f"{UNITS_DIRECTORY}/{fluent_bit.UNIT}"] if params["unit"] is not None else []),
         ]
     return [
         *desired_files,

@@ -206,15 +206,15 @@ def _check_ca_file(alias: str, output: Mapping[str, Any], root: str) -> Iterator
 
 def _check_disk(options: Mapping[str, Any], root: str) -> list[str]:
     """Compare the queues with the size of the whole file system: free space depends on what the queues hold now."""
-    folder = os.path.join(root, str(options.get("storage_path") or fluent_bit.STORAGE).lstrip("/"))
-    while not os.path.isdir(folder):
-        folder = os.path.dirname(folder)
+    directory = os.path.join(root, str(options.get("storage_path") or fluent_bit.STORAGE).lstrip("/"))
+    while not os.path.isdir(directory):
+        directory = os.path.dirname(directory)
     needed = max(_queue_limit(options, alias) for alias in (PRIMARY, SECONDARY))
-    total = shutil.disk_usage(folder).total
+    total = shutil.disk_usage(directory).total
     if needed > total:
         return [
             (
-                f"The queues may need {needed} bytes, but the file system of {folder} holds only {total} bytes. Lower "
+                f"The queues may need {needed} bytes, but the file system of {directory} holds only {total} bytes. Lower "
                 "queue_max_bytes."
             )
         ]

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Optional
 
-from .folder import BACKUP_PREFIX
+from .directory import BACKUP_PREFIX
 from .nodes import Node, find_node_id
 
 

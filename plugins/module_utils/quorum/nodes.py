@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A Vault node on an inventory host: the state of its API, its data folder, and its node_id."""
+"""A Vault node on an inventory host: the state of its API, its data directory, and its node_id."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ class Node:
         name: Name of the host in the inventory.
         url: Address of Vault's API.
         connected: True if Ansible can connect to the host.
-        data: Result of `folder.inspect_data`. Empty if the host is unreachable.
+        data: Result of `directory.inspect_data`. Empty if the host is unreachable.
         health: Result of `NodeHealth.to_dict`.
         node_id: Vault's node_id from the inventory. Empty if not set.
     """

@@ -11,20 +11,20 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from ..host.directories import open_directory
 from ..host.files import FileError, explain
-from ..host.folders import open_folder
+from .directory import DATABASE, PEERS, is_in_use
 from .errors import QuorumError
-from .folder import DATABASE, PEERS, is_in_use
 
 
 def write_peers(path: Path, peers: Sequence[dict[str, Any]], writes: bool = True) -> tuple[bool, Path]:
-    """Write ``raft/peers.json`` with the owner of its folder. Vault reads the file once, at its next start.
+    """Write ``raft/peers.json`` with the owner of its directory. Vault reads the file once, at its next start.
 
     Returns:
         True if the content has changed, and the path of the file.
 
     Raises:
-        QuorumError: Vault is running with this data, or the folder has no Vault data.
+        QuorumError: Vault is running with this data, or the directory has no Vault data.
         FileError: The file cannot be written.
     """
     content = (json.dumps(list(peers), indent=2, sort_keys=True) + "\n").encode()
@@ -39,7 +39,7 @@ def write_peers(path: Path, peers: Sequence[dict[str, Any]], writes: bool = True
             "next start. Stop Vault first."
         )
     try:
-        with open_folder(path) as data_folder, data_folder.open_subfolder(PEERS.parts[0]) as raft:
+        with open_directory(path) as data_directory, data_directory.open_subdirectory(PEERS.parts[0]) as raft:
             with suppress(FileNotFoundError), raft.read(PEERS.name) as file:
                 if file.read(len(content) + 1) == content:
                     return False, path / PEERS

@@ -30,7 +30,7 @@ class Plan:
         problems: The reasons for the refusal, in sentences.
         survivors: Host names of the surviving nodes.
         lost: Host names of the lost nodes, and the node_id of each one that has no host in the inventory.
-        to_reset: Host names of the lost nodes whose data must be moved to a backup folder. Their hosts
+        to_reset: Host names of the lost nodes whose data must be moved to a backup directory. Their hosts
             are reachable, but Vault does not respond.
         to_rejoin: Host names of the lost nodes whose host is reachable.
         peers: The content of peers.json.
@@ -88,7 +88,7 @@ def plan(
     lost_nodes = [by_name[name] for name in result.lost if name in by_name]
     if not result.problems:
         result.problems = check_lost_nodes_are_down(result.lost, nodes, joined=result.action == REJOIN)
-        result.problems += _check_lost_folders(lost_nodes)
+        result.problems += _check_lost_directories(lost_nodes)
     if result.problems:
         return result
     result.seal_type = next(
@@ -101,8 +101,8 @@ def plan(
     return result
 
 
-def _check_lost_folders(lost_nodes: Sequence[Node]) -> list[str]:
-    """Return a problem for each reachable lost host whose data folder was not found and so cannot be moved aside."""
+def _check_lost_directories(lost_nodes: Sequence[Node]) -> list[str]:
+    """Return a problem for each reachable lost host whose data directory was not found and so cannot be moved aside."""
     return [
         f"{node.name} is reachable, but its data was not found: {node.data['problem'].rstrip('.')}. Its old data could "
         "create a second cluster. Nothing was changed. Set vault_quorum_data_path to the 'path' value from the storage "
@@ -191,7 +191,7 @@ def _create_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
     if any(node.is_active for node in survivors):
         problems.append(
             f"The quorum is not lost: {next(node.name for node in survivors if node.is_active)} is the leader. To "
-            "replace a lost node, start one with an empty data folder: it joins the cluster automatically."
+            "replace a lost node, start one with an empty data directory: it joins the cluster automatically."
         )
     unmatched = _check_host_matches(survivors, ids, peers) if peers else []
     if not unmatched and sorted(lost) != sorted(result.lost):

@@ -58,7 +58,7 @@ def lock_cluster(
         raise _make_locked_error(other, f"{conflicts[0]['path']} on {', '.join(hosts)}")
     nodes_locked = any(result.get("locked") for result in results)
     if nodes_locked and store.get("type") == "s3":
-        # The bucket may be lost too, and a recovery from a folder must not wait for it.
+        # The bucket may be lost too, and a recovery from a directory must not wait for it.
         store = {**store, "timeout": 5, "retries": 0}
     problems = [
         (f"{result['item']}: {result.get('problem') or result.get('msg') or 'no response'}") for result in results
@@ -66,7 +66,7 @@ def lock_cluster(
     reasons = [] if nodes_locked else problems[:1] or ["none of the nodes is in the inventory group 'vault'"]
     try:
         if store.get("path") and not os.path.isdir(store["path"]):
-            # Writing the lock would create a mistyped folder.
+            # Writing the lock would create a mistyped directory.
             reasons.append(f"{store['path']} does not exist")
         elif store:
             lock_store(open_store(store), holder, nodes, force_unlock, datetime.now(timezone.utc), writes=writes)

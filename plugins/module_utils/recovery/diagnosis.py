@@ -16,7 +16,7 @@ from .report import RUNBOOK
 from .risks import audit_target, explain_key_shares
 
 POSSIBLE_CAUSES = (
-    "Possible causes: an audit device cannot reach its folder, socket or syslog; the seal cannot use the snapshot's "
+    "Possible causes: an audit device cannot reach its directory, socket or syslog; the seal cannot use the snapshot's "
     "key; a disk is full; the nodes cannot reach each other; with OpenBao, an audit stanza differs from the origin's."
 )
 _REFUSED_LOGIN = re.compile(r"Login with auth_method|the token is not valid|permission denied \(HTTP 403")

@@ -24,10 +24,10 @@ ABANDONED_AFTER = timedelta(hours=24)
 
 
 class Journal:
-    """The steps of a recovery so far, in ``journal.json`` in its folder. Each change is on disk when the call returns.
+    """The steps of a recovery so far, in ``journal.json`` in its directory. Each change is on disk when the call returns.
 
     Attributes:
-        directory: folder of the recovery.
+        directory: directory of the recovery.
         data: content of the file.
     """
 
@@ -69,7 +69,7 @@ class Journal:
             path.rename(self.directory / f"journal-{start_time:%Y%m%dT%H%M%SZ}.json")
         except OSError as error:
             raise FileError(
-                f"Cannot rename {path}: {explain(error)}. Move the file to another folder yourself."
+                f"Cannot rename {path}: {explain(error)}. Move the file to another directory yourself."
             ) from error
 
     @property

@@ -22,8 +22,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+from ..host.directories import open_directory
 from ..host.files import FileError, explain
-from ..host.folders import open_folder
 from ..times import seconds_until
 from .server_config import ServerConfig, read_config
 from .server_process import ServerProcess, run_as_server
@@ -83,13 +83,15 @@ def _check_file(path: Path, mode: str) -> str | None:
     existing = next(item for item in (path, *path.parents) if item.exists())
     status, file_system = existing.stat(), os.statvfs(existing)
     if stat.S_ISDIR(status.st_mode) == (existing == path):
-        return f"{existing} is {'' if existing == path else 'not '}a folder"
+        return f"{existing} is {'' if existing == path else 'not '}a directory"
     if existing == path and not stat.S_ISREG(status.st_mode):
         return None
     missing = "" if existing in (path, path.parent) else f"{path.parent} does not exist, and "
     if file_system.f_flag & os.ST_RDONLY:
-        return f"{missing}{existing} is read-only for the server (with systemd, add the log folder to ReadWritePaths)"
-    # The server would create the folder with the mode of the file, 0600, and only root can enter such a folder.
+        return (
+            f"{missing}{existing} is read-only for the server (with systemd, add the log directory to ReadWritePaths)"
+        )
+    # The server would create the directory with the mode of the file, 0600, and only root can enter such a directory.
     if missing and os.geteuid() != 0:
         return f"{path.parent} does not exist"
     if not os.access(existing, os.W_OK):
@@ -149,27 +151,31 @@ def _check_kms(url: str) -> dict[str, Any]:
         return {"problem": getattr(error, "strerror", None) or type(error).__name__}
 
 
-def creatable_folders(devices: Sequence[Mapping[str, str]], prefixes: Sequence[str]) -> list[str]:
-    """Return the missing folders of file audit devices that are below one of the prefixes."""
-    folders = {Path(device["file_path"]).parent for device in devices[:MAX_AUDIT_DEVICES] if device["type"] == "file"}
+def creatable_directories(devices: Sequence[Mapping[str, str]], prefixes: Sequence[str]) -> list[str]:
+    """Return the missing directories of file audit devices that are below one of the prefixes."""
+    directories = {
+        Path(device["file_path"]).parent for device in devices[:MAX_AUDIT_DEVICES] if device["type"] == "file"
+    }
     return sorted(
-        str(folder)
-        for folder in folders
+        str(directory)
+        for directory in directories
         # The operator pastes these names into a shell and an Ansible variable.
-        if re.fullmatch(r"/[A-Za-z0-9_./-]+", str(folder)) and ".." not in folder.parts and not os.path.lexists(folder)
-        if any(Path(prefix) in folder.parents for prefix in prefixes)
+        if re.fullmatch(r"/[A-Za-z0-9_./-]+", str(directory))
+        and ".." not in directory.parts
+        and not os.path.lexists(directory)
+        if any(Path(prefix) in directory.parents for prefix in prefixes)
     )
 
 
-def create_folder(path: str, server: ServerProcess) -> None:
-    """Create a folder that only the server's user can open. New parents belong to this user. Raises FileError."""
+def create_directory(path: str, server: ServerProcess) -> None:
+    """Create a directory that only the server's user can open. New parents belong to this user. Raises FileError."""
     try:
-        for folder in [*reversed(Path(path).parents), Path(path)]:
-            if not os.path.lexists(folder):
-                with open_folder(folder.parent) as parent, parent.create(folder.name) as created:
-                    if folder == Path(path):
+        for directory in [*reversed(Path(path).parents), Path(path)]:
+            if not os.path.lexists(directory):
+                with open_directory(directory.parent) as parent, parent.create(directory.name) as created:
+                    if directory == Path(path):
                         os.fchown(created.handle, server.uid, server.groups[0])
                     else:
                         os.fchmod(created.handle, 0o755)
     except OSError as error:
-        raise FileError(f"Cannot create {path}: {explain(error)}. Create the folder yourself.") from error
+        raise FileError(f"Cannot create {path}: {explain(error)}. Create the directory yourself.") from error

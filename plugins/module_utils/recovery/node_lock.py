@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Lock on a node, which prevents a simultaneous recovery of the same cluster from another controller.
 
-The lock is a folder with one file. The name of the file is the ID of the recovery that holds the lock. To acquire the
-lock, a recovery renames a folder that already has this file to the name of the lock. The kernel refuses that if the
+The lock is a directory with one file. The name of the file is the ID of the recovery that holds the lock. To acquire the
+lock, a recovery renames a directory that already has this file to the name of the lock. The kernel refuses that if the
 lock exists, so the operation is atomic and only one recovery succeeds. To release the lock, a recovery removes the file
 with its own ID, so it never removes the lock of another recovery.
 """
@@ -19,8 +19,8 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from typing import Any
 
+from ..host.directories import Directory
 from ..host.files import FileError, explain, read_json
-from ..host.folders import Folder
 
 RACE_GRACE_PERIOD = 15.0
 """Seconds allowed for a recovery that lost the race on one node to release its locks on the other nodes."""
@@ -35,7 +35,7 @@ def acquire(path: str, holder: Mapping[str, Any], force_unlock: str = "") -> dic
     immediately and removes its locks. The other recovery waits for that.
 
     Args:
-        path: path of the lock, in a folder that other users cannot write to.
+        path: path of the lock, in a directory that other users cannot write to.
         holder: the recovery, with its ``id``.
         force_unlock: ID of another recovery that is known to be dead. Its lock is removed first.
 
@@ -46,19 +46,19 @@ def acquire(path: str, holder: Mapping[str, Any], force_unlock: str = "") -> dic
         FileError: this host cannot be locked.
     """
     deadline = time.monotonic() + RACE_GRACE_PERIOD
-    with _open_parent_folder(path) as folder:
+    with _open_parent_directory(path) as directory:
         name = os.path.basename(path)
         if force_unlock:
-            _remove(folder, name, force_unlock)
-        while not _create(folder, name, holder):
-            other = _read(folder, path)
+            _remove(directory, name, force_unlock)
+        while not _create(directory, name, holder):
+            other = _read(directory, path)
             if other is None:  # It was removed a moment ago.
                 continue
             if other["id"] == holder["id"]:
                 return None
             if (
                 other["id"] < holder["id"]
-                or _get_lock_age(folder, name) > RACE_GRACE_PERIOD
+                or _get_lock_age(directory, name) > RACE_GRACE_PERIOD
                 or time.monotonic() > deadline
             ):
                 return other
@@ -68,54 +68,54 @@ def acquire(path: str, holder: Mapping[str, Any], force_unlock: str = "") -> dic
 
 def find(path: str) -> dict[str, Any] | None:
     """Return the recovery that holds the lock, None if it is free. Raises FileError if this host cannot be locked."""
-    with _open_parent_folder(path) as folder:
-        return _read(folder, path)
+    with _open_parent_directory(path) as directory:
+        return _read(directory, path)
 
 
 @contextmanager
-def _open_parent_folder(path: str) -> Iterator[Folder]:
-    """Open the folder of the lock. Converts any OSError raised in the block to a FileError."""
-    directory = os.path.dirname(path)
+def _open_parent_directory(path: str) -> Iterator[Directory]:
+    """Open the directory of the lock. Converts any OSError raised in the block to a FileError."""
+    parent = os.path.dirname(path)
     try:
-        handle = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC)
+        handle = os.open(parent, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC)
         try:
-            folder = Folder(handle, directory)
-            if folder.status.st_uid not in (0, os.geteuid()) or folder.status.st_mode & 0o022:
-                raise FileError(f"Cannot lock {path}: other users can write to {directory}.")
-            yield folder
+            directory = Directory(handle, parent)
+            if directory.status.st_uid not in (0, os.geteuid()) or directory.status.st_mode & 0o022:
+                raise FileError(f"Cannot lock {path}: other users can write to {parent}.")
+            yield directory
         finally:
             os.close(handle)
     except OSError as error:
         raise FileError(f"Cannot lock {path}: {explain(error)}.") from error
 
 
-def _create(folder: Folder, name: str, holder: Mapping[str, Any]) -> bool:
+def _create(directory: Directory, name: str, holder: Mapping[str, Any]) -> bool:
     partial = f".{name}.{holder['id']}"
-    folder.remove(partial)  # A killed run may have left this folder behind.
-    with folder.create(partial) as lock, lock.write(str(holder["id"])) as file:
+    directory.remove(partial)  # A killed run may have left this directory behind.
+    with directory.create(partial) as lock, lock.write(str(holder["id"])) as file:
         file.write(json.dumps(dict(holder)).encode())
     try:
-        folder.rename(partial, folder, name)
+        directory.rename(partial, directory, name)
     except OSError as error:
-        folder.remove(partial)
+        directory.remove(partial)
         if error.errno in (errno.ENOTEMPTY, errno.EEXIST):
             return False
         raise
     return True
 
 
-def _remove(folder: Folder, name: str, identity: str) -> None:
+def _remove(directory: Directory, name: str, identity: str) -> None:
     """Remove the lock if it has this ID. A user may have entered the ID."""
-    with suppress(FileNotFoundError), folder.open_subfolder(name) as lock:
+    with suppress(FileNotFoundError), directory.open_subdirectory(name) as lock:
         if identity in lock.names():
             os.unlink(identity, dir_fd=lock.handle)
             with suppress(OSError):  # Another recovery may have acquired the lock in the meantime.
-                os.rmdir(name, dir_fd=folder.handle)
+                os.rmdir(name, dir_fd=directory.handle)
 
 
-def _read(folder: Folder, path: str) -> dict[str, Any] | None:
+def _read(directory: Directory, path: str) -> dict[str, Any] | None:
     try:
-        with folder.open_subfolder(os.path.basename(path)) as lock:
+        with directory.open_subdirectory(os.path.basename(path)) as lock:
             lock_ids = lock.names()
     except FileNotFoundError:
         return None
@@ -127,8 +127,8 @@ def _read(folder: Folder, path: str) -> dict[str, Any] | None:
     return {"id": lock_ids[0]}
 
 
-def _get_lock_age(folder: Folder, name: str) -> float:
+def _get_lock_age(directory: Directory, name: str) -> float:
     """Return the seconds since the lock was created."""
     with suppress(FileNotFoundError):
-        return time.time() - os.stat(name, dir_fd=folder.handle).st_mtime
+        return time.time() - os.stat(name, dir_fd=directory.handle).st_mtime
     return 0

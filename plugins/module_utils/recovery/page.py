@@ -33,7 +33,7 @@ def html(record: Record, directory: str) -> str:
 
     Args:
         record: the record, as returned by `report.build_record`.
-        directory: folder of the recovery. The next run needs it.
+        directory: directory of the recovery. The next run needs it.
     """
     manifest = record["snapshot"]["manifest"] or {}
     dynamic = [secret for secret in record["secrets"] if _is_dynamic(record, secret)]

@@ -30,7 +30,9 @@ STEPS = {
     INITIALIZE: ["initialize a temporary cluster on the fresh nodes"],
     CONTINUE: ["continue with the temporary cluster that a previous run initialized"],
     REPLACE: ["take a safety snapshot of the cluster being replaced"],
-    VERIFY: [("skip the restore: a previous run completed it (to restore again, start nodes with empty data folders)")],
+    VERIFY: [
+        ("skip the restore: a previous run completed it (to restore again, start nodes with empty data directories)")
+    ],
 }
 
 
@@ -41,9 +43,9 @@ class PlanInputs:
     Attributes:
         nodes: health of the nodes, as returned by `NodeHealth.to_dict`.
         snapshot: description of the snapshot, as `describe` of the snapshot package returns it.
-        temporary_token_valid: whether the temporary cluster's root token is in the recovery folder and valid.
+        temporary_token_valid: whether the temporary cluster's root token is in the recovery directory and valid.
             None if no node could check it.
-        has_init_file: whether the temporary cluster's keys are in the recovery folder.
+        has_init_file: whether the temporary cluster's keys are in the recovery directory.
         init_file_empty: whether the file for these keys exists but is empty, because a run was killed.
         restore: state of a previous run's restore: ``begun``, ``done`` or None.
         temporary_cluster_id: ID of the cluster that a previous run initialized, or None if not recorded.
@@ -146,7 +148,7 @@ def plan(inputs: PlanInputs) -> Plan:
         if reachable_urls
         else (
             "No node is responding. If the nodes still have their data, start Vault there. If you are certain that all "
-            "data is lost, start Vault on new nodes with empty data folders, and run the playbook again."
+            "data is lost, start Vault on new nodes with empty data directories, and run the playbook again."
         )
         + seal_startup_advice(snapshot_seal, known_product(manifest))
     )
@@ -265,7 +267,7 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
         return VERIFY, None
     if inputs.init_file_empty:
         return None, (
-            f"{initialized[0]['url']} is initialized, but init.json in the recovery folder has no keys: a previous run "
+            f"{initialized[0]['url']} is initialized, but init.json in the recovery directory has no keys: a previous run "
             "was killed while initializing a cluster. If that run initialized this cluster, the cluster is empty and "
             "its keys are lost: stop Vault on every node, move each node's data aside, start Vault, and run the "
             "playbook again. If the cluster may hold data, do not empty it: remove init.json and run the playbook "

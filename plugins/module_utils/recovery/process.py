@@ -25,7 +25,7 @@ CANARY_STEP = "Read the canaries on every node"
 
 
 class Recovery:
-    """A recovery and its working folder.
+    """A recovery and its working directory.
 
     Args:
         writes: False for check mode, which changes no file.
@@ -44,18 +44,20 @@ class Recovery:
         Args:
             nodes: addresses of the nodes.
             now: the time, UTC.
-            lock_id: ID of the node locks. Set it if each run uses a new folder. Defaults to the ID in the journal.
+            lock_id: ID of the node locks. Set it if each run uses a new directory. Defaults to the ID in the journal.
 
         Raises:
-            RecoveryError: another recovery is running, or the folder belongs to an unfinished recovery of another
+            RecoveryError: another recovery is running, or the directory belongs to an unfinished recovery of another
                 cluster.
-            FileError: the folder cannot be used.
+            FileError: the directory cannot be used.
         """
         if self.writes:
             try:
                 self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
             except OSError as error:
-                raise FileError(f"Cannot create {self.directory}: {explain(error)}. Choose another folder.") from error
+                raise FileError(
+                    f"Cannot create {self.directory}: {explain(error)}. Choose another directory."
+                ) from error
             lock.acquire(self.directory, lock.current_holder(), "recovery")
         previous = Journal.load(self.directory)
         # The locks of a killed run still exist, even if its journal is renamed.
@@ -136,7 +138,7 @@ class Recovery:
             )
         record = build_record(journal, run_result, now)
         result = {"changed": self.writes, "journal": journal.data, "record": record, "summary": summary_lines(record)}
-        # Only a run with this folder can resume the recovery.
+        # Only a run with this directory can resume the recovery.
         result["keeps_lock"] = run_result.status != RECOVERED and journal.may_have_changed_nodes()
         if not self.writes:
             return result

@@ -92,7 +92,7 @@ def check_seal(nodes: Nodes, snapshot_seal: Optional[str]) -> Check:
         if snapshot_seal == "shamir"
         else (
             f"Configure the '{snapshot_seal}' seal with the same key on every node. If that key is lost, you need an "
-            "escrow snapshot, and this is not one. Choose the folder or prefix listed in vault_escrow_stores."
+            "escrow snapshot, and this is not one. Choose the directory or prefix listed in vault_escrow_stores."
         )
     )
     problem = (

@@ -117,7 +117,7 @@ def _check_audit_devices(dependencies: Mapping[str, Any], has_salt: bool, hosts:
         yield Risk(
             "audit",
             "Not checked: the cluster has or had audit devices, but no manifest lists them. Every node needs their "
-            "log folders, sockets and syslog. Without a working device, Vault serves no request.",
+            "log directories, sockets and syslog. Without a working device, Vault serves no request.",
         )
     elif has_salt and not dependencies["audit_devices"]:
         yield Risk("audit", "The cluster once had an audit device. According to the manifest, none is enabled.")
@@ -133,8 +133,8 @@ def _check_audit_devices(dependencies: Mapping[str, Any], has_salt: bool, hosts:
             else:
                 requirement = f"the server must be able to log to {target} for the audit device {device['path']}"
                 yield Risk("audit", f"Not checked on {names}: {requirement}.")
-    if folders := sorted({folder for result in failing for folder in result["creatable_folders"]}):
-        offer = f"To let the playbook create the folders, set vault_recovery_create_folders to {','.join(folders)}."
+    if directories := sorted({directory for result in failing for directory in result["creatable_directories"]}):
+        offer = f"To let the playbook create the directories, set vault_recovery_create_directories to {','.join(directories)}."
         yield Risk("audit", offer, stops)
 
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read the seal and the plugin folder from the configuration of a running server, without its secrets."""
+"""Read the seal and the plugin directory from the configuration of a running server, without its secrets."""
 
 from __future__ import annotations
 

@@ -79,7 +79,7 @@ def file_name(origin: Origin, taken_at: datetime) -> str:
 
 
 def find_recent(dest: Path, max_age: timedelta, now: datetime) -> SnapshotFile | None:
-    """Return the verified snapshot at `dest`, or the newest one in that folder, if it is not older than max_age."""
+    """Return the verified snapshot at `dest`, or the newest one in that directory, if it is not older than max_age."""
     if not dest.exists():
         return None
     try:
@@ -103,7 +103,7 @@ def take_snapshot(
 
     Args:
         client: a client for any node of the cluster, with a token.
-        dest: file to replace, or a folder for a new file.
+        dest: file to replace, or a directory for a new file.
         first_byte_timeout: seconds to wait for the first byte. The server reads its whole database first.
 
     Raises:

@@ -22,4 +22,4 @@ class SnapshotMismatchError(SnapshotError):
 
 
 class StoreError(FileError):
-    """A store (a folder or a bucket) cannot be used, or does not have the snapshot."""
+    """A store (a directory or a bucket) cannot be used, or does not have the snapshot."""

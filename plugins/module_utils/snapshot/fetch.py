@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Choose the newest valid snapshot in one or more stores, or in a folder on this host."""
+"""Choose the newest valid snapshot in one or more stores, or in a directory on this host."""
 
 from __future__ import annotations
 
@@ -95,7 +95,7 @@ def fetch(
         stores: stores to choose from.
         name: ``latest``; ``previous``, the one before it; a snapshot's name; or a time in ISO 8601, for the newest
             snapshot that was taken at or before it.
-        dest: file to replace, or a folder in which the snapshot keeps its name.
+        dest: file to replace, or a directory in which the snapshot keeps its name.
         candidates: maximum number of snapshots to try. Each may have copies in several stores. A snapshot that is
             requested by name is the only candidate.
         now: current time on this host.
@@ -109,9 +109,9 @@ def fetch(
     copies, unreachable = list_copies(stores)
 
     def load_copy(copy: Copy, manifest: dict[str, Any] | None) -> FetchResult:
-        # In check mode, the folder may not exist yet.
-        is_folder = dest.is_dir() or (check and not dest.exists() and dest.suffix != SUFFIX)
-        fetched = FetchResult(copy, dest / copy.entry.name if is_folder else dest, manifest, unreachable=unreachable)
+        # In check mode, the directory may not exist yet.
+        is_directory = dest.is_dir() or (check and not dest.exists() and dest.suffix != SUFFIX)
+        fetched = FetchResult(copy, dest / copy.entry.name if is_directory else dest, manifest, unreachable=unreachable)
         fetched.warnings = _get_copy_warnings(copy, manifest)
         _download_if_needed(fetched, check)
         return fetched
@@ -127,11 +127,11 @@ def fetch(
 
 
 def find(path: Path, candidates: int, now: datetime, seal_type: str | None = None) -> FetchResult:
-    """Find the newest valid snapshot in a folder, or verify a single file. Snapshots need no manifest.
+    """Find the newest valid snapshot in a directory, or verify a single file. Snapshots need no manifest.
 
     Args:
-        path: a folder, or a file with any name.
-        candidates: maximum number of snapshots to try in a folder.
+        path: a directory, or a file with any name.
+        candidates: maximum number of snapshots to try in a directory.
         now: current time on this host.
         seal_type: consider only snapshots whose manifest has this seal type.
 
@@ -139,20 +139,20 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
         SnapshotError: there is no valid candidate. The message lists each one and the reason.
     """
     try:
-        is_folder, status = path.is_dir(), path.stat()
+        is_directory, status = path.is_dir(), path.stat()
     except FileNotFoundError:
-        raise SnapshotError(f"{path} does not exist. Specify a snapshot file or its folder.") from None
+        raise SnapshotError(f"{path} does not exist. Specify a snapshot file or its directory.") from None
     except OSError as error:
         raise SnapshotError(f"Cannot read {path}: {explain(error)}. Check its owner and mode.") from error
-    store = FilesystemStore(str(path if is_folder else path.parent))
-    if is_folder:
+    store = FilesystemStore(str(path if is_directory else path.parent))
+    if is_directory:
         copies = [Copy(store, entry) for entry in store.list_snapshots()]
     else:
         copies = [Copy(store, StoredSnapshot(path.name, taken_at(path.name, status.st_mtime), status.st_size, False))]
 
     def load_copy(copy: Copy, manifest: dict[str, Any] | None) -> FetchResult:
-        file = path / copy.entry.name if is_folder else path
-        if not is_folder:
+        file = path / copy.entry.name if is_directory else path
+        if not is_directory:
             manifest = read_manifest(file)
         try:
             return FetchResult(copy, file, manifest, verify(file), changed=False)
@@ -160,11 +160,11 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
             raise _RejectedError(f"{file} cannot be read: {explain(error)}") from error
 
     chosen = sort_newest_first(copies, now, verified_only=False)
-    fetched, rejected = _find_first_usable(chosen, load_copy, candidates, by_name=not is_folder, seal_type=seal_type)
+    fetched, rejected = _find_first_usable(chosen, load_copy, candidates, by_name=not is_directory, seal_type=seal_type)
     if fetched is None:
         raise SnapshotError(_not_found_message(str(path), copies, rejected, []))
     with suppress(FileError):
-        neighbors = copies if is_folder else [Copy(store, entry) for entry in store.list_snapshots()]
+        neighbors = copies if is_directory else [Copy(store, entry) for entry in store.list_snapshots()]
         fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, neighbors)
     return fetched
 
@@ -308,7 +308,7 @@ def _receive(copy: Copy, path: Path, file: IO[bytes]) -> SnapshotInfo:
                     file.write(chunk)
                 except OSError as error:
                     raise _CannotWriteError(
-                        f"Cannot write {path}: {explain(error)}. Free up disk space or choose another folder, then "
+                        f"Cannot write {path}: {explain(error)}. Free up disk space or choose another directory, then "
                         "run this again."
                     ) from error
         return reader.finish()

@@ -38,7 +38,7 @@ inventory_unparsed_warning = false
 
 VARIABLES = """\
 ---
-# Variables to recover the cluster of {url}. Run this command in the folder of this file:
+# Variables to recover the cluster of {url}. Run this command in the directory of this file:
 #
 #   ansible-playbook -i inventory custodes.security_dr.recover_vault -e @recovery.yml --ask-vault-pass
 
@@ -58,14 +58,14 @@ vault_recovery_canaries: []
 """
 
 
-def write_kit(folder: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> list[str]:
-    """Create a folder (0700) with recovery.yml, the CA certificates and an ansible.cfg (0600).
+def write_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mapping[str, Any]]) -> list[str]:
+    """Create a directory (0700) with recovery.yml, the CA certificates and an ansible.cfg (0600).
 
-    The kit uses the backup's first bucket, or its first folder if there is no bucket. It includes the credentials of
+    The kit uses the backup's first bucket, or its first directory if there is no bucket. It includes the credentials of
     that bucket, but not the backup's login to Vault, which cannot read canaries.
 
     Args:
-        folder: must not exist.
+        directory: must not exist.
         vault: connection options of the backup.
         destinations: validated store options, with their credentials.
 
@@ -73,7 +73,7 @@ def write_kit(folder: str, vault: Mapping[str, Any], destinations: list[Mapping[
         Warnings about things that the kit cannot contain.
 
     Raises:
-        FileError: the folder exists, or a file cannot be read or written.
+        FileError: the directory exists, or a file cannot be read or written.
     """
     destination = next((candidate for candidate in destinations if candidate["type"] != "filesystem"), destinations[0])
     store = {
@@ -87,13 +87,13 @@ def write_kit(folder: str, vault: Mapping[str, Any], destinations: list[Mapping[
     variables = VARIABLES.format(url=json.dumps(vault["url"]), source="\n".join(lines))
     try:
         files = {name: read_regular(path, MAX_BUNDLE_BYTES) for name, path in certificates.items() if path}
-        _create(folder, {**files, "ansible.cfg": ANSIBLE_CFG.encode(), "recovery.yml": variables.encode()})
+        _create(directory, {**files, "ansible.cfg": ANSIBLE_CFG.encode(), "recovery.yml": variables.encode()})
     except FileExistsError as error:
         raise FileError(
-            f"Cannot create {folder}: it already exists. Nothing was changed. Choose a new folder."
+            f"Cannot create {directory}: it already exists. Nothing was changed. Choose a new directory."
         ) from error
     except OSError as error:
-        raise FileError(f"Cannot write the recovery kit: {error.filename or folder}: {explain(error)}.") from error
+        raise FileError(f"Cannot write the recovery kit: {error.filename or directory}: {explain(error)}.") from error
     return list(_collect_warnings(store))
 
 
@@ -103,10 +103,10 @@ def _format_yaml(value: object) -> str:
     return f"!unsafe {text}" if "{" in text else text
 
 
-def _create(folder: str, files: Mapping[str, bytes]) -> None:
-    os.mkdir(folder, 0o700)
-    # The owner of the parent folder could replace the new folder, for example with a link to /etc/ansible.
-    handle = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
+def _create(directory: str, files: Mapping[str, bytes]) -> None:
+    os.mkdir(directory, 0o700)
+    # The owner of the parent directory could replace the new directory, for example with a link to /etc/ansible.
+    handle = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
     try:
         for name, content in files.items():
             with open(os.open(name, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600, dir_fd=handle), "wb") as file:

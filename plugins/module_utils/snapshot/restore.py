@@ -81,7 +81,7 @@ def inspect_target(client: VaultClient, cluster_id: str | None = None, nodes: Se
             f"Cannot restore: the leader {leader.connection.url} is in the cluster with the ID "
             f"{health.cluster_id or 'not reported'} (name '{health.cluster_name or 'not reported'}'), but only the "
             f"data of the cluster {cluster_id} may be replaced. No snapshot was sent, and no data was changed. Find "
-            "out how the node joined that cluster (check its retry_join setting and its data folder) before the next "
+            "out how the node joined that cluster (check its retry_join setting and its data directory) before the next "
             "run."
         )
     return health
@@ -125,7 +125,7 @@ def _explain_seal_mismatch(target: NodeHealth) -> str:
         return " If the snapshot is from another cluster or has another seal, set force."
     return (
         f" The node's {seal_type} seal cannot decrypt this snapshot, so forcing the restore does not help. No data was "
-        "changed. Start nodes with empty data folders and the origin cluster's seal key, or use an escrow snapshot."
+        "changed. Start nodes with empty data directories and the origin cluster's seal key, or use an escrow snapshot."
     )
 
 
@@ -243,7 +243,7 @@ def _wait_reloaded(
                 f"{leader.connection.url} loaded the snapshot, but reports that it was removed from its cluster "
                 f"(sys/health: {health.http_status}). This means that the origin cluster, which the snapshot was taken "
                 "from, is still running and reachable. Isolate the nodes from the origin cluster, stop Vault on them, "
-                "empty their data folders, start Vault, and run this again."
+                "empty their data directories, start Vault, and run this again."
             )
         if health.sealed and (before.seal or {}).get("type") != "shamir":
             raise VaultSealedError(

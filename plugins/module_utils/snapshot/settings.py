@@ -46,7 +46,7 @@ class Settings:
 
     Attributes:
         vault: connection and login options, with the same names as in the modules.
-        state_directory: folder for the lock and for the state that the next run needs.
+        state_directory: directory for the lock and for the state that the next run needs.
         metrics_file: path of the metrics file for node_exporter. None writes no metrics.
         only_on_leader: skip the run if the node at vault.url is not the leader.
         first_byte_timeout: timeout in seconds until the leader sends the first byte.
@@ -86,7 +86,7 @@ class Settings:
             if not isinstance(config.get(name), (bool, type(None))):
                 raise ConfigError(f"Configuration option '{name}' is {config[name]!r} but must be true or false.")
         if not config.get("state_directory"):
-            raise ConfigError("The configuration needs state_directory, a folder for the lock and the state.")
+            raise ConfigError("The configuration needs state_directory, a directory for the lock and the state.")
         vault = dict(config.get("vault") or {})
         for name, variable in _ENVIRONMENT_FALLBACKS.items():
             # An empty namespace is the root namespace. Empty options never fall back to the environment.

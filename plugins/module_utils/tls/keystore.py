@@ -55,14 +55,14 @@ class Keystore:
     def build_content(self, roots: Sequence[Root]) -> bytes:
         """Apply the roots to a copy of the keystore, verify the copy, and return its content."""
         # The directory of the keystore may belong to an application, which could replace the copy with a link.
-        folder = tempfile.gettempdir()
+        directory = tempfile.gettempdir()
         try:
-            with tempfile.TemporaryDirectory(prefix="custodes-", dir=folder) as work_folder:
-                copy = os.path.join(work_folder, "keystore")
-                self._update_copy(copy, os.path.join(work_folder, "root.pem"), roots)
+            with tempfile.TemporaryDirectory(prefix="custodes-", dir=directory) as work_directory:
+                copy = os.path.join(work_directory, "keystore")
+                self._update_copy(copy, os.path.join(work_directory, "root.pem"), roots)
                 return _read(copy)
         except OSError as error:
-            raise TlsError(f"Cannot change a copy of {self.path} in {folder}: {error.strerror}.") from error
+            raise TlsError(f"Cannot change a copy of {self.path} in {directory}: {error.strerror}.") from error
 
     def _update_copy(self, copy: str, file: str, roots: Sequence[Root]) -> None:
         if os.path.exists(self.path):

@@ -145,9 +145,9 @@ class TrustStore:
         self._managed_store = system if manage_system else None
         self._external_bundle = split_bundle(external_bundle.encode(), "external_bundle")
         if manage_system and system is None:
-            folders = ", ".join(candidate.anchors for candidate in SYSTEM_STORES)
+            directories = ", ".join(candidate.anchors for candidate in SYSTEM_STORES)
             raise TlsError(
-                f"This host has no system trust store: none of {folders} exists. Install ca-certificates, or set "
+                f"This host has no system trust store: none of {directories} exists. Install ca-certificates, or set "
                 "'system' to false."
             )
         self._listed_fingerprints = {root.fingerprint for root in roots}
@@ -287,15 +287,15 @@ class TrustStore:
         # 3.0.19).
         stale = [self._link_path(name) for name in names if os.path.islink(self._link_path(name))]
         if stale and self._managed_store:
-            folder = self._managed_store.links
-            hash_links = [os.path.join(folder, name) for name in os.listdir(folder) if _HASH_LINK.fullmatch(name)]
+            directory = self._managed_store.links
+            hash_links = [os.path.join(directory, name) for name in os.listdir(directory) if _HASH_LINK.fullmatch(name)]
             targets = {os.path.basename(link) for link in stale}
             for link in [
                 *(path for path in hash_links if os.path.islink(path) and os.readlink(path) in targets),
                 *stale,
             ]:
                 put(link, None)
-            self._call(("openssl", "rehash", folder))
+            self._call(("openssl", "rehash", directory))
 
     def _link_path(self, name: str) -> str:
         return (
@@ -385,8 +385,8 @@ def _format_aliases(entries: Mapping[str, str]) -> str:
     return "".join(f"{name} {fingerprint}\n" for name, fingerprint in sorted(entries.items()))
 
 
-def _list_files(folder: str) -> list[str]:
-    return [os.path.join(parent, name) for parent, _folders, names in os.walk(folder) for name in sorted(names)]
+def _list_files(directory: str) -> list[str]:
+    return [os.path.join(parent, name) for parent, _directories, names in os.walk(directory) for name in sorted(names)]
 
 
 def _read_fingerprints(path: str) -> Iterable[str]:

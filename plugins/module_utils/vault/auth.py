@@ -112,8 +112,8 @@ def find_token(options: Options, environment: Mapping[str, str]) -> Optional[str
         return str(options["token"])
     name = options.get("token_file") or ".vault-token"
     if options.get("token_path") or options.get("token_file"):
-        folder = options.get("token_path") or os.path.expanduser("~")
-        return _read_secret(os.path.join(folder, name), "the token file")
+        directory = options.get("token_path") or os.path.expanduser("~")
+        return _read_secret(os.path.join(directory, name), "the token file")
     if token := read_variable(environment, "TOKEN"):
         return token
     default = os.path.join(os.path.expanduser("~"), name)

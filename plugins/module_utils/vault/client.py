@@ -57,7 +57,7 @@ class Connection:
 
     Attributes:
         url: scheme, host and port, such as ``https://vault-1:8200``.
-        ca_cert: PEM file or folder with CA certificates to verify the server. None uses the system trust store.
+        ca_cert: PEM file or directory with CA certificates to verify the server. None uses the system trust store.
         validate_certs: False only if the operator has explicitly disabled certificate validation.
         namespace: Vault Enterprise or OpenBao namespace.
         timeout: read timeout in seconds.

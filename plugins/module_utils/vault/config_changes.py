@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Find configuration changes that are valid for an empty node, but harm a node with data.
 
-``operator diagnose`` cannot find them, because it runs with an empty data folder. This reads only the HCL form of the
+``operator diagnose`` cannot find them, because it runs with an empty data directory. This reads only the HCL form of the
 stanzas in OpenBao's documentation ("static seal", "Declarative audit devices").
 """
 

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Write the files of a Vault server on its host, after Vault and systemd have validated them.
 
-Vault validates the new configuration in a temporary folder, with an empty data folder and the new certificates. It runs
+Vault validates the new configuration in a temporary directory, with an empty data directory and the new certificates. It runs
 as its own user, with the environment that has the seal's credentials. This does not affect the running server.
 """
 
@@ -26,7 +26,7 @@ from .config_changes import find_harmful_changes, hide_secrets
 from .errors import VaultConfigError
 
 STAGE = "@STAGE@"
-"""Placeholder for the temporary folder, which contains the certificate files and the `data` folder."""
+"""Placeholder for the temporary directory, which contains the certificate files and the `data` directory."""
 MAX_FILE_BYTES = 1024 * 1024
 """Maximum number of bytes to read from an existing file."""
 HIDDEN = "(hidden)\n"
@@ -52,10 +52,10 @@ class Account(NamedTuple):
     gid: int
 
 
-class Folder(NamedTuple):
-    """A folder.
+class Directory(NamedTuple):
+    """A directory.
 
-    The folder belongs to Vault's group. Its owner is Vault's user if `owned_by_vault` is set, and root otherwise.
+    The directory belongs to Vault's group. Its owner is Vault's user if `owned_by_vault` is set, and root otherwise.
     """
 
     path: str
@@ -64,7 +64,7 @@ class Folder(NamedTuple):
 
 
 class Certificate(NamedTuple):
-    """A file owned by root and Vault's group. `name` is its file name in the temporary folder."""
+    """A file owned by root and Vault's group. `name` is its file name in the temporary directory."""
 
     name: str
     path: str
@@ -80,22 +80,22 @@ class TextFile(NamedTuple):
 
 
 class DesiredState(NamedTuple):
-    """The desired files and folders.
+    """The desired files and directories.
 
     Attributes:
         program: path to the Vault binary. If it does not exist, validation is skipped.
         user: the user that runs Vault.
-        folders: folders to create, in this order.
+        directories: directories to create, in this order.
         certificates: the CA certificate, the server's certificate and its private key.
         environment: environment file for systemd, with secrets. Only root can read it.
         config: configuration of Vault.
-        validation_config: configuration for the validation, with `STAGE` as the path of the temporary folder.
+        validation_config: configuration for the validation, with `STAGE` as the path of the temporary directory.
         unit: systemd unit.
     """
 
     program: str
     user: Account
-    folders: Sequence[Folder]
+    directories: Sequence[Directory]
     certificates: Sequence[Certificate]
     environment: TextFile
     config: TextFile
@@ -120,7 +120,7 @@ class ServerFiles:
     """The Vault server files on this host.
 
     Args:
-        desired: the desired files and folders.
+        desired: the desired files and directories.
         run: function that runs a program.
         root: uid and gid of root.
         check: True for check mode, which validates the files but changes nothing.
@@ -144,10 +144,10 @@ class ServerFiles:
                 self._check_config(stage)
                 if any(file.path == self._desired.unit.path for file in pending_files):
                     self._check_unit(stage)
-        changed = [folder.path for folder in self._desired.folders if self._differs(folder)]
+        changed = [directory.path for directory in self._desired.directories if self._differs(directory)]
         if not self._check:
-            for folder in self._desired.folders:
-                self._create_folder(folder)
+            for directory in self._desired.directories:
+                self._create_directory(directory)
             for file in pending_files:
                 put(file.path, file.content)
         return Outcome(
@@ -176,34 +176,34 @@ class ServerFiles:
         yield _File(desired.config.path, Content(desired.config.content.encode(), 0o640, uid, desired.user.gid), False)
         yield _File(desired.unit.path, Content(desired.unit.content.encode(), 0o644, uid, gid), False)
 
-    def _differs(self, folder: Folder) -> bool:
-        status = _lstat(folder.path)
+    def _differs(self, directory: Directory) -> bool:
+        status = _lstat(directory.path)
         if status is None or not stat.S_ISDIR(status.st_mode):
             return True
         owner = (status.st_uid, status.st_gid)
-        return owner != self._owner(folder) or stat.S_IMODE(status.st_mode) != folder.mode
+        return owner != self._owner(directory) or stat.S_IMODE(status.st_mode) != directory.mode
 
-    def _owner(self, folder: Folder) -> tuple[int, int]:
-        return (self._desired.user.uid if folder.owned_by_vault else self._root[0]), self._desired.user.gid
+    def _owner(self, directory: Directory) -> tuple[int, int]:
+        return (self._desired.user.uid if directory.owned_by_vault else self._root[0]), self._desired.user.gid
 
-    def _create_folder(self, folder: Folder) -> None:
+    def _create_directory(self, directory: Directory) -> None:
         try:
-            os.makedirs(folder.path, mode=0o755, exist_ok=True)
-            # Use a descriptor, because the owner of the parent folder could replace the path.
-            handle = os.open(folder.path, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
+            os.makedirs(directory.path, mode=0o755, exist_ok=True)
+            # Use a descriptor, because the owner of the parent directory could replace the path.
+            handle = os.open(directory.path, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
             try:
-                os.fchown(handle, *self._owner(folder))
-                os.fchmod(handle, folder.mode)
+                os.fchown(handle, *self._owner(directory))
+                os.fchmod(handle, directory.mode)
             finally:
                 os.close(handle)
         except OSError as error:
             raise VaultConfigError(
-                f"Cannot create the folder {folder.path}: {explain(error)}. Fix the cause, then run this again."
+                f"Cannot create the directory {directory.path}: {explain(error)}. Fix the cause, then run this again."
             ) from error
 
     @contextmanager
     def _stage(self) -> Iterator[str]:
-        """Create the temporary folder for the validation. Only root can write to it, and Vault's user can read it."""
+        """Create the temporary directory for the validation. Only root can write to it, and Vault's user can read it."""
         desired, user = self._desired, self._desired.user
         stage = tempfile.mkdtemp(prefix="vault-check-")
         try:

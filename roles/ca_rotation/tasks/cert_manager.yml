@@ -5,7 +5,7 @@
 - name: Reissue the certificates unless the new root already issued them
   when: __ca_rotation_needs_reissue
   vars:
-    __ca_rotation_state_file: "{{ __ca_rotation_folder }}/certificate-{{ item.namespace }}_{{ item.name }}.reissued"
+    __ca_rotation_state_file: "{{ __ca_rotation_directory }}/certificate-{{ item.namespace }}_{{ item.name }}.reissued"
   block:
     - name: Read the Certificate resource
       kubernetes.core.k8s_info: &certificate

@@ -1,7 +1,7 @@
 ---
 - name: Create the directory for the roots
   ansible.builtin.file:
-    path: "{{ __ca_rotation_folder }}"
+    path: "{{ __ca_rotation_directory }}"
     state: directory
     mode: "0700"
   check_mode: false
@@ -9,21 +9,21 @@
 - name: Write the roots to the directory
   ansible.builtin.copy:
     content: "{{ item.value | trim }}\n"
-    dest: "{{ __ca_rotation_folder }}/{{ item.key }}.pem"
+    dest: "{{ __ca_rotation_directory }}/{{ item.key }}.pem"
     mode: "0600"
   check_mode: false
   loop: "{{ __ca_rotation_pem | combine({'both': __ca_rotation_pem.values() | map('trim') | join('\n')}) | dict2items }}"
   loop_control:
     label: "{{ item.key }}.pem"
   vars:
-    __ca_rotation_root_file: "{{ __ca_rotation_folder }}/{{ item.key }}.pem"
+    __ca_rotation_root_file: "{{ __ca_rotation_directory }}/{{ item.key }}.pem"
   # A lookup is cheaper than the module, and the files already exist in a resumed run.
   when: __ca_rotation_root_file is not ansible.builtin.file or lookup('ansible.builtin.file', __ca_rotation_root_file) != item.value | trim
 
 - name: Verify the roots
   custodes.security_dr.tls_endpoint_info:
-    files: "{{ [__ca_rotation_folder] | product(__ca_rotation_pem | map('regex_replace', '$', '.pem')) | map('path_join') | list }}"
-    ca_cert: "{{ __ca_rotation_folder }}/both.pem"
+    files: "{{ [__ca_rotation_directory] | product(__ca_rotation_pem | map('regex_replace', '$', '.pem')) | map('path_join') | list }}"
+    ca_cert: "{{ __ca_rotation_directory }}/both.pem"
   register: __ca_rotation_root_check
 
 - name: Check whether the old root has expired
@@ -61,7 +61,7 @@
 - name: Find the servers that do not chain to the new root yet
   custodes.security_dr.tls_endpoint_info:
     endpoints: "{{ ca_rotation_endpoints }}"
-    ca_cert: "{{ __ca_rotation_folder }}/new.pem"
+    ca_cert: "{{ __ca_rotation_directory }}/new.pem"
   register: __ca_rotation_initial_scan
 
 - name: Fail if the new root expires before the old root

@@ -8,7 +8,7 @@
 - name: Wait until every server certificate chains to the new root
   custodes.security_dr.tls_endpoint_info:
     endpoints: "{{ ca_rotation_endpoints }}"
-    ca_cert: "{{ __ca_rotation_folder }}/new.pem"
+    ca_cert: "{{ __ca_rotation_directory }}/new.pem"
     required: true
   register: __ca_rotation_new_root_scan
   until: __ca_rotation_new_root_scan is succeeded

@@ -2,7 +2,7 @@
 - name: Fetch this host's trust store to check whether it has the old root
   ansible.builtin.fetch:
     src: "{{ ca_rotation_bundle }}"
-    dest: "{{ __ca_rotation_folder }}/{{ inventory_hostname }}.bundle.pem"
+    dest: "{{ __ca_rotation_directory }}/{{ inventory_hostname }}.bundle.pem"
     flat: true
     fail_on_missing: false
   register: __ca_rotation_initial_bundle

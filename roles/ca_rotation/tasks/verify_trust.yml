@@ -2,7 +2,7 @@
 - name: Fetch this host's trust store
   ansible.builtin.fetch:
     src: "{{ ca_rotation_bundle }}"
-    dest: "{{ __ca_rotation_folder }}/{{ inventory_hostname }}.bundle.pem"
+    dest: "{{ __ca_rotation_directory }}/{{ inventory_hostname }}.bundle.pem"
     flat: true
   register: __ca_rotation_fetched_bundle
   # The host is not changed.
@@ -10,7 +10,7 @@
 
 - name: Verify that this host trusts every required root
   custodes.security_dr.tls_endpoint_info:
-    files: "{{ [__ca_rotation_folder] | product(['new.pem'] if __ca_rotation_skip_old else __ca_rotation_required_files) | map('path_join') | list }}"
+    files: "{{ [__ca_rotation_directory] | product(['new.pem'] if __ca_rotation_skip_old else __ca_rotation_required_files) | map('path_join') | list }}"
     ca_cert: "{{ __ca_rotation_fetched_bundle.dest }}"
     required: true
   delegate_to: localhost

@@ -1,5 +1,5 @@
 ---
-__ca_rotation_folder: "{{ ca_rotation_directory | custodes.security_dr.controller_path }}"
+__ca_rotation_directory: "{{ ca_rotation_directory | custodes.security_dr.controller_path }}"
 # Resolve relative paths against the operator's working directory. A lookup would search the role instead.
 __ca_rotation_old_path: "{{ ca_rotation_old_file | custodes.security_dr.controller_path }}"
 __ca_rotation_new_path: "{{ ca_rotation_new_file | custodes.security_dr.controller_path }}"
@@ -25,7 +25,7 @@ __ca_rotation_has_new: "{{ __ca_rotation_base64.new in __ca_rotation_bundle_text
 __ca_rotation_excluded_names: "{{ [ca_rotation_old] if __ca_rotation_skip_old and not __ca_rotation_has_old else [] }}"
 # Records the root under which a host's certificates were reissued. The endpoint scan is not sufficient: a host may have
 # certificates without an endpoint.
-__ca_rotation_state_file: "{{ __ca_rotation_folder }}/{{ inventory_hostname }}.reissued"
+__ca_rotation_state_file: "{{ __ca_rotation_directory }}/{{ inventory_hostname }}.reissued"
 __ca_rotation_needs_reissue: >-
   {{ hostvars['localhost'].__ca_rotation_initial_scan.problems | length > 0 or __ca_rotation_state_file is not ansible.builtin.file
   or lookup('ansible.builtin.file', __ca_rotation_state_file) | trim != hostvars['localhost'].__ca_rotation_fingerprints.new }}

@@ -68,7 +68,7 @@ dr_drill_alerting_objective: 120
 dr_drill_host_detection_host: ""
 dr_drill_host_detection_fault: {}
 dr_drill_host_detection_command: [systemctl, start, custodes-detection.service]
-dr_drill_host_detection_folder: /var/tmp
+dr_drill_host_detection_directory: /var/tmp
 dr_drill_host_detection_receiver: "{{ dr_drill_receiver }}"
 dr_drill_host_detection_objective: 120
 

@@ -263,9 +263,9 @@ argument_specs:
         type: list
         elements: str
         default: ["systemctl", "start", "custodes-detection.service"]
-      dr_drill_host_detection_folder:
+      dr_drill_host_detection_directory:
         description:
-          - Folder for the simulated miner's executable.
+          - Directory for the simulated miner's executable.
         type: path
         default: "/var/tmp"
       dr_drill_host_detection_receiver:

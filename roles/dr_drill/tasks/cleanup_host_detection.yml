@@ -1,24 +1,24 @@
 ---
 - name: Stop the simulated miner
   ansible.builtin.command:
-    argv: [pkill, -f, "{{ __dr_drill_miner_folder.path }}/xmrig"]
+    argv: [pkill, -f, "{{ __dr_drill_miner_directory.path }}/xmrig"]
   delegate_to: "{{ dr_drill_host_detection_host }}"
   become: "{{ dr_drill_host_detection_fault.become | default(true) }}"
   changed_when: true
   # The process does not exist if the part failed early.
   failed_when: false
   ignore_unreachable: true
-  when: __dr_drill_miner_folder.path is defined
+  when: __dr_drill_miner_directory.path is defined
 
 - name: Delete the simulated miner's executable
   ansible.builtin.file:
-    path: "{{ __dr_drill_miner_folder.path }}"
+    path: "{{ __dr_drill_miner_directory.path }}"
     state: absent
   delegate_to: "{{ dr_drill_host_detection_host }}"
   become: "{{ dr_drill_host_detection_fault.become | default(true) }}"
   failed_when: false
   ignore_unreachable: true
-  when: __dr_drill_miner_folder.path is defined
+  when: __dr_drill_miner_directory.path is defined
 
 # Without a new scan, the alert fires until the next scheduled scan. The next part would mistake it for a real alert.
 - name: Scan the host again
@@ -29,4 +29,4 @@
   changed_when: true
   failed_when: false
   ignore_unreachable: true
-  when: __dr_drill_miner_folder.path is defined
+  when: __dr_drill_miner_directory.path is defined

@@ -26,7 +26,7 @@
     nodes: "{{ __dr_drill_vault_nodes[:1] }}"
     token: "{{ (__dr_drill_init | default('{}', true) | from_json).root_token | default('none') }}"
   vars:
-    __dr_drill_init: "{{ lookup('ansible.builtin.file', __dr_drill_folder ~ '/' ~ __dr_drill_saved_state.recovery ~ '/init.json', errors='ignore') }}"
+    __dr_drill_init: "{{ lookup('ansible.builtin.file', __dr_drill_directory ~ '/' ~ __dr_drill_saved_state.recovery ~ '/init.json', errors='ignore') }}"
   register: __dr_drill_temporary_cluster
   no_log: true
   failed_when: false

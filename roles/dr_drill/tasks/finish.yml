@@ -1,7 +1,7 @@
 ---
 - name: Write the drill record
   custodes.security_dr.drill_record:
-    folder: "{{ __dr_drill_folder }}"
+    directory: "{{ __dr_drill_directory }}"
     state: "{{ 'aborted' if __dr_drill_abort_reason else 'finished' }}"
     abort_reason: "{{ __dr_drill_abort_reason | default(omit, true) }}"
     metrics_file: "{{ dr_drill_metrics_file | default(omit, true) }}"
@@ -12,7 +12,7 @@
   custodes.security_dr.drill_signature: "{{ {'path': item} | combine(dr_drill_signature) }}"
   loop: "{{ [__dr_drill_record.record_file] + __dr_drill_killed_records }}"
   vars:
-    __dr_drill_killed_records: "{{ [__dr_drill_folder] | product([__dr_drill_start_result.killed_record] | select) | map('path_join') | list }}"
+    __dr_drill_killed_records: "{{ [__dr_drill_directory] | product([__dr_drill_start_result.killed_record] | select) | map('path_join') | list }}"
   register: __dr_drill_signed
   # An unsigned record is still valid. The task below reports the error.
   failed_when: false
@@ -20,9 +20,9 @@
 
 - name: Write the report that covers all drills
   custodes.security_dr.drill_report:
-    folder: "{{ __dr_drill_folder }}"
-    html: "{{ __dr_drill_folder }}/report.html"
-    markdown: "{{ __dr_drill_folder }}/report.md"
+    directory: "{{ __dr_drill_directory }}"
+    html: "{{ __dr_drill_directory }}/report.html"
+    markdown: "{{ __dr_drill_directory }}/report.md"
   register: __dr_drill_report_result
   failed_when: false
   when: dr_drill_reports | bool and not ansible_check_mode

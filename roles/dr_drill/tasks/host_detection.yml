@@ -14,24 +14,24 @@
   delegate_to: "{{ dr_drill_host_detection_host }}"
   become: "{{ dr_drill_host_detection_fault.become | default(true) }}"
   block:
-    - name: Create a folder with an unpredictable name
+    - name: Create a directory with an unpredictable name
       ansible.builtin.tempfile:
         state: directory
-        path: "{{ dr_drill_host_detection_folder }}"
+        path: "{{ dr_drill_host_detection_directory }}"
         prefix: "{{ __dr_drill_marker }}-"
-      register: __dr_drill_miner_folder
+      register: __dr_drill_miner_directory
 
     - name: Copy sleep under the name of a crypto miner
       ansible.builtin.copy:
         src: /bin/sleep
-        dest: "{{ __dr_drill_miner_folder.path }}/xmrig"
+        dest: "{{ __dr_drill_miner_directory.path }}/xmrig"
         remote_src: true
         mode: "0700"
 
     # The process ends automatically after dr_drill_rollback_after seconds, even if the drill is killed.
     - name: Start the simulated miner
       ansible.builtin.command:
-        argv: ["{{ __dr_drill_miner_folder.path }}/xmrig", "{{ dr_drill_rollback_after }}"]
+        argv: ["{{ __dr_drill_miner_directory.path }}/xmrig", "{{ dr_drill_rollback_after }}"]
       async: "{{ dr_drill_rollback_after | int + 60 }}"
       poll: 0
       changed_when: true

@@ -18,7 +18,7 @@
 
 - name: Start the part, unless the window has ended or a real alert is firing
   custodes.security_dr.drill_part:
-    folder: "{{ __dr_drill_folder }}"
+    directory: "{{ __dr_drill_directory }}"
     name: "{{ dr_drill_part }}"
     state: started
     title: "{{ __dr_drill_part_details[dr_drill_part].title }}"
@@ -32,7 +32,7 @@
 - name: Run the part, roll back its changes, and record its result
   module_defaults:
     custodes.security_dr.drill_part:
-      folder: "{{ __dr_drill_folder }}"
+      directory: "{{ __dr_drill_directory }}"
       name: "{{ dr_drill_part }}"
   block:
     - name: Run this part's tasks

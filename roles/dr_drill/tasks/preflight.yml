@@ -73,7 +73,7 @@
 
 - name: Take the lock, and start the record
   custodes.security_dr.drill_record:
-    folder: "{{ __dr_drill_folder }}"
+    directory: "{{ __dr_drill_directory }}"
     state: started
     drill:
       mode: "{{ dr_drill_mode }}"

@@ -54,7 +54,7 @@
   check_mode: true
   vars:
     vault_recovery_nodes: "{{ __dr_drill_vault_nodes }}"
-    vault_recovery_directory: "{{ __dr_drill_folder }}"
+    vault_recovery_directory: "{{ __dr_drill_directory }}"
     __vault_recovery_hosts: "{{ dr_drill_vault_hosts }}"
     __vault_recovery_is_drill: true
   block:
@@ -100,7 +100,7 @@
 - name: Restore the newest snapshot
   vars:
     vault_recovery_nodes: "{{ __dr_drill_vault_nodes }}"
-    vault_recovery_directory: "{{ __dr_drill_folder }}/recovery-{{ __dr_drill_start_result.drill.id }}"
+    vault_recovery_directory: "{{ __dr_drill_directory }}/recovery-{{ __dr_drill_start_result.drill.id }}"
     vault_recovery_rto: "{{ dr_drill_vault_objective }}"
     vault_recovery_confirm: ""
     # Production is running. The tasks above have checked that the DR cluster cannot reach it.
@@ -111,8 +111,8 @@
     # The drill deletes the restored data when it finishes, so it does not keep the lock.
     __vault_recovery_keeps_lock: false
     __vault_recovery_is_drill: true
-    # Each drill uses a new recovery folder. All drills share one lock ID, so a killed drill's lock does not block the next drill.
-    __vault_recovery_lock_id: "{{ lookup('ansible.builtin.password', __dr_drill_folder ~ '/lock-id', length=8, chars=['digits']) }}"
+    # Each drill uses a new recovery directory. All drills share one lock ID, so a killed drill's lock does not block the next drill.
+    __vault_recovery_lock_id: "{{ lookup('ansible.builtin.password', __dr_drill_directory ~ '/lock-id', length=8, chars=['digits']) }}"
     __vault_recovery_lock_hosts: "{{ dr_drill_vault_hosts }}"
   when: not __dr_drill_rehearsal
   block:
@@ -216,7 +216,7 @@
     # This includes copies left by killed drills.
     - name: Find the snapshots on the controller
       ansible.builtin.find:
-        paths: "{{ __dr_drill_folder }}"
+        paths: "{{ __dr_drill_directory }}"
         patterns: "*.snap"
         recurse: true
       register: __dr_drill_snapshot_search
@@ -232,7 +232,7 @@
       vars:
         __dr_drill_snapshot_paths: >-
           {{ __dr_drill_snapshot_search.files | default([]) | map(attribute='path') | select('match', __dr_drill_recovery_prefix) | list }}
-        __dr_drill_recovery_prefix: "{{ (__dr_drill_folder ~ '/recovery-') | regex_escape }}"
+        __dr_drill_recovery_prefix: "{{ (__dr_drill_directory ~ '/recovery-') | regex_escape }}"
       failed_when: false
 
 - name: Record the result of the vault part

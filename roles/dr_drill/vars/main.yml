@@ -9,10 +9,10 @@ __dr_drill_affects_production: "{{ __dr_drill_scope | difference(['vault']) | le
 # The timestamps are strings with minute precision, so they sort chronologically.
 __dr_drill_window: ["{{ (dr_drill_window.begin | default('~'))[:16] }}", "{{ (dr_drill_window.end | default(''))[:16] }}"]
 __dr_drill_now: "{{ now(utc=true, fmt='%Y-%m-%dT%H:%M') }}"
-__dr_drill_folder: "{{ dr_drill_records | custodes.security_dr.controller_path | normpath }}"
+__dr_drill_directory: "{{ dr_drill_records | custodes.security_dr.controller_path | normpath }}"
 __dr_drill_abort_reason: "{{ __dr_drill_part_finish.abort_reason | default('') }}"
 # This state file exists while the DR cluster may contain production secrets.
-__dr_drill_state_file: "{{ __dr_drill_folder }}/dr-cluster.restored"
+__dr_drill_state_file: "{{ __dr_drill_directory }}/dr-cluster.restored"
 __dr_drill_saved_state: >-
   {{ lookup('ansible.builtin.file', __dr_drill_state_file) | from_json if __dr_drill_state_file is exists else __dr_drill_initial_state }}
 __dr_drill_initial_state:

@@ -27,7 +27,7 @@ groups:
           summary: Host detection on {{ $labels.instance }} exposes no metrics.
           description: >-
             node_exporter answers but exposes no metrics of host detection. Host detection was never installed, its
-            metrics file was removed, or node_exporter does not read that folder.
+            metrics file was removed, or node_exporter does not read that directory.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-missing.md
 
       - alert: HostDetectionFailed

@@ -20,7 +20,7 @@ argument_specs:
       host_detection_processes:
         description: >-
           Additional indicators of a suspicious process. The keys are C(miner_names), C(pool_ports), C(pool_names),
-          C(temporary_folders), C(defaults), C(network_namespaces).
+          C(temporary_directories), C(defaults), C(network_namespaces).
         type: dict
         default: {}
       host_detection_listeners:
@@ -31,7 +31,7 @@ argument_specs:
         type: dict
         default: {}
       host_detection_persistence:
-        description: Locations to scan for persistence mechanisms. The keys are C(setuid_folders) and C(skip_folders).
+        description: Locations to scan for persistence mechanisms. The keys are C(setuid_directories) and C(skip_directories).
         type: dict
         default: {}
       host_detection_accept_package_changes:

@@ -13,5 +13,5 @@ vault_quorum_start_command: "{{ vault_recovery_start_command | default('systemct
 vault_quorum_stop_timeout: 60
 vault_quorum_wait_timeout: 120
 
-# Folder on the controller for the journal, the lock and the records.
+# Directory on the controller for the journal, the lock and the records.
 vault_quorum_directory: "{{ lookup('ansible.builtin.env', 'PWD') }}/vault-quorum"

@@ -7,7 +7,7 @@ argument_specs:
         documented under the other entry points.
     options: {}
   read_raft_data:
-    short_description: Read the data folder of a node
+    short_description: Read the data directory of a node
     description:
       - The first step. C(playbooks/recover_vault_quorum.yml) runs the entry points of this role in the right order.
       - C(vault_recovery_ca_cert), C(vault_recovery_key_shares), C(vault_recovery_auth), C(vault_recovery_canaries) and
@@ -26,7 +26,7 @@ argument_specs:
         default: ""
       vault_quorum_data_path:
         description: >-
-          Vault's data folder on the host. Defaults to C(vault_recovery_data_path) if set, otherwise V(/opt/vault/data),
+          Vault's data directory on the host. Defaults to C(vault_recovery_data_path) if set, otherwise V(/opt/vault/data),
           or V(/opt/openbao/data) if C(vault_product) is V(openbao).
         type: str
       vault_quorum_stop_command:
@@ -48,7 +48,7 @@ argument_specs:
         type: int
         default: 120
       vault_quorum_directory:
-        description: Folder on the controller for the journal, the lock and the records.
+        description: Directory on the controller for the journal, the lock and the records.
         type: path
   preflight:
     short_description: Check that the quorum is lost

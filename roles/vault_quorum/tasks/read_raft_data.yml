@@ -1,5 +1,5 @@
 ---
-- name: Read the Raft configuration from Vault's data folder
+- name: Read the Raft configuration from Vault's data directory
   custodes.security_dr.vault_raft_peers_info:
     path: "{{ vault_quorum_data_path }}"
     # A node may be running even if the controller cannot reach it, so the other hosts try to connect too.

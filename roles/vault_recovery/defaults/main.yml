@@ -54,8 +54,8 @@ vault_recovery_rpo: 93600
 vault_recovery_wait_timeout: 120
 vault_recovery_redundancy_timeout: 120
 
-# Folder on the controller for the journal, the lock, the temporary keys and the records. Each cluster needs its own
-# folder.
+# Directory on the controller for the journal, the lock, the temporary keys and the records. Each cluster needs its own
+# directory.
 vault_recovery_directory: "{{ lookup('ansible.builtin.env', 'PWD') }}/vault-recovery"
 # Lock on each node, which prevents a simultaneous recovery from another controller. A reboot removes it.
 vault_recovery_lock_path: /run/vault-recovery.lock
@@ -66,14 +66,14 @@ vault_recovery_force_unlock: ""
 # them.
 vault_recovery_stop_command: systemctl stop {{ __vault_recovery_product }}
 vault_recovery_start_command: systemctl start {{ __vault_recovery_product }}
-# Vault's data folder. The preflight checks its free space on nodes that are hosts of the inventory group `vault`.
+# Vault's data directory. The preflight checks its free space on nodes that are hosts of the inventory group `vault`.
 vault_recovery_data_path: /opt/{{ __vault_recovery_product }}/data
 # Kinds of risks that do not stop the recovery. The kinds are audit, seal_key, key_shares, leases and clock.
 vault_recovery_accept_risks: []
-# Missing log folders of audit devices that the playbook may create. The preflight lists them.
-vault_recovery_create_folders: []
-# Folders below which the playbook may create log folders.
-vault_recovery_folder_prefixes: [/var/log]
+# Missing log directories of audit devices that the playbook may create. The preflight lists them.
+vault_recovery_create_directories: []
+# Directories below which the playbook may create log directories.
+vault_recovery_directory_prefixes: [/var/log]
 # Name of the server's systemd unit. The default is vault or openbao. A host variable overrides it.
 vault_recovery_service: "{{ __vault_recovery_product }}"
 # Command that prints the server's log instead of journalctl. It runs on each node, or on the controller without an inventory.

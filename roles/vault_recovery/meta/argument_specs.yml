@@ -7,7 +7,7 @@ argument_specs:
         same options.
     options: {}
   begin:
-    short_description: Lock the recovery folder and start the journal
+    short_description: Lock the recovery directory and start the journal
     description:
       - Each step has its own task file. C(playbooks/recover-vault.yml) runs them in the right order.
     options: &options
@@ -137,15 +137,15 @@ argument_specs:
         default: 120
       vault_recovery_directory:
         description:
-          - Folder on the controller for the journal, the lock, the temporary keys and the records. Each cluster needs
-            its own folder.
+          - Directory on the controller for the journal, the lock, the temporary keys and the records. Each cluster needs
+            its own directory.
           - Each run writes its record as C(recovery-TIME.json), C(recovery-TIME.md) and C(recovery-TIME.html), even if
             the recovery failed. The HTML page is self-contained.
         type: path
       vault_recovery_lock_path:
         description:
           - Path to the lock on each node, which prevents a simultaneous recovery of the same cluster from another
-            controller. Only root may have write access to its folder, and a reboot must empty the folder. Two clusters
+            controller. Only root may have write access to its directory, and a reboot must empty the directory. Two clusters
             on the same hosts need two paths.
         type: str
         default: /run/vault-recovery.lock
@@ -168,7 +168,7 @@ argument_specs:
           C(systemctl start openbao).
         type: str
       vault_recovery_data_path:
-        description: Vault's data folder on the nodes. The preflight checks its free space. The default is C(/opt/vault/data), or
+        description: Vault's data directory on the nodes. The preflight checks its free space. The default is C(/opt/vault/data), or
           C(/opt/openbao/data) if C(vault_product) is V(openbao).
         type: str
       vault_recovery_allow_audit_removal:
@@ -185,13 +185,13 @@ argument_specs:
         type: list
         elements: str
         default: []
-      vault_recovery_create_folders:
-        description: Missing log folders of audit devices that the playbook may create. The preflight lists them.
+      vault_recovery_create_directories:
+        description: Missing log directories of audit devices that the playbook may create. The preflight lists them.
         type: list
         elements: str
         default: []
-      vault_recovery_folder_prefixes:
-        description: Folders below which the playbook may create log folders.
+      vault_recovery_directory_prefixes:
+        description: Directories below which the playbook may create log directories.
         type: list
         elements: str
         default: [/var/log]

@@ -16,4 +16,4 @@
       to an initialized cluster. Either it joined a running cluster (retry_join in its configuration), or another run
       initialized it. Nothing was restored, and no data was changed. Find out which cluster the node belongs to. If that
       cluster works, it needs no recovery. Otherwise isolate the node from that cluster, stop Vault, empty the node's
-      data folder, start Vault, and run the playbook again.
+      data directory, start Vault, and run the playbook again.

@@ -4,8 +4,8 @@
     snapshot: "{{ __vault_recovery_chosen_snapshot }}"
     service: "{{ hostvars[item].vault_recovery_service | default(vault_recovery_service) | default(omit, true) }}"
     port: "{{ hostvars[item].vault_api_addr | urlsplit('port') | default(443, true) }}"
-    create_folders: "{{ vault_recovery_create_folders }}"
-    folder_prefixes: "{{ vault_recovery_folder_prefixes }}"
+    create_directories: "{{ vault_recovery_create_directories }}"
+    directory_prefixes: "{{ vault_recovery_directory_prefixes }}"
   delegate_to: "{{ item }}"
   # The play runs with the connection and the interpreter of localhost.
   connection: ssh

@@ -10,7 +10,7 @@
   changed_when: __vault_recovery_fetched is changed and not ansible_check_mode
   when: __vault_recovery_from_store
 
-- name: Find the newest valid snapshot in the folder
+- name: Find the newest valid snapshot in the directory
   custodes.security_dr.vault_raft_snapshot_find:
     path: "{{ __vault_recovery_snapshot }}"
     candidates: "{{ vault_recovery_snapshot_candidates }}"

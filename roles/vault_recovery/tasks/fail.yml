@@ -63,6 +63,6 @@
       {{ __vault_recovery_record.record_files | default(['not written in check mode']) | join(', ') }}.{{ __vault_recovery_lock_notice }}
   vars:
     __vault_recovery_lock_notice: >-
-      {{ ' The nodes stay locked. Run the playbook again with the same recovery folder, ' ~ __vault_recovery_directory ~
-      '. With another folder, set vault_recovery_force_unlock to ' ~ __vault_recovery_holder.id ~
+      {{ ' The nodes stay locked. Run the playbook again with the same recovery directory, ' ~ __vault_recovery_directory ~
+      '. With another directory, set vault_recovery_force_unlock to ' ~ __vault_recovery_holder.id ~
       '.' if __vault_recovery_keeps_lock and __vault_recovery_locks else '' }}

@@ -1,5 +1,5 @@
 ---
-# This journal entry is written before the keys exist, so a later run knows that the keys in the folder are from this
+# This journal entry is written before the keys exist, so a later run knows that the keys in the directory are from this
 # recovery.
 - name: Record the start of the initialization
   custodes.security_dr.vault_recovery_record:
@@ -28,7 +28,7 @@
   when: __vault_recovery_plan.action == 'initialize' and __vault_recovery_initialized is not changed
 
 # Only the first node is unsealed with the temporary keys. Any other node could miss the key change during the restore, and
-# its data folder would have to be emptied. The other nodes join after the restore, with the key shares of the origin
+# its data directory would have to be emptied. The other nodes join after the restore, with the key shares of the origin
 # cluster.
 - name: Unseal the first node with the temporary keys
   custodes.security_dr.vault_unseal:

@@ -1,6 +1,6 @@
 ---
 # A single task takes the lock and reads the free space, because each task takes seconds over a slow connection.
-- name: Lock the node for this recovery and read the free space in Vault's data folder
+- name: Lock the node for this recovery and read the free space in Vault's data directory
   custodes.security_dr.vault_recovery_lock:
     path: "{{ hostvars[item].vault_recovery_lock_path | default(vault_recovery_lock_path) }}"
     holder: "{{ __vault_recovery_holder }}"

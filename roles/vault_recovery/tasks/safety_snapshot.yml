@@ -52,6 +52,6 @@
       Cannot restore: a previous run started a restore, and the cluster no longer accepts its token. A restore replaces
       all tokens, so the snapshot is probably already restored. This run has changed nothing. Read a secret that exists
       only in the snapshot. If it is there, the recovery is done: move journal.json in {{ __vault_recovery_directory }}
-      to another folder. Otherwise set a valid vault_recovery_target_token and run the playbook again. The safety
+      to another directory. Otherwise set a valid vault_recovery_target_token and run the playbook again. The safety
       snapshot of the cluster is {{ __vault_recovery_run.journal.safety_snapshot | default('not taken yet') }}.
   when: __vault_recovery_target_state is not skipped and __vault_recovery_target_state.peers is none

@@ -24,8 +24,8 @@ __vault_recovery_accepted_risks: >-
   {{ [vault_recovery_accept_risks, 'leases' if __vault_recovery_is_drill else ''] | flatten | join(',') | split(',') | select | list }}
 # The nodes of a drill cannot reach the databases, so they can neither revoke leases nor open connections.
 __vault_recovery_is_drill: false
-# Relative paths are relative to the folder in which ansible-playbook was started. Modules would use the playbook's
-# folder.
+# Relative paths are relative to the directory in which ansible-playbook was started. Modules would use the playbook's
+# directory.
 __vault_recovery_directory: "{{ vault_recovery_directory | custodes.security_dr.controller_path }}"
 __vault_recovery_snapshot: "{{ vault_recovery_snapshot | custodes.security_dr.controller_path }}"
 __vault_recovery_ca_cert: "{{ vault_recovery_ca_cert | custodes.security_dr.controller_path }}"
@@ -86,7 +86,7 @@ __vault_recovery_origin_responses: >-
 __vault_recovery_lock_id: ""
 # Identity of this recovery in the locks on the nodes.
 __vault_recovery_holder: "{{ hostvars['localhost'].__vault_recovery_run.holder }}"
-# If a recovery fails after it changed a node, only a run with the same folder can resume it. Therefore, the nodes stay locked.
+# If a recovery fails after it changed a node, only a run with the same directory can resume it. Therefore, the nodes stay locked.
 __vault_recovery_keeps_lock: "{{ (__vault_recovery_record | default({})).keeps_lock | default(false) }}"
 # The hosts to lock. In a play on the nodes, each host locks itself, so all are locked in parallel.
 __vault_recovery_lock_hosts: "{{ [inventory_hostname] | intersect(__vault_recovery_node_hosts) }}"

@@ -15,13 +15,13 @@ vault_server_binary: ""
 vault_server_binary_on_host: false
 # Checksum of the archive (required) or of the binary, as sha256:….
 vault_server_checksum: ""
-# Root runs the programs in this folder, so only root may have write access to it and to its parent folders.
+# Root runs the programs in this directory, so only root may have write access to it and to its parent directories.
 vault_server_releases_directory: /usr/local/lib/{{ vault_server_product }}-releases
 
 vault_server_user: "{{ vault_server_product }}"
 vault_server_service: "{{ vault_server_product }}"
 vault_server_config_directory: "{{ __vault_server_traits.config_directory }}"
-# The recovery checks the free space of the same folder.
+# The recovery checks the free space of the same directory.
 vault_server_data_path: "{{ vault_recovery_data_path | default('/opt/' ~ vault_server_product ~ '/data') }}"
 vault_server_log_directory: /var/log/{{ vault_server_product }}
 

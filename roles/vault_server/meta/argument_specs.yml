@@ -44,8 +44,8 @@ argument_specs:
         default: ""
       vault_server_releases_directory:
         description:
-          - Folder on the host with a subfolder for each release that was installed from an archive or a binary.
-          - Only root may have write access to the folder and its parent folders, because root runs the programs in it.
+          - Directory on the host with a subdirectory for each release that was installed from an archive or a binary.
+          - Only root may have write access to the directory and its parent directories, because root runs the programs in it.
             Otherwise the role fails.
           - The default is C(/usr/local/lib/vault-releases) or C(/usr/local/lib/openbao-releases).
         type: path
@@ -58,15 +58,15 @@ argument_specs:
           - With another name, also set C(vault_recovery_stop_command) and C(vault_recovery_start_command).
         type: str
       vault_server_config_directory:
-        description: Folder on the host for the configuration and the certificates. The default is C(/etc/vault.d) or C(/etc/openbao).
+        description: Directory on the host for the configuration and the certificates. The default is C(/etc/vault.d) or C(/etc/openbao).
         type: path
       vault_server_data_path:
         description: >-
-          Folder on the host for Raft data. The default is C(vault_recovery_data_path), if set. The role refuses to
+          Directory on the host for Raft data. The default is C(vault_recovery_data_path), if set. The role refuses to
           change this path on a node that already holds data.
         type: path
       vault_server_log_directory:
-        description: Folder on the host for Vault's logs. The default is C(/var/log/vault) or C(/var/log/openbao).
+        description: Directory on the host for Vault's logs. The default is C(/var/log/vault) or C(/var/log/openbao).
         type: path
       vault_server_cluster_name:
         description: Name of the cluster. If it is empty, Vault generates a name.

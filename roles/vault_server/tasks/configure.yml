@@ -7,7 +7,7 @@
     create_home: false
     shell: /usr/sbin/nologin
 
-# Vault validates the new configuration in a temporary folder, even in check mode. This does not affect the running
+# Vault validates the new configuration in a temporary directory, even in check mode. This does not affect the running
 # node.
 - name: Validate the configuration with Vault and write it
   custodes.security_dr.vault_server_config:
@@ -31,8 +31,8 @@
       - name: server.key
         path: "{{ vault_server_tls_key_file }}"
         content: "{{ lookup('ansible.builtin.file', vault_server_tls_key, rstrip=false) if vault_server_tls_key else '' }}"
-    folders:
-      # Other programs, such as the snapshot agent, read the CA certificate in this folder.
+    directories:
+      # Other programs, such as the snapshot agent, read the CA certificate in this directory.
       - {path: "{{ vault_server_config_directory }}", mode: "0755"}
       - {path: "{{ vault_server_config_directory }}/tls", mode: "0750"}
       - {path: "{{ vault_server_data_path }}", mode: "0700", user_owned: true}

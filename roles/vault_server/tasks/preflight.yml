@@ -80,7 +80,7 @@
       With vault_server_node_id={{ vault_server_node_id }} and vault_server_data_path={{ vault_server_data_path }}, it
       would lose its data or its place in the cluster. Nothing was changed. Set both options to the existing values. To
       create a new node instead, remove the old one from the cluster ('{{ __vault_server_traits.command }} operator raft remove-peer') and empty its
-      data folder yourself.
+      data directory yourself.
   vars:
     __vault_server_holding: "{{ __vault_server_data.results | selectattr('stat.exists') | map(attribute='item') | list }}"
   when:

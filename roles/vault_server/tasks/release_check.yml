@@ -1,7 +1,7 @@
 ---
-# Root runs the program through a symbolic link. A user with write access to one of these folders could replace the
+# Root runs the program through a symbolic link. A user with write access to one of these directories could replace the
 # program.
-- name: Read the owners and modes of the release and of all folders above it
+- name: Read the owners and modes of the release and of all directories above it
   ansible.builtin.command:
     argv: [namei, -l, "{{ __vault_server_release_file }}", "{{ __vault_server_release_file }}.sha256"]
   register: __vault_server_release_owners
@@ -16,8 +16,8 @@
       Cannot install {{ __vault_server_traits.title }} in {{ lookup('ansible.builtin.vars', __vault_server_directory_option) }}:
       users other than root have write access
       ({{ __vault_server_release_writable | join(', ') }}), but root runs the program. Nothing was changed. Set
-      {{ __vault_server_directory_option }} to a folder that only root can write to (including its parent folders), such
-      as a folder in /usr/local/lib.
+      {{ __vault_server_directory_option }} to a directory that only root can write to (including its parent directories), such
+      as a directory in /usr/local/lib.
   when: __vault_server_release_writable | length > 0
 
 - name: Verify the checksum of the release, if it exists

@@ -1,7 +1,7 @@
 ---
 - name: Unpack the archive and copy the program
   block:
-    - name: Create a temporary folder for the archive
+    - name: Create a temporary directory for the archive
       ansible.builtin.tempfile:
         state: directory
         prefix: vault-
@@ -49,7 +49,7 @@
         __vault_server_program_sum: "{{ __vault_server_unpacked.stat.checksum }}"
 
   always:
-    - name: Remove the temporary folder of the archive
+    - name: Remove the temporary directory of the archive
       ansible.builtin.file:
         path: "{{ __vault_server_unpack.path }}"
         state: absent

@@ -62,7 +62,7 @@ __vault_server_old_id: >-
 __vault_server_old_path: >-
   {{ __vault_server_old_text | regex_search('storage[^}]*?\bpath"?\s*[:=]\s*"([^"]*)"', '\1') | default([''], true) | first }}
 
-# Each release has its own folder, named after the checksum of its archive or program. /usr/local/bin/vault is a link to
+# Each release has its own directory, named after the checksum of its archive or program. /usr/local/bin/vault is a link to
 # the active release. The role changes the link only after it copied the program completely and checked that it runs.
 __vault_server_release_file: "{{ vault_server_releases_directory }}/{{ __vault_server_sum[:12] }}/{{ __vault_server_traits.command }}"
 # install_plugin.yml overrides these to install the KMS plugin with the same tasks.

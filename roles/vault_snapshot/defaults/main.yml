@@ -4,7 +4,7 @@
 vault_snapshot_vault:
   url: "{{ vault_api_addr | default('') }}"
   ca_cert: "{{ '/etc/openbao' if vault_product | default('vault') == 'openbao' else '/etc/vault.d' }}/ca.pem"
-# Snapshot stores: the destination options of the vault_snapshot_backup module. The default folder is lost with its
+# Snapshot stores: the destination options of the vault_snapshot_backup module. The default directory is lost with its
 # host, so add a bucket.
 vault_snapshot_destinations:
   - type: filesystem
@@ -48,7 +48,7 @@ vault_snapshot_metrics_directory: /var/lib/prometheus/node-exporter
 
 vault_snapshot_python: /usr/bin/python3
 vault_snapshot_requirements: ["hvac>=2.1.0", "boto3>=1.36.0", "requests>=2.31.0"]
-# Folder of wheels on the controller, for hosts without access to a package index.
+# Directory of wheels on the controller, for hosts without access to a package index.
 vault_snapshot_wheels: ""
 
 # Output path on the controller for the CronJob manifest, and the container image. The image needs Python and the

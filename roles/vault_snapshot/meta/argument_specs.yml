@@ -94,7 +94,7 @@ argument_specs:
         type: bool
         default: true
       vault_snapshot_state_directory:
-        description: Folder for the lock and for metadata about the last valid snapshot.
+        description: Directory for the lock and for metadata about the last valid snapshot.
         type: path
         default: /var/lib/custodes/vault-snapshot
       vault_snapshot_metrics_directory:
@@ -111,7 +111,7 @@ argument_specs:
         elements: str
         default: ["hvac>=2.1.0", "boto3>=1.36.0", "requests>=2.31.0"]
       vault_snapshot_wheels:
-        description: Folder of wheels on the controller, for hosts without access to a package index.
+        description: Directory of wheels on the controller, for hosts without access to a package index.
         type: str
         default: ""
       vault_snapshot_kubernetes_manifest:

@@ -1,12 +1,12 @@
 ---
-- name: Create the folders for snapshots and state
+- name: Create the directories for snapshots and state
   ansible.builtin.file:
     path: "{{ item }}"
     state: directory
     owner: "{{ __vault_snapshot_user }}"
     group: "{{ __vault_snapshot_user }}"
     mode: "0700"
-  loop: "{{ [vault_snapshot_state_directory] + __vault_snapshot_folders }}"
+  loop: "{{ [vault_snapshot_state_directory] + __vault_snapshot_directories }}"
 
 - name: Write the credentials for systemd
   ansible.builtin.copy:
@@ -36,7 +36,7 @@
   diff: false
   register: __vault_snapshot_configured
 
-- name: Give the agent access to the metrics folder
+- name: Give the agent access to the metrics directory
   ansible.builtin.include_tasks: metrics.yml
   # In check mode, the user and its group may not exist yet.
   when:

@@ -13,7 +13,7 @@
     shell: /usr/sbin/nologin
   register: __vault_snapshot_user_created
 
-- name: Create the folders for the agent and its configuration
+- name: Create the directories for the agent and its configuration
   ansible.builtin.file:
     path: "{{ item.path }}"
     state: directory

@@ -7,11 +7,11 @@
       Python and {{ vault_snapshot_requirements | join(', ') }}, as described in docs/guides/vault-snapshot-agent.md.
   when: vault_snapshot_kubernetes_image | length == 0
 
-- name: Create a temporary folder for the agent
+- name: Create a temporary directory for the agent
   ansible.builtin.tempfile:
     state: directory
     prefix: custodes-
-  register: __vault_snapshot_build_folder
+  register: __vault_snapshot_build_directory
   changed_when: false
   check_mode: false
 
@@ -19,7 +19,7 @@
   block:
     - name: Build the agent
       custodes.security_dr.agent_install:
-        path: "{{ __vault_snapshot_build_folder.path }}/custodes"
+        path: "{{ __vault_snapshot_build_directory.path }}/custodes"
         interpreter: /usr/bin/python3
         # The image may have a different Python version, and a ConfigMap is limited to 1 MiB.
         compiled: false
@@ -29,7 +29,7 @@
 
     - name: Read the built agent
       ansible.builtin.slurp:
-        src: "{{ __vault_snapshot_build_folder.path }}/custodes"
+        src: "{{ __vault_snapshot_build_directory.path }}/custodes"
       register: __vault_snapshot_archive
 
     - name: Write the CronJob and its resources
@@ -38,9 +38,9 @@
         dest: "{{ vault_snapshot_kubernetes_manifest | custodes.security_dr.controller_path }}"
         mode: "0644"
   always:
-    - name: Remove the temporary folder
+    - name: Remove the temporary directory
       ansible.builtin.file:
-        path: "{{ __vault_snapshot_build_folder.path }}"
+        path: "{{ __vault_snapshot_build_directory.path }}"
         state: absent
       changed_when: false
       check_mode: false

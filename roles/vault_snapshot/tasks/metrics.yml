@@ -1,12 +1,12 @@
 ---
-- name: Read the owner of the metrics folder
+- name: Read the owner of the metrics directory
   ansible.builtin.stat:
     path: "{{ vault_snapshot_metrics_directory }}"
   register: __vault_snapshot_metrics
 
-# On Debian, only root has write access to this folder. If another role has already given it a group, the agent's user
+# On Debian, only root has write access to this directory. If another role has already given it a group, the agent's user
 # joins that group.
-- name: Create the metrics folder, or give the agent's user write access
+- name: Create the metrics directory, or give the agent's user write access
   ansible.builtin.file:
     path: "{{ vault_snapshot_metrics_directory }}"
     state: directory
@@ -14,7 +14,7 @@
     mode: "0775"
   when: not __vault_snapshot_metrics.stat.exists or __vault_snapshot_metrics.stat.gr_name in ['root', __vault_snapshot_user]
 
-- name: Add the agent's user to the group of the metrics folder
+- name: Add the agent's user to the group of the metrics directory
   ansible.builtin.user:
     name: "{{ __vault_snapshot_user }}"
     groups: "{{ __vault_snapshot_metrics.stat.gr_name }}"

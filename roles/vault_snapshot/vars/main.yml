@@ -20,7 +20,7 @@ __vault_snapshot_approle_options:
   secret_id_credential: vault-secret-id
 __vault_snapshot_credential_names: >-
   {{ (vault_snapshot_credentials.keys() | list + (['vault-secret-id'] if __vault_snapshot_creates_approle else [])) | sort }}
-__vault_snapshot_folders: >-
+__vault_snapshot_directories: >-
   {{ vault_snapshot_destinations | selectattr('type', 'equalto', 'filesystem') | map(attribute='path') | list }}
 __vault_snapshot_metrics_file: "{{ (vault_snapshot_metrics_directory ~ '/vault_snapshot.prom') if vault_snapshot_metrics_directory | length > 0 else none }}"
 __vault_snapshot_config:

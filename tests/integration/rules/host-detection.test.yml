@@ -69,7 +69,7 @@ tests:
               summary: Host detection on app-1 exposes no metrics.
               description: >-
                 node_exporter answers but exposes no metrics of host detection. Host detection was never installed,
-                its metrics file was removed, or node_exporter does not read that folder.
+                its metrics file was removed, or node_exporter does not read that directory.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-missing.md
       - {eval_time: 80m, alertname: HostDetectionSilent}
 

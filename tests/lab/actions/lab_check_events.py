@@ -49,5 +49,5 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             "allowed_rules": args.get("allowed_rules", ["infrastructure.*", "delivery.rejected"]),
             "delivered": args.get("delivered", "once"),
         }
-        errors = check_new_events(Path(variables["lab_folder"]), case)
+        errors = check_new_events(Path(variables["lab_directory"]), case)
         return {"failed": bool(errors), "msg": "\n".join(errors), "changed": False}

@@ -89,7 +89,7 @@ def _run_in_child(script: bytes, stdout: int, stderr: int) -> NoReturn:
     """Make the fork look like a new process that runs the script."""
     code = 1
     try:
-        # The exit handlers of ansible-playbook would remove its temporary folder.
+        # The exit handlers of ansible-playbook would remove its temporary directory.
         atexit._clear()
         signal.signal(signal.SIGINT, signal.default_int_handler)
         signal.signal(signal.SIGTERM, signal.SIG_DFL)

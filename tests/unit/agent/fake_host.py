@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A host in a folder, with a fake systemd and a fake agent that tests control."""
+"""A host in a directory, with a fake systemd and a fake agent that tests control."""
 
 from __future__ import annotations
 
@@ -69,8 +69,8 @@ class FakeHost:
                 return 1, "", text
         if "--check-config" in line:
             self.validated_files["config"] = Path(command[-1]).read_text()
-            folder = Path(environment["CREDENTIALS_DIRECTORY"])
-            self.validated_files["credentials"] = " ".join(sorted(path.name for path in folder.iterdir()))
+            directory = Path(environment["CREDENTIALS_DIRECTORY"])
+            self.validated_files["credentials"] = " ".join(sorted(path.name for path in directory.iterdir()))
         if line.startswith("systemd-analyze"):
             self.validated_files["service"] = Path(next(name for name in command if name.endswith(SERVICE))).read_text()
             return 0, "", self.stderr_by_program.get("systemd-analyze", "")

@@ -36,14 +36,14 @@ def make_upload(label: str, **overrides: Any) -> dict[str, Any]:
 class Agent:
     """The command line with its own configuration. `received_configs` holds the arguments passed to the run."""
 
-    def __init__(self, folder: Path) -> None:
-        self.file = folder / "snapshot.json"
+    def __init__(self, directory: Path) -> None:
+        self.file = directory / "snapshot.json"
         self.received_configs: list[dict[str, Any]] = []
         self.report = Report("success", "2026-11-24T02:00:00+00:00")
         self.write(
             vault={"url": "https://vault-1:8200"},
-            destinations=[{"type": "filesystem", "path": str(folder / "backups")}],
-            state_directory=str(folder / "state"),
+            destinations=[{"type": "filesystem", "path": str(directory / "backups")}],
+            state_directory=str(directory / "state"),
         )
 
     def write(self, **config: Any) -> None:
@@ -102,11 +102,11 @@ def test_flagged_snapshot_is_accepted_only_on_request(agent: Agent) -> None:
     assert [config.get("accept_flagged", False) for config in agent.received_configs] == [False, True]
 
 
-def test_runs_as_the_owner_of_its_folder(agent: Agent, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_runs_as_the_owner_of_its_directory(agent: Agent, monkeypatch: pytest.MonkeyPatch) -> None:
     """Root would follow links that the owner created, and leave files that the next run cannot write."""
     calls: list[tuple[str, int]] = []
-    target = f"{cli.__name__.rpartition('.')[0]}.snapshot.switch_to_folder_owner"
-    monkeypatch.setattr(target, lambda folder: calls.append((folder, len(agent.received_configs))))
+    target = f"{cli.__name__.rpartition('.')[0]}.snapshot.switch_to_directory_owner"
+    monkeypatch.setattr(target, lambda directory: calls.append((directory, len(agent.received_configs))))
     agent("--once")
     assert calls == [(str(agent.file.with_name("state")), 0)]
 

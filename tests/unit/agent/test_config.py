@@ -20,16 +20,16 @@ SECRET = "s.do-not-show-me"
 
 @pytest.fixture
 def credentials(tmp_path: Path) -> Path:
-    """A folder of files, as systemd provides it to a service."""
-    folder = tmp_path / "run-credentials"
-    folder.mkdir()
-    (folder / "vault-secret-id").write_text(SECRET + "\n")
-    (folder / "s3").write_text("s3-secret")
-    return folder
+    """A directory of files, as systemd provides it to a service."""
+    directory = tmp_path / "run-credentials"
+    directory.mkdir()
+    (directory / "vault-secret-id").write_text(SECRET + "\n")
+    (directory / "s3").write_text("s3-secret")
+    return directory
 
 
-def write_config(folder: Path, value: Any, mode: int = 0o640) -> str:
-    file = folder / "snapshot.json"
+def write_config(directory: Path, value: Any, mode: int = 0o640) -> str:
+    file = directory / "snapshot.json"
     file.write_text(value if isinstance(value, str) else json.dumps(value))
     file.chmod(mode)
     return str(file)
@@ -52,7 +52,7 @@ def test_named_credential_replaces_its_option(tmp_path: Path, credentials: Path)
     }
 
 
-def test_manual_run_uses_the_folder_next_to_the_file(tmp_path: Path, credentials: Path) -> None:
+def test_manual_run_uses_the_directory_next_to_the_file(tmp_path: Path, credentials: Path) -> None:
     credentials.rename(tmp_path / "credentials")
     path = write_config(tmp_path, {"vault": {"token_credential": "vault-secret-id"}})
     assert read_config(path, {})["vault"] == {"token": SECRET}
@@ -92,7 +92,7 @@ def test_error_identifies_the_invalid_configuration(
         read_config(path, {"CREDENTIALS_DIRECTORY": str(credentials)})
 
 
-class TestSwitchToFolderOwner:
+class TestSwitchToDirectoryOwner:
     @pytest.fixture
     def calls(self, monkeypatch: pytest.MonkeyPatch) -> list[tuple[str, ...]]:
         """Simulate root and record the system calls that switch the user."""
@@ -116,16 +116,16 @@ class TestSwitchToFolderOwner:
         self.set_owner(monkeypatch, 977)
         user = SimpleNamespace(pw_name="custodes-snapshot", pw_uid=977, pw_gid=978)
         monkeypatch.setattr(config.pwd, "getpwuid", {977: user}.__getitem__)
-        config.switch_to_folder_owner(str(tmp_path))
+        config.switch_to_directory_owner(str(tmp_path))
         assert calls == [("initgroups", "custodes-snapshot", "978"), ("setgid", "978"), ("setuid", "977")]
 
-    def test_root_stays_root_for_its_own_or_a_missing_folder(
+    def test_root_stays_root_for_its_own_or_a_missing_directory(
         self, tmp_path: Path, calls: list[tuple[str, ...]], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         self.set_owner(monkeypatch, 0)
-        config.switch_to_folder_owner(str(tmp_path))
-        config.switch_to_folder_owner(str(tmp_path / "missing"))
-        config.switch_to_folder_owner(None)
+        config.switch_to_directory_owner(str(tmp_path))
+        config.switch_to_directory_owner(str(tmp_path / "missing"))
+        config.switch_to_directory_owner(None)
         assert calls == []
 
     def test_owner_without_a_name_is_rejected(
@@ -133,5 +133,5 @@ class TestSwitchToFolderOwner:
     ) -> None:
         self.set_owner(monkeypatch, 4_000_000)
         with pytest.raises(ConfigError, match="user ID 4000000"):
-            config.switch_to_folder_owner(str(tmp_path))
+            config.switch_to_directory_owner(str(tmp_path))
         assert calls == []

@@ -52,7 +52,7 @@ class TestPresent:
         assert preview.changes == result.changes
         assert preview.diff == result.diff
         assert (preview.report, preview.ran, result.ran) == (None, False, True)
-        assert [change for change in result.changes if not change.startswith("folder ")] == [
+        assert [change for change in result.changes if not change.startswith("directory ")] == [
             *CHANGES,
             "timer enabled",
             "timer started",
@@ -107,7 +107,7 @@ class TestPresent:
             {"infrastructure": {"log_store": {"url": "https://loki"}}}
         )
 
-    def test_existing_folders_keep_their_mode(self, host: FakeHost) -> None:
+    def test_existing_directories_keep_their_mode(self, host: FakeHost) -> None:
         host.file("/var/log/security").mkdir(parents=True)
         host.file("/var/log/security").chmod(0o750)
         make_service(host).install()
@@ -247,7 +247,7 @@ class TestRefusals:
         self.assert_rejected(host, r"The configuration is invalid: custodes detect: /etc/custodes/detect\.json: no x")
 
     def test_missing_credential_is_reported_with_its_final_path(self, host: FakeHost) -> None:
-        """The error must not show the path in the temporary folder, which no longer exists."""
+        """The error must not show the path in the temporary directory, which no longer exists."""
         missing = f"{host.root}/run/custodes-detect.new/credentials/chat"
         host.failures["--check-config"] = f"custodes detect: Cannot read {missing} (set by url_credential)"
         self.assert_rejected(host, r"Cannot read /etc/custodes/credentials/chat \(set by url_credential\)")
@@ -278,11 +278,11 @@ class TestRefusals:
 
     def test_simultaneous_runs(self, host: FakeHost) -> None:
         first = make_service(host)
-        with first._staging_folder(), pytest.raises(ServiceError, match="Another run"):
+        with first._staging_directory(), pytest.raises(ServiceError, match="Another run"):
             make_service(host).install()
         make_service(host).install()
 
-    def test_credential_name_outside_the_folder(self, host: FakeHost) -> None:
+    def test_credential_name_outside_the_directory(self, host: FakeHost) -> None:
         assert desired_state.credential_names({"x_credential": "../../shadow", "y_credential": "good"}) == {"good"}
 
 
@@ -341,7 +341,7 @@ class TestAbsent:
             remaining_files
         )
 
-    def test_folders_come_from_the_existing_configuration(self, installed_host: FakeHost) -> None:
+    def test_directories_come_from_the_existing_configuration(self, installed_host: FakeHost) -> None:
         config = json.loads(installed_host.file(CONFIG_FILE).read_text())
         installed_host.file(CONFIG_FILE).write_text(json.dumps({**config, "state_directory": "/srv/state"}))
         installed_host.file("/srv/state").mkdir(parents=True)

@@ -120,7 +120,7 @@ def test_imports_in_functions_are_included_and_non_modules_are_ignored() -> None
     assert sources["deep/er/__init__.py"] == b"# real\n"
 
 
-def test_runs_isolated_from_an_empty_folder(content: bytes, tmp_path: Path) -> None:
+def test_runs_isolated_from_an_empty_directory(content: bytes, tmp_path: Path) -> None:
     agent = tmp_path / "bin" / "custodes"
     agent.parent.mkdir()
     zipapp.write(agent, content)
@@ -180,6 +180,6 @@ class TestModule:
         install.four_runs()
         assert agent.stat().st_mode & 0o7777 == 0o755
 
-    def test_missing_folder(self, install: Runner, tmp_path: Path) -> None:
+    def test_missing_directory(self, install: Runner, tmp_path: Path) -> None:
         result: dict[str, Any] = install.fails(path=str(tmp_path / "missing" / "custodes"))
-        assert "Create the folder" in result["msg"]
+        assert "Create the directory" in result["msg"]

@@ -50,10 +50,10 @@ class Server(AlertmanagerServer):
 
 
 class Site:
-    def __init__(self, folder: Path) -> None:
-        self.dest = folder / "alertmanager.yml"
-        self.secrets = folder / "alertmanager-secrets"
-        self.original = folder / "alertmanager.yml.orig"
+    def __init__(self, directory: Path) -> None:
+        self.dest = directory / "alertmanager.yml"
+        self.secrets = directory / "alertmanager-secrets"
+        self.original = directory / "alertmanager.yml.orig"
         self.server = Server(self.dest)
         self.amtool = (0, "")
         self.validated_configs: list[str] = []

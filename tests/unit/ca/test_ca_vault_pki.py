@@ -20,8 +20,8 @@ from lab.pki import Authority
 @functools.cache
 def make_root_certificate():
     """Return a PEM root certificate that is valid for 60 days."""
-    with tempfile.TemporaryDirectory() as folder:
-        return Authority(Path(folder)).ca_file.read_text()
+    with tempfile.TemporaryDirectory() as directory:
+        return Authority(Path(directory)).ca_file.read_text()
 
 
 class FakePkiMount:

@@ -23,16 +23,16 @@ from lab.pki import Authority
 class Server:
     """Simulated spire-server with slots, and a bundle of roots by subject key ID."""
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, directory: Path) -> None:
         self.roots: dict[str, dict[str, Any]] = {}
         self.commands: list[str] = []
         self.slots: dict[str, dict[str, str]] = {}
         self.ignores_changes = False
-        self._folder = folder
+        self._directory = directory
         self.slots["active"] = self.authority("first")
 
     def authority(self, name: str) -> dict[str, str]:
-        pem = Authority(self._folder / name, name).ca_file.read_text()
+        pem = Authority(self._directory / name, name).ca_file.read_text()
         key = subject_key_id(pem, name)
         der = x509.load_pem_x509_certificate(pem.encode()).public_bytes(Encoding.DER)
         self.roots[key] = {"asn1": base64.b64encode(der).decode(), "tainted": False}

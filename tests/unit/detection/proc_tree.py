@@ -19,7 +19,7 @@ ID = "0123456789abcdef" * 4
 
 
 class Tree:
-    """A folder that looks like /proc, with process 1 and the scanning process, 50."""
+    """A directory that looks like /proc, with process 1 and the scanning process, 50."""
 
     def __init__(self, root: Path) -> None:
         self.root = root
@@ -53,26 +53,26 @@ class Tree:
         inside: int | None = None,
     ) -> Path:
         """Add a process. Without a program, it looks like a kernel thread or a process that has exited."""
-        folder = self.root / str(pid)
+        directory = self.root / str(pid)
         for name in ("fd", "ns", "task"):
-            (folder / name).mkdir(parents=True)
+            (directory / name).mkdir(parents=True)
         raw = os.fsencode(comm)
-        (folder / "comm").write_bytes(raw + b"\n")
+        (directory / "comm").write_bytes(raw + b"\n")
         if exe is not None:
-            (folder / "exe").symlink_to(exe)
-        (folder / "cmdline").write_bytes(b"".join(os.fsencode(argument) + b"\0" for argument in command))
+            (directory / "exe").symlink_to(exe)
+        (directory / "cmdline").write_bytes(b"".join(os.fsencode(argument) + b"\0" for argument in command))
         number = str(pid).encode().partition(b"/")[0]
         zeros = b"0 " * 12
         line = b"%b (%b) S %d 1 1 0 -1 %d %b500 0 0\n" % (number, raw, ppid, flags, zeros)
-        (folder / "stat").write_bytes(line)
+        (directory / "stat").write_bytes(line)
         ids = f"\t{inside}" if inside else ""
-        (folder / "status").write_text(f"Name:\tx\nUid:\t{uid}\t{uid}\t{uid}\t{uid}\nNSpid:\t{pid}{ids}\n")
-        (folder / "cgroup").write_text(f"0::{cgroup}\n")
-        (folder / "ns" / "net").symlink_to(f"net:[{net}]")
-        (folder / "ns" / "user").symlink_to(f"user:[{user}]")
+        (directory / "status").write_text(f"Name:\tx\nUid:\t{uid}\t{uid}\t{uid}\t{uid}\nNSpid:\t{pid}{ids}\n")
+        (directory / "cgroup").write_text(f"0::{cgroup}\n")
+        (directory / "ns" / "net").symlink_to(f"net:[{net}]")
+        (directory / "ns" / "user").symlink_to(f"user:[{user}]")
         for number, inode in enumerate(sockets):
-            (folder / "fd" / str(number)).symlink_to(f"socket:[{inode}]")
-        return folder
+            (directory / "fd" / str(number)).symlink_to(f"socket:[{inode}]")
+        return directory
 
     def mounts(self, *lines: str) -> None:
         """Set the content of mountinfo."""

@@ -102,7 +102,7 @@ class TestAppend:
         append(path, 2)
         assert read_event_numbers(path) == [1, 2]
 
-    def test_syncs_the_file_and_a_new_folder(self, path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def test_syncs_the_file_and_a_new_directory(self, path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         synced: list[str] = []
         real = os.fsync
 
@@ -143,14 +143,14 @@ class TestRefusals:
         append(path, 1, 2, 3)
         assert read_event_numbers(path) == [1, 2, 3]
 
-    def test_folder_writable_by_others(self, path: Path) -> None:
+    def test_directory_writable_by_others(self, path: Path) -> None:
         path.parent.mkdir()
         path.parent.chmod(0o777)
         with pytest.raises(DetectionError, match=r"security belongs to user ID .* mode 0777"):
             append(path, 1)
 
     @pytest.mark.skipif(os.geteuid() != 0, reason="only root can change the owner of a file")
-    def test_folder_or_log_of_another_user(self, path: Path) -> None:
+    def test_directory_or_log_of_another_user(self, path: Path) -> None:
         path.parent.mkdir()
         os.chown(path.parent, 12345, 0)
         with pytest.raises(DetectionError, match="belongs to user ID 12345"):
@@ -161,14 +161,14 @@ class TestRefusals:
         with pytest.raises(DetectionError, match="not a regular file owned by this user"):
             append(path, 1)
 
-    def test_folder_that_is_a_link(self, path: Path) -> None:
+    def test_directory_that_is_a_link(self, path: Path) -> None:
         (path.parent.parent / "elsewhere").mkdir()
         path.parent.symlink_to("elsewhere")
         with pytest.raises(DetectionError, match="Cannot write"):
             append(path, 1)
         assert list((path.parent.parent / "elsewhere").iterdir()) == []
 
-    def test_missing_parent_folder(self, tmp_path: Path) -> None:
+    def test_missing_parent_directory(self, tmp_path: Path) -> None:
         with pytest.raises(DetectionError, match="No such file"):
             append(tmp_path / "a" / "b" / "alerts.log", 1)
 
@@ -269,7 +269,7 @@ class TestDetectTampering:
         append(path, 2, max_bytes=10)
         assert alerts.detect_tampering(str(path), checkpoint) == []
 
-    def test_removed_log_is_reported_with_or_without_its_folder(self, path: Path) -> None:
+    def test_removed_log_is_reported_with_or_without_its_directory(self, path: Path) -> None:
         checkpoint = append(path, 1)
         path.unlink()
         findings = alerts.detect_tampering(str(path), checkpoint)
@@ -314,8 +314,8 @@ def test_event_with_any_content_is_one_line(name: str, value: Any) -> None:
     finding = create_finding("process.miner_name", name, name, {"name": value}, [name])
     sanitized_events = ScanState().update({"processes": Scan([finding], [])}, NOW, name, 60)
     raw_events = [{"id": "1", "subject": name, "value": value}]
-    with tempfile.TemporaryDirectory() as folder:
-        path = Path(folder, "security", "alerts.log")
+    with tempfile.TemporaryDirectory() as directory:
+        path = Path(directory, "security", "alerts.log")
         alerts.append(str(path), [*sanitized_events, *raw_events], LARGE_MAX_BYTES, 3)
         lines = path.read_bytes().split(b"\n")
     assert len(lines) == 3
@@ -360,25 +360,25 @@ def killed_at(number: int) -> Iterator[list[str]]:
 SCANS = ["ab", "bc", "abcd", "d", ""]
 
 
-def run(folder: Path, scan: int, max_bytes: int) -> None:
+def run(directory: Path, scan: int, max_bytes: int) -> None:
     """Do one run in the order that scan_state.py describes."""
-    scan_state, log = ScanState.load(folder / "state.json"), folder / "security" / "alerts.log"
+    scan_state, log = ScanState.load(directory / "state.json"), directory / "security" / "alerts.log"
     findings = [create_finding("process.miner_name", name, name * 50, {"x": {"y": 1}}, [name]) for name in SCANS[scan]]
     findings += alerts.detect_tampering(str(log), scan_state.log_checkpoint)
     scan_state.update({"processes": Scan(findings, [])}, NOW + 300 * scan, "web1", 400)
-    scan_state.save(folder / "state.json")
+    scan_state.save(directory / "state.json")
     scan_state.log_checkpoint = alerts.append(str(log), scan_state.pending, max_bytes, 30)
     scan_state.pending = []
-    scan_state.save(folder / "state.json")
+    scan_state.save(directory / "state.json")
 
 
 def check_killed(kills: list[int], max_bytes: int) -> None:
     with tempfile.TemporaryDirectory() as name:
-        folder, log = Path(name), Path(name, "security", "alerts.log")
+        directory, log = Path(name), Path(name, "security", "alerts.log")
         for scan in range(len(SCANS)):
             with killed_at(kills[scan] if scan < len(kills) else 0), suppress(Killed):
-                run(folder, scan, max_bytes)
-        scan_state = ScanState.load(folder / "state.json")
+                run(directory, scan, max_bytes)
+        scan_state = ScanState.load(directory / "state.json")
         assert scan_state.pending == []
         files = sorted(log.parent.iterdir(), key=lambda file: -int(file.suffix[1:].replace("log", "0")))
         lines = b"".join(file.read_bytes() for file in files).split(b"\n")

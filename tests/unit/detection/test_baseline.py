@@ -151,7 +151,7 @@ def test_baseline_that_others_could_have_written_is_rejected(path: Path, monkeyp
         load(path)
 
 
-def test_link_fifo_or_folder_counts_as_a_damaged_baseline(path: Path, tmp_path: Path) -> None:
+def test_link_fifo_or_directory_counts_as_a_damaged_baseline(path: Path, tmp_path: Path) -> None:
     write(tmp_path / "real.json", ITEMS, NOW)
     path.symlink_to("real.json")
     with pytest.raises(BaselineDamaged, match="cannot be read"):
@@ -278,12 +278,13 @@ def test_temporary_items_are_reported_only_when_added(tree: Tree, path: str) -> 
     assert host.findings() == []
 
 
-def test_only_owner_and_mode_of_a_folder_count(host: Host) -> None:
-    host.tree.folder("/etc/cron.hourly")
+def test_only_owner_and_mode_of_a_directory_count(host: Host) -> None:
+    host.tree.directory("/etc/cron.hourly")
     assert host.findings() == []
     host.tree.real_path("/etc/cron.d").chmod(0o777)
     assert (
-        host.get_single_finding().summary == f"A folder was changed (mode): /etc/cron.d ({get_test_user_name()}, 0777)"
+        host.get_single_finding().summary
+        == f"A directory was changed (mode): /etc/cron.d ({get_test_user_name()}, 0777)"
     )
 
 

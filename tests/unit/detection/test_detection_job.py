@@ -30,10 +30,10 @@ NOW = 1_800_000_000.0
 
 
 class Host:
-    """A tree with a folder of cron jobs, scanned every five minutes."""
+    """A tree with a directory of cron jobs, scanned every five minutes."""
 
-    def __init__(self, folder: Path, **config: Any) -> None:
-        self.root = folder / "root"
+    def __init__(self, directory: Path, **config: Any) -> None:
+        self.root = directory / "root"
         for path in ("etc/cron.d", "proc/1", "proc/self", "proc/net", "proc/sys/net/ipv4"):
             (self.root / path).mkdir(parents=True)
         (self.root / "etc/passwd").write_text("root:x:0:0::/root:/bin/sh\n")
@@ -46,12 +46,12 @@ class Host:
         for name in ("tcp", "tcp6", "udp", "udp6"):
             (self.root / "proc/net" / name).write_text("  sl  local_address\n")
         self.config = {
-            "state_directory": str(folder / "state"),
-            "log_directory": str(folder / "log"),
-            "metrics_file": str(folder / "host_detection.prom"),
+            "state_directory": str(directory / "state"),
+            "log_directory": str(directory / "log"),
+            "metrics_file": str(directory / "host_detection.prom"),
             **config,
         }
-        self.state, self.log, self.metrics = folder / "state", folder / "log", folder / "host_detection.prom"
+        self.state, self.log, self.metrics = directory / "state", directory / "log", directory / "host_detection.prom"
         self.baseline, self.scan_state = self.state / "baseline.json", self.state / "state.json"
         self.now = NOW
 
@@ -169,13 +169,13 @@ def test_failed_scanner_is_a_blind_spot_and_the_others_continue(host: Host, monk
 
 def test_unwritable_log_is_a_problem_and_loses_nothing(host: Host) -> None:
     host.run()
-    folder = host.log
+    directory = host.log
     (host.root / "etc/cron.d/x").write_text("* * * * * root x\n")
-    folder.chmod(0o777)
+    directory.chmod(0o777)
     report = host.run()
     assert "0700" in report["problem"]
     assert "host_detection_last_run_success 0" in host.metrics.read_text()
-    folder.chmod(0o700)
+    directory.chmod(0o700)
     assert host.run()["problem"] is None
     assert ("new", "schedule.cron") in host.read_logged_events()
 
@@ -323,7 +323,7 @@ def test_command_needs_root(host: Host, monkeypatch: pytest.MonkeyPatch) -> None
         ({"findings": [], "blind_spots": []}, 0),
         ({"findings": [{"severity": "low"}], "blind_spots": []}, 0),
         ({"findings": [{"severity": "medium"}], "blind_spots": []}, 1),
-        ({"findings": [], "blind_spots": ["a folder"]}, 1),
+        ({"findings": [], "blind_spots": ["a directory"]}, 1),
     ],
 )
 def test_manual_scan_exits_with_1_for_severe_findings(

@@ -47,9 +47,9 @@ def scan_file(tree: Tree, path: str, **options: Any) -> Item:
     return item
 
 
-def scan_folder(tree: Tree, path: str) -> Inventory:
+def scan_directory(tree: Tree, path: str) -> Inventory:
     result = empty_inventory()
-    tree.reader().add_folder(result, path, RULE)
+    tree.reader().add_directory(result, path, RULE)
     return result
 
 
@@ -101,7 +101,7 @@ def test_hashed_bytes_per_run_are_limited(tree: Tree, monkeypatch: pytest.Monkey
     monkeypatch.setattr(inventory, "MAX_HASHED_BYTES", 1000)
     for name in "abcd":
         tree.file(f"/etc/cron.d/{name}", b"x" * 400)
-    result = scan_folder(tree, "/etc/cron.d")
+    result = scan_directory(tree, "/etc/cron.d")
     assert result.blind_spots == ["There are more than 1000 bytes to hash; the rest was not scanned."]
     files = {path for path, item in result.items.items() if item.kind == "file"}
     assert len(files) == 2
@@ -115,15 +115,15 @@ def test_growing_file_is_read_up_to_a_limit(tree: Tree, monkeypatch: pytest.Monk
 
 
 def test_special_file_is_recorded_but_not_opened(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
-    folder = tree.folder("/etc/cron.d")
-    os.mkfifo(folder / "fifo")
-    monkeypatch.chdir(folder)
+    directory = tree.directory("/etc/cron.d")
+    os.mkfifo(directory / "fifo")
+    monkeypatch.chdir(directory)
     with socket.socket(socket.AF_UNIX) as server:
         server.bind("socket")
     tree.link("/etc/cron.d/null", "/dev/null")
     tree.link("/etc/cron.d/tofifo", "fifo")
     monkeypatch.setattr(os, "open", lambda *_arguments: pytest.fail("opened"))
-    items = {name.rpartition("/")[2]: item for name, item in scan_folder(tree, "/etc/cron.d").items.items()}
+    items = {name.rpartition("/")[2]: item for name, item in scan_directory(tree, "/etc/cron.d").items.items()}
     assert {name: (item.kind, item.sha256) for name, item in items.items()} == {
         "cron.d": ("folder", ""),
         "fifo": ("fifo", ""),
@@ -168,12 +168,12 @@ def test_links_are_resolved_within_the_root(tree: Tree) -> None:
     tree.file("/usr/lib/systemd/a.d/x", "content")
     tree.link("/lib", "usr/lib")
     tree.link("/usr/lib/here", "/lib/systemd/./b/../a.d")
-    tree.folder("/usr/lib/systemd/b")
+    tree.directory("/usr/lib/systemd/b")
     reader = tree.reader()
     assert reader.resolve_path("/lib/here/x") == "/usr/lib/systemd/a.d/x"
     assert reader.resolve_path("/../..//lib/") == "/usr/lib"
     assert reader.resolve_path("/") == "/"
-    assert list(scan_folder(tree, "/lib/here").items) == ["/usr/lib/systemd/a.d", "/usr/lib/systemd/a.d/x"]
+    assert list(scan_directory(tree, "/lib/here").items) == ["/usr/lib/systemd/a.d", "/usr/lib/systemd/a.d/x"]
 
 
 def test_symlink_loop_raises_an_error(tree: Tree) -> None:
@@ -181,20 +181,20 @@ def test_symlink_loop_raises_an_error(tree: Tree) -> None:
     tree.link("/b", "a")
     with pytest.raises(OSError, match="Too many levels of symbolic links"):
         tree.reader().resolve_path("/a/x")
-    assert scan_folder(tree, "/a") == empty_inventory()
+    assert scan_directory(tree, "/a") == empty_inventory()
 
 
 def test_missing_file_is_neither_item_nor_blind_spot(tree: Tree) -> None:
-    assert scan_folder(tree, "/etc/none") == empty_inventory()
-    assert scan_folder(tree, "/etc/passwd") == empty_inventory()
+    assert scan_directory(tree, "/etc/none") == empty_inventory()
+    assert scan_directory(tree, "/etc/passwd") == empty_inventory()
 
 
 def test_file_that_vanishes_after_the_listing_is_treated_as_missing(tree: Tree) -> None:
     path = tree.file("/etc/cron.d/x")
     reader, result = tree.reader(), empty_inventory()
-    folder, (entry,) = reader.list_folder(result, "/etc/cron.d")
+    directory, (entry,) = reader.list_directory(result, "/etc/cron.d")
     path.unlink()
-    reader.add_entry(result, f"{folder}/x", entry, RULE)
+    reader.add_entry(result, f"{directory}/x", entry, RULE)
     assert result == empty_inventory()
 
 
@@ -202,16 +202,16 @@ def test_file_that_vanishes_after_the_listing_is_treated_as_missing(tree: Tree) 
 def test_unreadable_file_is_a_blind_spot(tree: Tree, monkeypatch: pytest.MonkeyPatch, code: int) -> None:
     path = tree.file("/etc/cron.d/x")
     refuse(monkeypatch, "open", path, code)
-    result = scan_folder(tree, "/etc/cron.d")
+    result = scan_directory(tree, "/etc/cron.d")
     assert result.blind_spots == [f"/etc/cron.d/x cannot be read: {os.strerror(code)}."]
     assert list(result.items) == ["/etc/cron.d"]
     assert result.is_unscanned("/etc/cron.d/x")
     assert not result.is_unscanned("/etc/cron.d/y")
 
 
-def test_unreadable_folder_and_its_content_are_marked_unscanned(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
-    refuse(monkeypatch, "scandir", tree.folder("/etc/cron.d"), errno.EACCES)
-    result = scan_folder(tree, "/etc/cron.d")
+def test_unreadable_directory_and_its_content_are_marked_unscanned(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
+    refuse(monkeypatch, "scandir", tree.directory("/etc/cron.d"), errno.EACCES)
+    result = scan_directory(tree, "/etc/cron.d")
     assert result.blind_spots == ["/etc/cron.d cannot be read: Permission denied."]
     assert result.is_unscanned("/etc/cron.d/x/y")
     assert not result.is_unscanned("/etc/cron.data")
@@ -221,15 +221,15 @@ def test_entries_are_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> Non
     for number in range(5):
         tree.file(f"/etc/cron.d/{number}")
     monkeypatch.setattr(inventory, "MAX_ENTRIES", 3)
-    result = scan_folder(tree, "/etc/cron.d")
+    result = scan_directory(tree, "/etc/cron.d")
     assert len(result.items) == 1 + 3
     assert result.blind_spots == ["/etc/cron.d contains more than 3 entries; the rest were not scanned."]
     assert result.is_unscanned("/etc/cron.d/4")
     monkeypatch.setattr(inventory, "MAX_ENTRIES_PER_RUN", 3)
     monkeypatch.setattr(inventory, "ROOT_UID", -1)
     reader, combined = tree.reader(), empty_inventory()
-    reader.add_folder(combined, "/etc/cron.d", RULE)
-    reader.add_folder(combined, "/etc", RULE)
+    reader.add_directory(combined, "/etc/cron.d", RULE)
+    reader.add_directory(combined, "/etc", RULE)
     assert "There are more than 3 entries; the rest were not scanned." in combined.blind_spots
     assert combined.is_unscanned("/etc/passwd")
 
@@ -264,7 +264,7 @@ MOUNTS = """\
 def mounted(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> Tree:
     """Simulate network mounts with unavailable servers, where any access would block."""
     tree.file("/proc/self/mountinfo", MOUNTS)
-    tree.folder("/mnt/a b")
+    tree.directory("/mnt/a b")
     for name in ("lstat", "open", "scandir", "readlink"):
         real = getattr(os, name)
 
@@ -293,7 +293,7 @@ def test_network_file_systems_are_not_touched_and_reported_once(mounted: Tree) -
     assert "/etc/cron.d" in result.items
 
 
-def test_skipped_folder_is_unscanned_but_not_a_blind_spot(mounted: Tree) -> None:
+def test_skipped_directory_is_unscanned_but_not_a_blind_spot(mounted: Tree) -> None:
     result = mounted.persistence(skip=("/home/", "/root/.ssh"))
     assert result.blind_spots == []
     assert result.is_unscanned("/home/ada/.bashrc")
@@ -304,9 +304,9 @@ def test_names_with_arbitrary_bytes_are_kept_and_blind_spots_stay_on_one_line(
 ) -> None:
     name = os.fsdecode(b"a\xff\n\x1b[31m")
     path = tree.file(f"/etc/cron.d/{name}")
-    assert f"/etc/cron.d/{name}" in scan_folder(tree, "/etc/cron.d").items
+    assert f"/etc/cron.d/{name}" in scan_directory(tree, "/etc/cron.d").items
     refuse(monkeypatch, "open", path, errno.EACCES)
-    assert scan_folder(tree, "/etc/cron.d").blind_spots == [
+    assert scan_directory(tree, "/etc/cron.d").blind_spots == [
         "/etc/cron.d/a\\xff\\x0a\\x1b[31m cannot be read: Permission denied."
     ]
 

@@ -38,8 +38,8 @@ def make_batch(*hosts: str) -> summary.Batch:
     return summary.Batch(hosts, ALL_HOSTS, {host: RESULTS[host] for host in hosts})
 
 
-def read_unfinished_hosts(folder: Path) -> list[str]:
-    return (folder / summary.UNFINISHED).read_text().split()
+def read_unfinished_hosts(directory: Path) -> list[str]:
+    return (directory / summary.UNFINISHED).read_text().split()
 
 
 def test_summary_of_several_batches(tmp_path: Path) -> None:
@@ -93,7 +93,7 @@ def test_host_without_a_registered_result_counts_as_failed(tmp_path: Path) -> No
     assert result["reasons"] == {"a": "The task did not run."}
 
 
-def test_unwritable_folder_does_not_stop_the_rollout(tmp_path: Path) -> None:
+def test_unwritable_directory_does_not_stop_the_rollout(tmp_path: Path) -> None:
     (tmp_path / "file").write_text("")
     result = summary.add_batch(tmp_path / "file" / "below", make_batch("app-1"), NOW)
     assert result["reasons"] == {}

@@ -386,9 +386,9 @@ def raise_disk_full(*_arguments: object) -> None:
 
 
 def save_and_load(scan_state: ScanState) -> ScanState:
-    with tempfile.TemporaryDirectory() as folder:
-        scan_state.save(Path(folder, "state.json"))
-        return ScanState.load(Path(folder, "state.json"))
+    with tempfile.TemporaryDirectory() as directory:
+        scan_state.save(Path(directory, "state.json"))
+        return ScanState.load(Path(directory, "state.json"))
 
 
 NAMES = st.sampled_from(["a", "b", "c"])

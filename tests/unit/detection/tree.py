@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A folder that simulates the "/" of a host."""
+"""A directory that simulates the "/" of a host."""
 
 from __future__ import annotations
 
@@ -32,13 +32,13 @@ class Tree:
         self.root = root
         self.file("/etc/passwd", PASSWD)
         for home in ("/root", "/home/ada"):
-            self.folder(home)
+            self.directory(home)
 
     def real_path(self, path: str) -> Path:
         """Return the real location of a path on the simulated host."""
         return Path(f"{self.root}{path}")
 
-    def folder(self, path: str) -> Path:
+    def directory(self, path: str) -> Path:
         self.real_path(path).mkdir(parents=True, exist_ok=True)
         return self.real_path(path)
 
@@ -59,8 +59,8 @@ class Tree:
     def scan_schedules(self) -> Inventory:
         return scheduled.scan(self.reader())
 
-    def persistence(self, *setuid_folders: str, skip: tuple[str, ...] = ()) -> Inventory:
-        options = persistence.Options(setuid_folders=setuid_folders)
+    def persistence(self, *setuid_directories: str, skip: tuple[str, ...] = ()) -> Inventory:
+        options = persistence.Options(setuid_directories=setuid_directories)
         return persistence.scan(self.reader(*skip), options)
 
     def scan_all(self) -> Inventory:
@@ -72,7 +72,7 @@ class Tree:
         return {path: item for path, item in self.scan_all().items.items() if item.rule == rule}
 
     def paths(self, rule: str) -> set[str]:
-        """Return the paths under a rule, without the folders themselves."""
+        """Return the paths under a rule, without the directories themselves."""
         return {path for path, item in self.items(rule).items() if item.kind != "folder"}
 
 

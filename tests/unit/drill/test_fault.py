@@ -47,8 +47,8 @@ class Host:
     def sleep(self, seconds: float) -> None:
         self.time += timedelta(seconds=seconds)
 
-    def injector(self, folder: Path) -> FaultInjector:
-        return FaultInjector(folder, self.run, lambda: self.time, self.sleep, systemd=True)
+    def injector(self, directory: Path) -> FaultInjector:
+        return FaultInjector(directory, self.run, lambda: self.time, self.sleep, systemd=True)
 
 
 @pytest.fixture

@@ -53,19 +53,19 @@ def holder(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
-def folder(tmp_path: Path) -> Path:
+def directory(tmp_path: Path) -> Path:
     return tmp_path / "drills"
 
 
 def run_drill(
-    folder: Path,
+    directory: Path,
     result: dict[str, Any],
     start: float = 0,
     closed: Any = (),
     abort_reason: str | None = None,
     **overrides: Any,
 ) -> dict[str, Any]:
-    drill = Drill(folder)
+    drill = Drill(directory)
     drill.start(make_details(**overrides), closed, time_at(start))
     drill.start_part("logs", "Logs survive the loss of a backend", OBJECTIVE, time_at(start + 1))
     drill.finish_part("logs", result, time_at(start + 10))
@@ -75,8 +75,8 @@ def run_drill(
 
 
 class TestVerdict:
-    def test_passed(self, folder: Path) -> None:
-        record = run_drill(folder, {"measured": 1.2, "fault": FAULT, "evidence": ["marker drill-1"]})
+    def test_passed(self, directory: Path) -> None:
+        record = run_drill(directory, {"measured": 1.2, "fault": FAULT, "evidence": ["marker drill-1"]})
         assert (record["outcome"], record["verdict"]) == ("completed", "passed")
         assert record["parts"][0]["verdict"] == "passed"
         assert (record["started_at"], record["finished_at"]) == ("2026-11-27T09:00:00.000Z", "2026-11-27T09:00:11.000Z")
@@ -90,169 +90,171 @@ class TestVerdict:
             ({"measured": 1.0, "failure_reason": "The fault had no effect."}, "The fault had no effect."),
         ],
     )
-    def test_completed_drill_can_fail(self, folder: Path, result: dict[str, Any], finding: str) -> None:
-        record = run_drill(folder, {**result, "owner": "bob", "due_days": 7})
+    def test_completed_drill_can_fail(self, directory: Path, result: dict[str, Any], finding: str) -> None:
+        record = run_drill(directory, {**result, "owner": "bob", "due_days": 7})
         assert (record["outcome"], record["verdict"]) == ("completed", "failed")
         assert [
             (entry["text"], entry["owner"], entry["due"], entry["status"], entry["part"])
             for entry in record["findings"]
         ] == [(finding, "bob", "2026-12-04", "open", "logs")]
 
-    def test_value_equal_to_the_maximum_passes(self, folder: Path) -> None:
-        assert run_drill(folder, {"measured": 30.0})["verdict"] == "passed"
+    def test_value_equal_to_the_maximum_passes(self, directory: Path) -> None:
+        assert run_drill(directory, {"measured": 30.0})["verdict"] == "passed"
 
-    def test_skipped_part_fails_the_drill(self, folder: Path) -> None:
-        record = run_drill(folder, {"skip_reason": "a real alert is firing"})
+    def test_skipped_part_fails_the_drill(self, directory: Path) -> None:
+        record = run_drill(directory, {"skip_reason": "a real alert is firing"})
         assert (record["verdict"], record["parts"][0]["verdict"]) == ("failed", "skipped")
         assert record["parts"][0]["deviations"] == ["Skipped: a real alert is firing"]
         assert record["findings"] == []
 
-    def test_missing_part_fails_the_drill(self, folder: Path) -> None:
-        assert run_drill(folder, {"measured": 1.0}, scope=["logs", "alerting"])["verdict"] == "failed"
+    def test_missing_part_fails_the_drill(self, directory: Path) -> None:
+        assert run_drill(directory, {"measured": 1.0}, scope=["logs", "alerting"])["verdict"] == "failed"
 
-    def test_aborted_drill_fails(self, folder: Path) -> None:
-        record = run_drill(folder, {"measured": 1.0}, abort_reason="A real alert is firing.")
+    def test_aborted_drill_fails(self, directory: Path) -> None:
+        record = run_drill(directory, {"measured": 1.0}, abort_reason="A real alert is firing.")
         assert (record["outcome"], record["verdict"], record["abort_reason"]) == (
             "aborted",
             "failed",
             "A real alert is firing.",
         )
 
-    def test_drill_without_parts_fails(self, folder: Path) -> None:
-        drill = Drill(folder)
+    def test_drill_without_parts_fails(self, directory: Path) -> None:
+        drill = Drill(directory)
         drill.start(make_details(), [], START)
         assert drill.finish(None, time_at(1))["record"]["verdict"] == "failed"
 
-    def test_rehearsal_passes_without_a_measured_value(self, folder: Path) -> None:
-        assert run_drill(folder, {}, mode="rehearsal")["verdict"] == "passed"
+    def test_rehearsal_passes_without_a_measured_value(self, directory: Path) -> None:
+        assert run_drill(directory, {}, mode="rehearsal")["verdict"] == "passed"
 
 
 class TestKilled:
-    def test_next_drill_writes_the_record(self, folder: Path) -> None:
-        first = Drill(folder)
+    def test_next_drill_writes_the_record(self, directory: Path) -> None:
+        first = Drill(directory)
         first.start(make_details(), [], START)
         first.start_part("logs", "Logs", OBJECTIVE, time_at(1))
-        second = Drill(folder).start(make_details(operator="bob"), [], time_at(3600))
+        second = Drill(directory).start(make_details(operator="bob"), [], time_at(3600))
         assert second["killed_record"] == "drill-20261127T090000Z.json"
-        ((_name, record),) = chain.read_records(folder)
+        ((_name, record),) = chain.read_records(directory)
         jsonschema.validate(record, SCHEMA, cls=jsonschema.Draft202012Validator)
         assert (record["outcome"], record["verdict"], record["operator"]) == ("aborted", "failed", "alice")
         assert record["parts"][0]["verdict"] == "aborted"
         assert second["drill"]["id"] == "20261127T100000Z"
 
-    def test_killed_after_its_record_was_written(self, folder: Path) -> None:
-        run_drill(folder, {"measured": 1.0})
-        before = (folder / "drill-20261127T090000Z.json").read_bytes()
-        (folder / JOURNAL).write_text(json.dumps({**json.loads(before), "id": "20261127T090000Z"}))
-        Drill(folder).start(make_details(), [], time_at(60))
-        assert (folder / "drill-20261127T090000Z.json").read_bytes() == before
+    def test_killed_after_its_record_was_written(self, directory: Path) -> None:
+        run_drill(directory, {"measured": 1.0})
+        before = (directory / "drill-20261127T090000Z.json").read_bytes()
+        (directory / JOURNAL).write_text(json.dumps({**json.loads(before), "id": "20261127T090000Z"}))
+        Drill(directory).start(make_details(), [], time_at(60))
+        assert (directory / "drill-20261127T090000Z.json").read_bytes() == before
 
-    def test_running_drill_keeps_its_lock_and_journal(self, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        Drill(folder).start(make_details(), [], START)
-        before = (folder / JOURNAL).read_bytes()
+    def test_running_drill_keeps_its_lock_and_journal(self, directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        Drill(directory).start(make_details(), [], START)
+        before = (directory / JOURNAL).read_bytes()
         monkeypatch.setattr(playbook_lock, "current_holder", lambda: Holder(os.getpid(), "now", "controller", "bob"))
         with pytest.raises(
             LockHeldError, match=r"Another drill is running: ansible-playbook with process id \d+ was started by alice"
         ):
-            Drill(folder).start(make_details(), [], time_at(1))
-        assert (folder / JOURNAL).read_bytes() == before
+            Drill(directory).start(make_details(), [], time_at(1))
+        assert (directory / JOURNAL).read_bytes() == before
 
 
 class TestFindings:
-    def test_finding_stays_open_until_it_is_closed(self, folder: Path) -> None:
-        (finding,) = run_drill(folder, {"failure_reason": "No marker."})["findings"]
-        second = run_drill(folder, {"measured": 1.0}, start=100)
+    def test_finding_stays_open_until_it_is_closed(self, directory: Path) -> None:
+        (finding,) = run_drill(directory, {"failure_reason": "No marker."})["findings"]
+        second = run_drill(directory, {"measured": 1.0}, start=100)
         assert second["findings"] == [finding]
         assert second["verdict"] == "passed"
         closing_entries = [{"id": finding["id"], "by": "bob", "text": "Firewall opened."}]
-        third = run_drill(folder, {"measured": 1.0}, start=200, closed=closing_entries)
+        third = run_drill(directory, {"measured": 1.0}, start=200, closed=closing_entries)
         assert third["findings"][0]["status"] == "closed"
         assert third["findings"][0]["closed"]["by"] == "bob"
-        assert run_drill(folder, {"measured": 1.0}, start=300, closed=closing_entries)["findings"] == []
+        assert run_drill(directory, {"measured": 1.0}, start=300, closed=closing_entries)["findings"] == []
 
-    def test_recurring_finding_is_reopened(self, folder: Path) -> None:
-        (finding,) = run_drill(folder, {"failure_reason": "No marker."})["findings"]
+    def test_recurring_finding_is_reopened(self, directory: Path) -> None:
+        (finding,) = run_drill(directory, {"failure_reason": "No marker."})["findings"]
         closing_entries = [{"id": finding["id"], "by": "bob", "text": "Firewall opened."}]
-        record = run_drill(folder, {"failure_reason": "No marker."}, start=100, closed=closing_entries)
+        record = run_drill(directory, {"failure_reason": "No marker."}, start=100, closed=closing_entries)
         assert [(entry["id"], entry["status"]) for entry in record["findings"]] == [(finding["id"], "open")]
 
-    def test_reused_closing_entry_does_not_close_a_reopened_finding(self, folder: Path) -> None:
-        (finding,) = run_drill(folder, {"failure_reason": "No marker."})["findings"]
+    def test_reused_closing_entry_does_not_close_a_reopened_finding(self, directory: Path) -> None:
+        (finding,) = run_drill(directory, {"failure_reason": "No marker."})["findings"]
         closing_entries = [{"id": finding["id"], "by": "bob", "text": "Firewall opened."}]
-        run_drill(folder, {"measured": 1.0}, start=100, closed=closing_entries)
-        run_drill(folder, {"failure_reason": "No marker."}, start=200)
-        run_drill(folder, {"failure_reason": "No marker."}, start=250, closed=closing_entries)
-        (reopened_finding,) = run_drill(folder, {"measured": 1.0}, start=300, closed=closing_entries)["findings"]
+        run_drill(directory, {"measured": 1.0}, start=100, closed=closing_entries)
+        run_drill(directory, {"failure_reason": "No marker."}, start=200)
+        run_drill(directory, {"failure_reason": "No marker."}, start=250, closed=closing_entries)
+        (reopened_finding,) = run_drill(directory, {"measured": 1.0}, start=300, closed=closing_entries)["findings"]
         assert reopened_finding["status"] == "open"
         new_entries = [{**closing_entries[0], "id": reopened_finding["id"], "text": "Firewall rule made permanent."}]
-        assert run_drill(folder, {"measured": 1.0}, start=400, closed=new_entries)["findings"][0]["status"] == "closed"
+        assert (
+            run_drill(directory, {"measured": 1.0}, start=400, closed=new_entries)["findings"][0]["status"] == "closed"
+        )
 
-    def test_finding_deduplication_ignores_markers_but_not_snapshot_names(self, folder: Path) -> None:
-        (finding,) = run_drill(folder, {"failure_reason": "The line marker-0123456789abcdef is not in two."})[
+    def test_finding_deduplication_ignores_markers_but_not_snapshot_names(self, directory: Path) -> None:
+        (finding,) = run_drill(directory, {"failure_reason": "The line marker-0123456789abcdef is not in two."})[
             "findings"
         ]
         (repeated_finding,) = run_drill(
-            folder, {"failure_reason": "The line marker-fedcba9876543210 is not in two."}, start=100
+            directory, {"failure_reason": "The line marker-fedcba9876543210 is not in two."}, start=100
         )["findings"]
         assert repeated_finding["id"] == finding["id"]
         assert "fedcba" in repeated_finding["text"]
         messages = ["Snapshot a-20261127T080000Z.snap was damaged.", "Snapshot a-20261127T070000Z.snap was damaged."]
-        assert len(run_drill(folder, {"measured": 1.0, "findings": messages}, start=200)["findings"]) == 3
+        assert len(run_drill(directory, {"measured": 1.0, "findings": messages}, start=200)["findings"]) == 3
 
-    def test_repeatedly_missed_objective_creates_one_finding(self, folder: Path) -> None:
-        (finding,) = run_drill(folder, {"measured": 31.0})["findings"]
-        assert run_drill(folder, {"measured": 47.0}, start=100)["findings"] == [finding]
+    def test_repeatedly_missed_objective_creates_one_finding(self, directory: Path) -> None:
+        (finding,) = run_drill(directory, {"measured": 31.0})["findings"]
+        assert run_drill(directory, {"measured": 47.0}, start=100)["findings"] == [finding]
 
-    def test_findings_of_one_drill_have_different_ids(self, folder: Path) -> None:
-        record = run_drill(folder, {"measured": 1.0, "findings": ["Snapshot b was damaged.", "Snapshot c, too."]})
+    def test_findings_of_one_drill_have_different_ids(self, directory: Path) -> None:
+        record = run_drill(directory, {"measured": 1.0, "findings": ["Snapshot b was damaged.", "Snapshot c, too."]})
         assert [entry["id"] for entry in record["findings"]] == ["F-20261127T090000Z-1", "F-20261127T090000Z-2"]
         assert record["verdict"] == "passed"
 
-    def test_unknown_finding(self, folder: Path) -> None:
+    def test_unknown_finding(self, directory: Path) -> None:
         with pytest.raises(
             DrillError, match=r"Cannot close the finding F-20261127T090000Z-9: it does not exist\. Open findings: none"
         ):
-            Drill(folder).start(make_details(), [{"id": "F-20261127T090000Z-9", "by": "bob", "text": "x"}], START)
+            Drill(directory).start(make_details(), [{"id": "F-20261127T090000Z-9", "by": "bob", "text": "x"}], START)
 
 
-def test_no_drill_starts_after_tampering(folder: Path) -> None:
-    run_drill(folder, {"failure_reason": "No marker."})
-    file = folder / "drill-20261127T090000Z.json"
+def test_no_drill_starts_after_tampering(directory: Path) -> None:
+    run_drill(directory, {"failure_reason": "No marker."})
+    file = directory / "drill-20261127T090000Z.json"
     file.write_text(file.read_text().replace('"failed"', '"passed"'))
     with pytest.raises(DrillError, match=r"were tampered with\. drill-20261127T090000Z.json was modified"):
-        Drill(folder).start(make_details(), [], time_at(100))
+        Drill(directory).start(make_details(), [], time_at(100))
 
 
-def test_record_has_environment_and_window(folder: Path) -> None:
+def test_record_has_environment_and_window(directory: Path) -> None:
     record = run_drill(
-        folder, {"measured": 1.0}, environment="production", window="2026-11-27T08:00Z to 2026-11-27T10:00Z"
+        directory, {"measured": 1.0}, environment="production", window="2026-11-27T08:00Z to 2026-11-27T10:00Z"
     )
     assert (record["environment"], record["window"][:10]) == ("production", "2026-11-27")
 
 
-def test_files_are_private(folder: Path) -> None:
-    run_drill(folder, {"measured": 1.0})
-    assert stat.S_IMODE(folder.stat().st_mode) == 0o700
-    assert {stat.S_IMODE(path.stat().st_mode) for path in folder.iterdir()} == {0o600}
+def test_files_are_private(directory: Path) -> None:
+    run_drill(directory, {"measured": 1.0})
+    assert stat.S_IMODE(directory.stat().st_mode) == 0o700
+    assert {stat.S_IMODE(path.stat().st_mode) for path in directory.iterdir()} == {0o600}
 
 
-def test_no_drill_starts_if_the_clock_was_set_back(folder: Path) -> None:
-    run_drill(folder, {"measured": 1.0}, start=100)
+def test_no_drill_starts_if_the_clock_was_set_back(directory: Path) -> None:
+    run_drill(directory, {"measured": 1.0}, start=100)
     with pytest.raises(DrillError, match="Correct the clock"):
-        Drill(folder).start(make_details(), [], time_at(50))
+        Drill(directory).start(make_details(), [], time_at(50))
 
 
-def test_check_mode_writes_nothing(folder: Path) -> None:
-    drill = Drill(folder, check_mode=True)
+def test_check_mode_writes_nothing(directory: Path) -> None:
+    drill = Drill(directory, check_mode=True)
     drill.start(make_details(), [], START)
     drill.start_part("logs", "Logs", OBJECTIVE, time_at(1))
     drill.finish_part("logs", {"measured": 1.0}, time_at(2))
     drill.finish(None, time_at(3))
-    assert not folder.exists()
+    assert not directory.exists()
 
 
-def test_part_that_was_not_started(folder: Path) -> None:
-    drill = Drill(folder)
+def test_part_that_was_not_started(directory: Path) -> None:
+    drill = Drill(directory)
     with pytest.raises(DrillError, match="No drill was started"):
         drill.finish_part("logs", {}, START)
     drill.start(make_details(), [], START)
@@ -260,11 +262,11 @@ def test_part_that_was_not_started(folder: Path) -> None:
         drill.finish_part("logs", {}, START)
 
 
-def test_metrics(folder: Path) -> None:
-    run_drill(folder, {"measured": 1.0})
-    run_drill(folder, {"failure_reason": "No marker."}, start=100)
-    run_drill(folder, {}, start=200, mode="rehearsal", scope=["logs", "vault"])
-    lines = render_metrics(chain.read_records(folder)).splitlines()
+def test_metrics(directory: Path) -> None:
+    run_drill(directory, {"measured": 1.0})
+    run_drill(directory, {"failure_reason": "No marker."}, start=100)
+    run_drill(directory, {}, start=200, mode="rehearsal", scope=["logs", "vault"])
+    lines = render_metrics(chain.read_records(directory)).splitlines()
     assert f'custodes_drill_last_passed_timestamp_seconds{{part="logs"}} {time_at(11).timestamp():.0f}' in lines
     assert 'custodes_drill_last_passed_timestamp_seconds{part="vault"} 0' in lines, "the part has only been rehearsed"
     assert f"custodes_drill_last_run_timestamp_seconds {time_at(111).timestamp():.0f}" in lines
@@ -272,9 +274,9 @@ def test_metrics(folder: Path) -> None:
     assert "custodes_drill_last_passed_timestamp_seconds 0" in render_metrics([])
 
 
-def test_retired_part_has_no_metric(folder: Path) -> None:
-    run_drill(folder, {"measured": 1.0})
-    run_drill(folder, {}, start=201 * 86400, scope=["vault"], mode="rehearsal")
-    text = render_metrics(chain.read_records(folder))
+def test_retired_part_has_no_metric(directory: Path) -> None:
+    run_drill(directory, {"measured": 1.0})
+    run_drill(directory, {}, start=201 * 86400, scope=["vault"], mode="rehearsal")
+    text = render_metrics(chain.read_records(directory))
     assert 'part="vault"' in text
     assert 'part="logs"' not in text

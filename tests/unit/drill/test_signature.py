@@ -29,8 +29,8 @@ def record(tmp_path: Path) -> Path:
     return file
 
 
-def generate_key(folder: Path, name: str) -> Path:
-    file = folder / name
+def generate_key(directory: Path, name: str) -> Path:
+    file = directory / name
     subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C", name, "-f", str(file)], check=True)
     return file
 

@@ -77,61 +77,64 @@ def test_the_environment_of_the_nodes() -> None:
     assert job.shamir_node_environment(ENVIRON) == {"PATH": "/bin", "VAULT_LICENSE_PATH": "/l"}
 
 
-# ---- the work folder
+# ---- the work directory
 
 
-def test_the_work_folder_is_private_and_is_removed(tmp_path: Path) -> None:
-    with node.temporary_folder(tmp_path) as folder:
-        assert folder.stat().st_mode & 0o777 == 0o700
-        (folder / "data").write_text("x")
+def test_the_work_directory_is_private_and_is_removed(tmp_path: Path) -> None:
+    with node.temporary_directory(tmp_path) as directory:
+        assert directory.stat().st_mode & 0o777 == 0o700
+        (directory / "data").write_text("x")
     assert list(tmp_path.iterdir()) == []
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP])
-def test_a_signal_removes_the_work_folder(tmp_path: Path, number: signal.Signals) -> None:
+def test_a_signal_removes_the_work_directory(tmp_path: Path, number: signal.Signals) -> None:
     before = signal.getsignal(number)
-    with pytest.raises(SystemExit), node.temporary_folder(tmp_path):
+    with pytest.raises(SystemExit), node.temporary_directory(tmp_path):
         signal.raise_signal(number)
     assert list(tmp_path.iterdir()) == []
     assert signal.getsignal(number) == before
 
 
-def test_the_folder_of_a_killed_run_is_removed_but_an_active_one_is_kept(tmp_path: Path) -> None:
-    stale_folder, active_folder = tmp_path / f"{node.PREFIX}left", tmp_path / f"{node.PREFIX}used"
-    for folder in (stale_folder, active_folder):
-        folder.mkdir()
-        (folder / "lock").touch()
-    with (active_folder / "lock").open("rb") as lock:
+def test_the_directory_of_a_killed_run_is_removed_but_an_active_one_is_kept(tmp_path: Path) -> None:
+    stale_directory, active_directory = tmp_path / f"{node.PREFIX}left", tmp_path / f"{node.PREFIX}used"
+    for directory in (stale_directory, active_directory):
+        directory.mkdir()
+        (directory / "lock").touch()
+    with (active_directory / "lock").open("rb") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        with node.temporary_folder(tmp_path):
-            assert (stale_folder.exists(), active_folder.exists()) == (False, True)
+        with node.temporary_directory(tmp_path):
+            assert (stale_directory.exists(), active_directory.exists()) == (False, True)
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give folders to another user")
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give directories to another user")
 def test_files_of_another_user_are_not_opened(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Merely opening another user's file in /tmp can do harm, for example if it is a tape device."""
     tmp_path.chmod(0o1777)
     os.chown(tmp_path, 65534, 65534)
-    foreign_folder, planted, victim = (
+    foreign_directory, planted, victim = (
         tmp_path / f"{node.PREFIX}theirs",
         tmp_path / f"{node.PREFIX}planted",
         tmp_path / "victim",
     )
     victim.write_text("of root")
-    for folder in (foreign_folder, planted):
-        folder.mkdir()
-    (foreign_folder / "lock").touch()
+    for directory in (foreign_directory, planted):
+        directory.mkdir()
+    (foreign_directory / "lock").touch()
     (planted / "lock").symlink_to(victim)
-    os.chown(foreign_folder, 65534, 65534)
+    os.chown(foreign_directory, 65534, 65534)
     opened: list[Any] = []
     monkeypatch.setattr(fcntl, "flock", lambda file, _flags: opened.append(file))
-    with node.temporary_folder(tmp_path) as folder:
-        assert sorted(tmp_path.iterdir()) == sorted([foreign_folder, planted, victim, folder])
+    with node.temporary_directory(tmp_path) as directory:
+        assert sorted(tmp_path.iterdir()) == sorted([foreign_directory, planted, victim, directory])
     assert len(opened) == 1, "the run's own lock"
 
 
-def test_a_work_folder_that_cannot_be_created(tmp_path: Path) -> None:
-    with pytest.raises(FileError, match="Cannot create a work folder in"), node.temporary_folder(tmp_path / "nowhere"):
+def test_a_work_directory_that_cannot_be_created(tmp_path: Path) -> None:
+    with (
+        pytest.raises(FileError, match="Cannot create a work directory in"),
+        node.temporary_directory(tmp_path / "nowhere"),
+    ):
         pass
 
 

@@ -37,11 +37,11 @@ def raise_disk_full(*_arguments: object) -> None:
 
 @pytest.fixture
 def dest(tmp_path: Path) -> Path:
-    return tmp_path / "folder" / "x.snap"
+    return tmp_path / "directory" / "x.snap"
 
 
 @pytest.fixture(autouse=True)
-def folder(dest: Path) -> None:
+def directory(dest: Path) -> None:
     dest.parent.mkdir()
 
 
@@ -61,7 +61,7 @@ class TestNewFile:
         monkeypatch.setattr(os, "fsync", lambda _handle: existed_at_sync.append(dest.exists()))
         with new_file(dest) as file:
             file.write(b"new")
-        # The file, then the folder.
+        # The file, then the directory.
         assert existed_at_sync == [False, True]
 
     @pytest.mark.parametrize("raised", [ValueError("it does not verify"), KeyboardInterrupt()])
@@ -94,11 +94,11 @@ class TestNewFile:
         with pytest.raises(FileNotFoundError), new_file(dest):
             Path("/no/such/file").read_bytes()
 
-    def test_missing_folder(self, dest: Path) -> None:
-        with pytest.raises(FileError, match=r"Cannot write to .*/none: No such file.*Create the folder"):
+    def test_missing_directory(self, dest: Path) -> None:
+        with pytest.raises(FileError, match=r"Cannot write to .*/none: No such file.*Create the directory"):
             write_json(dest.parent / "none" / "x", {})
 
-    def test_destination_is_a_folder(self, dest: Path) -> None:
+    def test_destination_is_a_directory(self, dest: Path) -> None:
         dest.mkdir()
         with pytest.raises(FileError, match=r"Cannot write .*Is a directory"):
             write_json(dest, {})
@@ -121,7 +121,7 @@ class TestPartialFileOfAKilledRun:
         assert not other.exists()
 
     def test_pipe_in_its_place_does_not_block(self, dest: Path) -> None:
-        """The folder of the metrics may belong to another user, who can create a pipe there."""
+        """The directory of the metrics may belong to another user, who can create a pipe there."""
         os.mkfifo(dest.parent / ".x.snap.1.partial")
         (dest.parent / ".x.snap.2.partial").symlink_to("/dev/zero")
         before = signal.signal(signal.SIGALRM, lambda *_args: pytest.fail("It waits."))
@@ -177,7 +177,7 @@ class TestReserved:
             write({})
         assert dest.read_text() == "{}\n"
 
-    @pytest.mark.parametrize("planted", ["link", "dangling link", "second name", "open to others", "pipe", "folder"])
+    @pytest.mark.parametrize("planted", ["link", "dangling link", "second name", "open to others", "pipe", "directory"])
     def test_keys_are_not_written_to_a_file_prepared_by_another_user(
         self, dest: Path, tmp_path: Path, planted: str
     ) -> None:
@@ -217,8 +217,8 @@ class TestReserved:
             pytest.fail("the block ran")
         assert not dest.exists()
 
-    def test_missing_folder(self, dest: Path) -> None:
-        with pytest.raises(FileError, match="Choose a folder"), reserved_json(dest.parent / "none" / "x"):
+    def test_missing_directory(self, dest: Path) -> None:
+        with pytest.raises(FileError, match="Choose a directory"), reserved_json(dest.parent / "none" / "x"):
             pytest.fail("the block ran")
 
     @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])

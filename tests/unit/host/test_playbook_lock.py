@@ -45,9 +45,9 @@ time.sleep(60)
 class Run:
     """A process that simulates ansible-playbook: it takes the lock and sleeps."""
 
-    def __init__(self, folder: Path, *prefix: str, **environment: str) -> None:
+    def __init__(self, directory: Path, *prefix: str, **environment: str) -> None:
         self.process = subprocess.Popen(
-            [*prefix, sys.executable, "-c", PLAYBOOK, str(folder)],
+            [*prefix, sys.executable, "-c", PLAYBOOK, str(directory)],
             stdout=subprocess.PIPE,
             text=True,
             env={**os.environ, "PYTHONPATH": str(COLLECTIONS), **environment},
@@ -74,10 +74,10 @@ def this_run() -> Holder:
     return Holder(os.getpid(), "me", platform.node(), "root")
 
 
-def acquire_when_free(folder: Path, holder: Holder) -> None:
+def acquire_when_free(directory: Path, holder: Holder) -> None:
     def try_acquire() -> bool:
         try:
-            acquire(folder, holder, "recovery")
+            acquire(directory, holder, "recovery")
         except LockHeldError:
             return False
         return True
@@ -126,14 +126,14 @@ class TestAcquire:
             second.end()
 
     @pytest.mark.skipif(os.geteuid() != 0, reason="only root becomes another user")
-    def test_error_does_not_advise_another_user_to_change_the_folder(self, this_run: Holder) -> None:
-        with tempfile.TemporaryDirectory() as folder:
-            Path(folder).chmod(0o755)
-            run = Run(Path(folder))
+    def test_error_does_not_advise_another_user_to_change_the_directory(self, this_run: Holder) -> None:
+        with tempfile.TemporaryDirectory() as directory:
+            Path(directory).chmod(0o755)
+            run = Run(Path(directory))
             os.seteuid(65534)
             try:
                 with pytest.raises(FileError, match="belongs to another user, whose recovery may be running"):
-                    acquire(Path(folder), this_run, "recovery")
+                    acquire(Path(directory), this_run, "recovery")
             finally:
                 os.seteuid(0)
                 run.end()
@@ -150,8 +150,8 @@ class TestAcquire:
             acquire(tmp_path, this_run, "recovery")
         assert not (tmp_path / "elsewhere").exists()
 
-    def test_missing_folder(self, this_run: Holder, tmp_path: Path) -> None:
-        with pytest.raises(FileError, match=r"Cannot lock .*Choose a folder"):
+    def test_missing_directory(self, this_run: Holder, tmp_path: Path) -> None:
+        with pytest.raises(FileError, match=r"Cannot lock .*Choose a directory"):
             acquire(tmp_path / "none", this_run, "recovery")
 
     def test_exited_process_holds_no_lock(self, tmp_path: Path) -> None:

@@ -45,7 +45,7 @@ def test_lock_works_on_a_full_disk(tmp_path: Path) -> None:
         resource.setrlimit(resource.RLIMIT_FSIZE, before)
 
 
-def test_folder_that_cannot_be_created(tmp_path: Path) -> None:
+def test_directory_that_cannot_be_created(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
     with (
         pytest.raises(FileError, match=r"Cannot write .*run\.lock: Not a directory"),

@@ -14,18 +14,18 @@ from pathlib import Path
 import pytest
 from lab import binaries
 from lab.binaries import GO, OLDEST_GO, OPENBAO, VAULT, Program, server
-from lab.cache import cache_folder
+from lab.cache import cache_directory
 from lab.processes import LabError
 
 REAL_INSTALL = binaries.Built.install
 
 
 class FakeInstallations:
-    """Create fake programs that only print a version, in the folders that the lab searches."""
+    """Create fake programs that only print a version, in the directories that the lab searches."""
 
-    def __init__(self, folder: Path) -> None:
-        self.folder = folder
-        self.path = folder / "path"
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+        self.path = directory / "path"
 
     def program(self, file: Path, version: str) -> Path:
         file.parent.mkdir(parents=True, exist_ok=True)
@@ -94,9 +94,9 @@ def test_environment_variable_takes_precedence_even_with_an_untested_version(
     place: FakeInstallations, monkeypatch: pytest.MonkeyPatch, variable: str, version: str
 ) -> None:
     place.on_path("vault", "Vault v1.21.0 (x)")
-    monkeypatch.setenv(variable, str(place.program(place.folder / "own", version)))
+    monkeypatch.setenv(variable, str(place.program(place.directory / "own", version)))
     selected_server = server()
-    assert (selected_server.path, selected_server.tested) == (place.folder / "own", False)
+    assert (selected_server.path, selected_server.tested) == (place.directory / "own", False)
     assert (
         "a version that was not tested here (Vault 1.21, OpenBao 2.6, OpenBao 2.7 were)" in selected_server.description
     )
@@ -120,10 +120,10 @@ def test_environment_variable_accepts_a_program_name_on_path(
 def test_fails_if_the_environment_variable_names_no_server(
     place: FakeInstallations, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setenv("VAULT_BIN", str(place.folder / "nowhere"))
+    monkeypatch.setenv("VAULT_BIN", str(place.directory / "nowhere"))
     with pytest.raises(LabError, match=r"VAULT_BIN is .*/nowhere, which is not an executable file"):
         server()
-    monkeypatch.setenv("VAULT_BIN", str(place.program(place.folder / "other", "Consul v1.0.0")))
+    monkeypatch.setenv("VAULT_BIN", str(place.program(place.directory / "other", "Consul v1.0.0")))
     with pytest.raises(LabError, match="neither Vault nor OpenBao"):
         server()
 
@@ -147,7 +147,7 @@ def test_fails_if_the_program_is_not_the_selected_product(
     place: FakeInstallations, monkeypatch: pytest.MonkeyPatch, wanted: str, variable: str, version: str
 ) -> None:
     monkeypatch.setenv("LAB_SERVER", wanted)
-    monkeypatch.setenv(variable, str(place.program(place.folder / "own", version)))
+    monkeypatch.setenv(variable, str(place.program(place.directory / "own", version)))
     with pytest.raises(LabError, match=f"LAB_SERVER is {wanted}, but .*/own is .* Set {variable} to a program of"):
         server()
 
@@ -202,15 +202,17 @@ def test_build_ignores_go_workspaces_and_overlays_of_the_user(
     assert "3 to 5 minutes the first time" in progress[0]
 
 
-@pytest.mark.parametrize("below", ["a file", "a closed folder"])
-def test_fails_if_the_cache_folder_is_unusable(below: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize("below", ["a file", "a closed directory"])
+def test_fails_if_the_cache_directory_is_unusable(below: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     if below == "a file":
         (tmp_path / "place").touch()
     else:
         monkeypatch.setattr(os, "access", lambda *_arguments: False)
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "place"))
-    with pytest.raises(LabError, match=r"Cannot use the cache folder .*/place/custodes-lab: .*\. Set XDG_CACHE_HOME"):
-        cache_folder()
+    with pytest.raises(
+        LabError, match=r"Cannot use the cache directory .*/place/custodes-lab: .*\. Set XDG_CACHE_HOME"
+    ):
+        cache_directory()
 
 
 def test_awskms_support_depends_on_product_and_version(place: FakeInstallations) -> None:
@@ -223,7 +225,7 @@ def test_awskms_support_depends_on_product_and_version(place: FakeInstallations)
 def test_each_build_has_its_own_cache_entry(place: FakeInstallations) -> None:
     full_build = binaries.Built("vault", "HashiCorp Vault", VAULT.package, "long")
     assert full_build.cached != VAULT.cached
-    assert os.path.commonpath([full_build.cached, VAULT.cached]) == str(place.folder / "cache" / "custodes-lab")
+    assert os.path.commonpath([full_build.cached, VAULT.cached]) == str(place.directory / "cache" / "custodes-lab")
 
 
 @pytest.mark.parametrize(("content", "used"), [("pinned", True), ("tampered", False)])

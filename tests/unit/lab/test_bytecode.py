@@ -23,7 +23,7 @@ FILE = Path(lab.__file__).parent / "bytecode" / "sitecustomize.py"
 class Site:
     """A Python process that has loaded sitecustomize.py. `compiled` lists the sources that it compiled."""
 
-    def __init__(self, monkeypatch: pytest.MonkeyPatch, folder: Path, archives: Path) -> None:
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, directory: Path, archives: Path) -> None:
         self.compiled: list[bytes] = []
         self.archives = archives
         original = zipimport._compile_source  # type: ignore[attr-defined]
@@ -33,12 +33,12 @@ class Site:
             return original(path, source)
 
         monkeypatch.setattr(zipimport, "_compile_source", compile_source)
-        monkeypatch.setattr(sys, "prefix", str(folder.parent))
+        monkeypatch.setattr(sys, "prefix", str(directory.parent))
         runpy.run_path(str(FILE))
 
-    def load(self, folder: str, source: str) -> ModuleType:
-        """Import a module from an archive in a new folder, like Ansible does."""
-        archive = self.archives / folder / "payload.zip"
+    def load(self, directory: str, source: str) -> ModuleType:
+        """Import a module from an archive in a new directory, like Ansible does."""
+        archive = self.archives / directory / "payload.zip"
         archive.parent.mkdir()
         with zipfile.ZipFile(archive, "w") as file:
             file.writestr("payload.py", source)
@@ -51,13 +51,13 @@ class Site:
 
 
 @pytest.fixture
-def folder(tmp_path: Path) -> Path:
+def directory(tmp_path: Path) -> Path:
     (tmp_path / "zip-bytecode").mkdir()
     return tmp_path / "zip-bytecode"
 
 
-def test_compiles_the_same_source_once(tmp_path: Path, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    site = Site(monkeypatch, folder, tmp_path)
+def test_compiles_the_same_source_once(tmp_path: Path, directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    site = Site(monkeypatch, directory, tmp_path)
     assert [site.load(name, "value = 1").value for name in ("first", "second")] == [1, 1]
     assert site.compiled == [b"value = 1"]
     assert [site.load(name, "value = 2").value for name in ("third", "fourth")] == [2, 2]
@@ -65,9 +65,9 @@ def test_compiles_the_same_source_once(tmp_path: Path, folder: Path, monkeypatch
 
 
 def test_optimization_levels_do_not_share_bytecode(
-    tmp_path: Path, folder: Path, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    site = Site(monkeypatch, folder, tmp_path)
+    site = Site(monkeypatch, directory, tmp_path)
     site.load("first", "value = 1")
     flags = types.SimpleNamespace(**{name: getattr(sys.flags, name) for name in dir(sys.flags) if name[0] != "_"})
     flags.optimize = 1
@@ -78,18 +78,18 @@ def test_optimization_levels_do_not_share_bytecode(
 
 @pytest.mark.parametrize("damage", [b"", b"\x00", b"damaged", b"\xe3"])
 def test_replaces_a_damaged_cache_file(
-    tmp_path: Path, folder: Path, monkeypatch: pytest.MonkeyPatch, damage: bytes
+    tmp_path: Path, directory: Path, monkeypatch: pytest.MonkeyPatch, damage: bytes
 ) -> None:
-    site = Site(monkeypatch, folder, tmp_path)
+    site = Site(monkeypatch, directory, tmp_path)
     site.load("first", "value = 1")
-    (cache_file,) = folder.iterdir()
+    (cache_file,) = directory.iterdir()
     cache_file.write_bytes(damage)
     assert site.load("second", "value = 1").value == 1
     assert site.load("third", "value = 1").value == 1
     assert site.compiled == [b"value = 1"] * 2
 
 
-def test_does_not_cache_without_the_cache_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_does_not_cache_without_the_cache_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     site = Site(monkeypatch, tmp_path / "none", tmp_path)
     site.load("first", "value = 1")
     first_compilation = list(site.compiled)
@@ -99,10 +99,10 @@ def test_does_not_cache_without_the_cache_folder(tmp_path: Path, monkeypatch: py
 
 
 def test_compiles_the_source_if_the_cache_is_not_writable(
-    tmp_path: Path, folder: Path, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    site = Site(monkeypatch, folder, tmp_path)
-    folder.rmdir()
+    site = Site(monkeypatch, directory, tmp_path)
+    directory.rmdir()
     assert site.load("first", "value = 1").value == 1
     first_compilation = list(site.compiled)
     assert site.load("second", "value = 1").value == 1

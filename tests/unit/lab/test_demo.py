@@ -49,15 +49,15 @@ def fail_playbook(program: Any, monkeypatch: pytest.MonkeyPatch, text: str) -> N
         raise LabError("The play ended with status 2")
 
     def make_drill_lab(lab: Any) -> Any:
-        folder = lab.folder / "records"
-        return SimpleNamespace(left_out=[], records=folder, playbook=lambda: folder, stop=lambda: None)
+        directory = lab.directory / "records"
+        return SimpleNamespace(left_out=[], records=directory, playbook=lambda: directory, stop=lambda: None)
 
     monkeypatch.setattr(f"{program.name}.Progress.play", play)
     monkeypatch.setattr(drill, "DrillLab", make_drill_lab)
-    monkeypatch.setattr(demo, "Playbook", lambda _variables, folder, *_rest: folder)
+    monkeypatch.setattr(demo, "Playbook", lambda _variables, directory, *_rest: directory)
     seed, store = Seed(LOGIN, LOGIN, {}), {"bucket": "b", "prefix": "p"}
     monkeypatch.setattr(
-        demo, "demo", lambda lab, progress: demo.recover(lab, progress, lab.folder / "inventory", seed, store)
+        demo, "demo", lambda lab, progress: demo.recover(lab, progress, lab.directory / "inventory", seed, store)
     )
 
 
@@ -84,5 +84,5 @@ def test_removes_the_old_page_if_the_failed_run_has_none(
     assert not program.page.exists()
     captured = capsys.readouterr()
     assert "open it in a browser" not in captured.err
-    (log_folder,) = program.page.parents[1].glob("custodes-lab-*")
-    assert f"The servers' logs are in {log_folder}." in captured.err
+    (log_directory,) = program.page.parents[1].glob("custodes-lab-*")
+    assert f"The servers' logs are in {log_directory}." in captured.err

@@ -88,11 +88,11 @@ class Host:
         return [command[1] for command in self.commands if command[0] == program]
 
     def files(self) -> dict[str, str]:
-        folders = (self.root / "etc",)
+        directories = (self.root / "etc",)
         return {
             f"/{file.relative_to(self.root)}": file.read_text()
-            for folder in folders
-            for file in folder.rglob("*")
+            for directory in directories
+            for file in directory.rglob("*")
             if file.is_file()
         }
 

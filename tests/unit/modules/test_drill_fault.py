@@ -26,7 +26,7 @@ def fault(capsys: pytest.CaptureFixture[str], tmp_path: Path, healthy: Path) -> 
         "rollback": ["touch", str(healthy)],
         "check": ["test", "-e", str(healthy)],
     }
-    runner = Runner(capsys, "drill_fault", commands=commands, folder=str(tmp_path / "state"), wait=5)
+    runner = Runner(capsys, "drill_fault", commands=commands, directory=str(tmp_path / "state"), wait=5)
     runner.options["name"] = "healthy"
     return runner
 

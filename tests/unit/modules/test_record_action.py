@@ -32,44 +32,44 @@ def run_task(check: bool = False, **options: Any) -> dict[str, Any]:
 
 
 @pytest.fixture
-def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
+def directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
     monkeypatch.setattr(lock, "current_holder", lambda: lock.Holder(os.getpid(), "now", "controller", "root"))
     return str(tmp_path / "recovery")
 
 
-def test_records_a_recovery_that_fails_and_continues(folder: str) -> None:
-    assert run_task(directory=folder, state="started", nodes=NODES)["resumed"] is False
-    recorded = run_task(directory=folder, state="step", step="Restore", facts={"restore": "begun"}, detail={"a": 1})
+def test_records_a_recovery_that_fails_and_continues(directory: str) -> None:
+    assert run_task(directory=directory, state="started", nodes=NODES)["resumed"] is False
+    recorded = run_task(directory=directory, state="step", step="Restore", facts={"restore": "begun"}, detail={"a": 1})
     (step,) = recorded["journal"]["steps"]
     assert (recorded["journal"]["restore"], step["name"], step["detail"]) == ("begun", "Restore", {"a": 1})
     options = {"problem": "It broke.", "failed_task": "Restore it", "objective": "60", "rpo_objective": "3600"}
-    failed = run_task(directory=folder, state="failed", **options)["record"]
+    failed = run_task(directory=directory, state="failed", **options)["record"]
     assert (failed["problem"], failed["failed_task"]) == ("It broke.", "Restore it")
     assert (failed["rto_objective_seconds"], failed["rpo_objective_seconds"]) == (60.0, 3600.0)
-    assert run_task(directory=folder, state="started", nodes=NODES)["resumed"] is True
-    run_task(directory=folder, state="step", step="Read the canaries on every node")
-    finished = run_task(directory=folder, state="finished", versions={"ansible": "2.19"})
+    assert run_task(directory=directory, state="started", nodes=NODES)["resumed"] is True
+    run_task(directory=directory, state="step", step="Read the canaries on every node")
+    finished = run_task(directory=directory, state="finished", versions={"ansible": "2.19"})
     assert read_json(Path(finished["record_files"][0]))["versions"] == {"ansible": "2.19"}
-    assert not (Path(folder) / journals.JOURNAL_FILE).exists()
+    assert not (Path(directory) / journals.JOURNAL_FILE).exists()
 
 
-def test_check_mode_writes_nothing(folder: str) -> None:
-    assert run_task(True, directory=folder, state="started", nodes=NODES)["changed"] is False
-    run_task(True, directory=folder, state="step", step="Restore")
-    assert "record_files" not in run_task(True, directory=folder, state="finished")
-    assert not Path(folder).exists()
+def test_check_mode_writes_nothing(directory: str) -> None:
+    assert run_task(True, directory=directory, state="started", nodes=NODES)["changed"] is False
+    run_task(True, directory=directory, state="step", step="Restore")
+    assert "record_files" not in run_task(True, directory=directory, state="finished")
+    assert not Path(directory).exists()
 
 
-def test_errors_that_an_operator_can_fix_fail_the_task(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    Path(folder).mkdir()
-    early_result = run_task(directory=folder, state="step", step="Restore")
+def test_errors_that_an_operator_can_fix_fail_the_task(directory: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    Path(directory).mkdir()
+    early_result = run_task(directory=directory, state="step", step="Restore")
     assert (early_result["failed"], early_result["error_type"]) == (True, "RecoveryError")
     assert "run the module with state 'started' first" in early_result["msg"]
-    run_task(directory=folder, state="started", nodes=NODES)
+    run_task(directory=directory, state="started", nodes=NODES)
     monkeypatch.setattr(lock, "current_holder", lambda: lock.Holder(os.getpid(), "now", "controller", "alice"))
-    assert "Another recovery is running" in run_task(directory=folder, state="started", nodes=NODES)["msg"]
-    (Path(folder) / journals.JOURNAL_FILE).write_text("{")
-    assert run_task(directory=folder, state="step", step="x")["error_type"] == "FileError"
+    assert "Another recovery is running" in run_task(directory=directory, state="started", nodes=NODES)["msg"]
+    (Path(directory) / journals.JOURNAL_FILE).write_text("{")
+    assert run_task(directory=directory, state="step", step="x")["error_type"] == "FileError"
 
 
 @pytest.mark.parametrize(
@@ -82,12 +82,12 @@ def test_errors_that_an_operator_can_fix_fail_the_task(folder: str, monkeypatch:
         {"state": "step", "step": "x", "detail": "no dict"},
     ],
 )
-def test_refuses_invalid_options(folder: str, options: dict[str, Any]) -> None:
+def test_refuses_invalid_options(directory: str, options: dict[str, Any]) -> None:
     with pytest.raises(AnsibleActionFail):
-        run_task(directory=folder, **options)
+        run_task(directory=directory, **options)
 
 
-def test_accepts_exactly_the_documented_options(folder: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_accepts_exactly_the_documented_options(directory: str, monkeypatch: pytest.MonkeyPatch) -> None:
     validated = validated_spec(monkeypatch)
-    run_task(True, directory=folder, state="started", nodes=NODES)
+    run_task(True, directory=directory, state="started", nodes=NODES)
     assert documented_options(documented.DOCUMENTATION) == accepted_options(validated)

@@ -51,7 +51,7 @@ def run(
             {"name": "server.key", "path": str(tmp_path / "etc/server.key"), "content": KEY},
             {"name": "ca.pem", "path": str(tmp_path / "etc/ca.pem"), "content": ""},
         ],
-        folders=[{"path": str(tmp_path / "etc"), "mode": "0755"}],
+        directories=[{"path": str(tmp_path / "etc"), "mode": "0755"}],
         started_file=str(tmp_path / "started"),
     )
 
@@ -79,7 +79,7 @@ def test_check_mode_works_before_the_user_exists(run: Runner) -> None:
 
 
 def test_refuses_an_invalid_mode(run: Runner) -> None:
-    assert "Use octal digits" in run.fails(folders=[{"path": "/nowhere", "mode": "u=rwx"}])["msg"]
+    assert "Use octal digits" in run.fails(directories=[{"path": "/nowhere", "mode": "u=rwx"}])["msg"]
 
 
 def test_reports_changes_since_the_start_of_vault(run: Runner, tmp_path: Path) -> None:

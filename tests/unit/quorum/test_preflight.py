@@ -22,7 +22,7 @@ from hypothesis import strategies as st
 
 PEERS = [{"id": f"vault-{number}", "address": f"10.0.0.{number}:8201", "non_voter": False} for number in (1, 2, 3)]
 NODES = "vault-1 at 10.0.0.1:8201, vault-2 at 10.0.0.2:8201, vault-3 at 10.0.0.3:8201"
-BACKUP_FOLDER = "custodes-backup-20261218T000000Z"
+BACKUP_DIRECTORY = "custodes-backup-20261218T000000Z"
 DATA = {
     "present": True,
     "in_use": True,
@@ -30,7 +30,7 @@ DATA = {
     "peers": PEERS,
     "data_bytes": 100,
     "free_bytes": 1000,
-    "backups": [BACKUP_FOLDER],
+    "backups": [BACKUP_DIRECTORY],
     "reachable_addresses": [],
 }
 STATES: dict[str, dict[str, Any]] = {
@@ -58,7 +58,7 @@ EARLIER_PLAN = {
     "lost": ["vault-2", "vault-3"],
     "peers": PEERS[:1],
     "seal_type": "shamir",
-    "timestamp": BACKUP_FOLDER.removeprefix("custodes-backup-"),
+    "timestamp": BACKUP_DIRECTORY.removeprefix("custodes-backup-"),
 }
 LOST = ["vault-3", "vault-2"]
 
@@ -254,10 +254,12 @@ def test_does_not_rewrite_peers_json_if_lost_nodes_may_be_back() -> None:
 
 
 @pytest.mark.parametrize("earlier_plan", [None, EARLIER_PLAN])
-def test_data_folder_of_a_lost_host_may_be_empty_but_must_exist(earlier_plan: dict[str, Any] | None) -> None:
+def test_data_directory_of_a_lost_host_may_be_empty_but_must_exist(earlier_plan: dict[str, Any] | None) -> None:
     empty = node(3, "dead", present=False, index=0, peers=[], backups=[])
     assert plan([*cluster("standby", "dead"), empty], LOST, earlier_plan).to_rejoin == ["vault-2", "vault-3"]
-    missing = replace(empty, data={"problem": "Cannot read Vault's data folder /nowhere: No such file or directory."})
+    missing = replace(
+        empty, data={"problem": "Cannot read Vault's data directory /nowhere: No such file or directory."}
+    )
     decision = plan([*cluster("standby", "dead"), missing], LOST, earlier_plan)
     assert "vault-3 is reachable, but its data was not found: Cannot read Vault's data" in " ".join(decision.problems)
     assert (decision.to_reset, decision.to_rejoin) == ([], [])

@@ -43,13 +43,13 @@ def holder(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
-def folder(tmp_path: Path) -> Path:
+def directory(tmp_path: Path) -> Path:
     return tmp_path / "recoveries" / "prod"
 
 
 @pytest.fixture
-def recovery(folder: Path) -> Recovery:
-    return Recovery(folder, writes=True)
+def recovery(directory: Path) -> Recovery:
+    return Recovery(directory, writes=True)
 
 
 class TestJournal:
@@ -123,11 +123,11 @@ class TestJournal:
 
 
 class TestStart:
-    def test_creates_a_private_folder(self, recovery: Recovery, folder: Path) -> None:
+    def test_creates_a_private_directory(self, recovery: Recovery, directory: Path) -> None:
         result = recovery.start(NODES, START)
         assert (result["changed"], result["resumed"], result["journal"]["runs"]) == (True, False, 1)
-        assert folder.stat().st_mode & 0o777 == 0o700
-        assert read_json(folder / JOURNAL_FILE) == result["journal"]
+        assert directory.stat().st_mode & 0o777 == 0o700
+        assert read_json(directory / JOURNAL_FILE) == result["journal"]
 
     def test_continues_a_killed_run(self, recovery: Recovery) -> None:
         recovery.start(NODES, START)
@@ -139,29 +139,33 @@ class TestStart:
     @pytest.mark.parametrize(("hours", "resumed"), [(24, True), (24.001, False)])
     @pytest.mark.parametrize("writes", [True, False])
     def test_does_not_continue_a_journal_older_than_a_day(
-        self, folder: Path, hours: float, resumed: bool, writes: bool
+        self, directory: Path, hours: float, resumed: bool, writes: bool
     ) -> None:
-        Recovery(folder, writes=True).start(NODES, START)
-        Recovery(folder, writes=True).step("Restore", {}, {"restore": "done"}, time_at(60))
-        (folder / INIT_FILE).write_text("{}")
-        result = Recovery(folder, writes=writes).start(NODES, time_at(60 + hours * 3600))
+        Recovery(directory, writes=True).start(NODES, START)
+        Recovery(directory, writes=True).step("Restore", {}, {"restore": "done"}, time_at(60))
+        (directory / INIT_FILE).write_text("{}")
+        result = Recovery(directory, writes=writes).start(NODES, time_at(60 + hours * 3600))
         assert (result["resumed"], "restore" in result["journal"]) == (resumed, resumed)
-        archived_journal = folder / "journal-20261124T030000Z.json"
+        archived_journal = directory / "journal-20261124T030000Z.json"
         assert archived_journal.exists() is (writes and not resumed)
         # The keys stay, because only they show which cluster they belong to.
-        assert (folder / INIT_FILE).exists()
-        assert read_json(archived_journal if archived_journal.exists() else folder / JOURNAL_FILE)["restore"] == "done"
+        assert (directory / INIT_FILE).exists()
+        assert (
+            read_json(archived_journal if archived_journal.exists() else directory / JOURNAL_FILE)["restore"] == "done"
+        )
 
     @pytest.mark.parametrize("nodes", [["https://vault-9:8200"], [*NODES, "https://vault-9:8200"], NODES[::-1], []])
-    def test_refuses_the_journal_of_another_cluster(self, recovery: Recovery, folder: Path, nodes: list[str]) -> None:
+    def test_refuses_the_journal_of_another_cluster(
+        self, recovery: Recovery, directory: Path, nodes: list[str]
+    ) -> None:
         recovery.start(NODES, START)
         recovery.step("Initialize", {}, {"temporary_cluster_id": "id-1"}, time_at(1))
-        before = (folder / JOURNAL_FILE).read_bytes()
+        before = (directory / JOURNAL_FILE).read_bytes()
         with pytest.raises(RecoveryError, match=f"unfinished recovery of {', '.join(NODES)}"):
             recovery.start(nodes, time_at(60))
-        assert (folder / JOURNAL_FILE).read_bytes() == before
+        assert (directory / JOURNAL_FILE).read_bytes() == before
 
-    def test_run_without_changes_does_not_block_another_recovery(self, recovery: Recovery, folder: Path) -> None:
+    def test_run_without_changes_does_not_block_another_recovery(self, recovery: Recovery, directory: Path) -> None:
         recovery.start(NODES, START)
         recovery.step("Preflight", {}, {"checks": []}, time_at(1))
         result = recovery.start(["https://vault-9:8200"], time_at(60))
@@ -169,7 +173,7 @@ class TestStart:
 
     @pytest.mark.parametrize("facts", [{"restore": "begun"}, {"safety_snapshot": "/x"}, {"temporary_cluster_id": "i"}])
     def test_continues_without_a_node_that_failed(
-        self, recovery: Recovery, folder: Path, facts: dict[str, str]
+        self, recovery: Recovery, directory: Path, facts: dict[str, str]
     ) -> None:
         recovery.start(NODES, START)
         recovery.step("x", {}, facts, time_at(1))
@@ -179,36 +183,36 @@ class TestStart:
         with pytest.raises(RecoveryError, match="You may leave out nodes that have failed since"):
             recovery.start(NODES, time_at(120))
 
-    def test_initialization_counts_as_a_change(self, recovery: Recovery, folder: Path) -> None:
+    def test_initialization_counts_as_a_change(self, recovery: Recovery, directory: Path) -> None:
         recovery.start(NODES, START)
         recovery.step("Begin to initialize", {}, {"initializing": True}, time_at(1))
         with pytest.raises(RecoveryError, match="unfinished recovery"):
             recovery.start(["https://vault-9:8200"], time_at(60))
 
     def test_refuses_a_simultaneous_recovery(
-        self, recovery: Recovery, folder: Path, monkeypatch: pytest.MonkeyPatch
+        self, recovery: Recovery, directory: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         recovery.start(NODES, START)
         monkeypatch.setattr(lock, "current_holder", lambda: Holder(os.getpid(), "now", "controller", "alice"))
         with pytest.raises(LockHeldError, match="Another recovery is running"):
             recovery.start(NODES, time_at(1))
-        assert read_json(folder / JOURNAL_FILE)["runs"] == 1
+        assert read_json(directory / JOURNAL_FILE)["runs"] == 1
 
-    def test_refuses_a_damaged_journal(self, recovery: Recovery, folder: Path) -> None:
-        folder.mkdir(parents=True)
-        (folder / JOURNAL_FILE).write_text("{")
+    def test_refuses_a_damaged_journal(self, recovery: Recovery, directory: Path) -> None:
+        directory.mkdir(parents=True)
+        (directory / JOURNAL_FILE).write_text("{")
         with pytest.raises(FileError, match="is damaged"):
             recovery.start(NODES, START)
 
-    def test_fails_if_the_folder_cannot_be_created(self, tmp_path: Path) -> None:
+    def test_fails_if_the_directory_cannot_be_created(self, tmp_path: Path) -> None:
         (tmp_path / "file").touch()
-        with pytest.raises(FileError, match=r"Cannot create .*Choose another folder"):
+        with pytest.raises(FileError, match=r"Cannot create .*Choose another directory"):
             Recovery(tmp_path / "file" / "x", writes=True).start(NODES, START)
 
 
 class TestStep:
-    def test_requires_a_started_recovery(self, recovery: Recovery, folder: Path) -> None:
-        folder.mkdir(parents=True)
+    def test_requires_a_started_recovery(self, recovery: Recovery, directory: Path) -> None:
+        directory.mkdir(parents=True)
         with pytest.raises(RecoveryError, match="run the module with state 'started' first"):
             recovery.step("One", {}, {}, START)
 
@@ -240,72 +244,72 @@ class TestStep:
 
 
 class TestEnd:
-    def start(self, recovery: Recovery, folder: Path) -> None:
+    def start(self, recovery: Recovery, directory: Path) -> None:
         recovery.start(NODES, START)
-        (folder / INIT_FILE).write_text('{"root_token": "hvs.t"}')
+        (directory / INIT_FILE).write_text('{"root_token": "hvs.t"}')
         recovery.step(CANARY_STEP, {}, {"secrets": [READABLE_CANARY], "initializing": True}, time_at(14.25))
 
-    def test_success_writes_the_record_and_removes_the_journal(self, recovery: Recovery, folder: Path) -> None:
-        self.start(recovery, folder)
+    def test_success_writes_the_record_and_removes_the_journal(self, recovery: Recovery, directory: Path) -> None:
+        self.start(recovery, directory)
         result = recovery.end(RunResult(RECOVERED, 900, versions={"ansible": "2.19"}), time_at(20))
         names = [f"recovery-20261124T030020Z.{kind}" for kind in ("json", "md", "html")]
-        assert result["record_files"] == [str(folder / name) for name in names]
-        assert sorted(path.name for path in folder.iterdir()) == sorted(["recovery.lock", *names])
-        assert {(folder / name).stat().st_mode & 0o777 for name in names} == {0o600}
-        record = json.loads((folder / names[0]).read_text())
+        assert result["record_files"] == [str(directory / name) for name in names]
+        assert sorted(path.name for path in directory.iterdir()) == sorted(["recovery.lock", *names])
+        assert {(directory / name).stat().st_mode & 0o777 for name in names} == {0o600}
+        record = json.loads((directory / names[0]).read_text())
         assert record == result["record"]
         assert (record["status"], record["rto_seconds"], record["rto_met"]) == ("recovered", 14.25, True)
-        assert (folder / names[1]).read_text().startswith("# Vault recovery of 2026-11-24T03:00:00")
+        assert (directory / names[1]).read_text().startswith("# Vault recovery of 2026-11-24T03:00:00")
 
-    def test_failure_keeps_journal_and_keys_for_the_next_run(self, recovery: Recovery, folder: Path) -> None:
-        self.start(recovery, folder)
+    def test_failure_keeps_journal_and_keys_for_the_next_run(self, recovery: Recovery, directory: Path) -> None:
+        self.start(recovery, directory)
         result = recovery.end(RunResult(FAILED, 900, problem="The leader refused."), time_at(20))
         assert (result["record"]["status"], result["record"]["problem"]) == ("failed", "The leader refused.")
-        assert {JOURNAL_FILE, INIT_FILE} <= {path.name for path in folder.iterdir()}
+        assert {JOURNAL_FILE, INIT_FILE} <= {path.name for path in directory.iterdir()}
         assert recovery.start(NODES, time_at(60))["resumed"] is True
 
-    def test_refuses_success_if_the_canaries_were_not_read(self, recovery: Recovery, folder: Path) -> None:
+    def test_refuses_success_if_the_canaries_were_not_read(self, recovery: Recovery, directory: Path) -> None:
         """This happens with --start-at-task, --tags and --skip-tags."""
-        self.start(recovery, folder)
+        self.start(recovery, directory)
         recovery.start(NODES, time_at(16))
         with pytest.raises(RecoveryError, match="this run did not read the canaries"):
             recovery.end(RunResult(RECOVERED, 900), time_at(20))
-        assert {JOURNAL_FILE, INIT_FILE} <= {path.name for path in folder.iterdir()}
+        assert {JOURNAL_FILE, INIT_FILE} <= {path.name for path in directory.iterdir()}
 
     def test_refuses_success_of_a_run_that_was_not_started(
-        self, recovery: Recovery, folder: Path, monkeypatch: pytest.MonkeyPatch
+        self, recovery: Recovery, directory: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        self.start(recovery, folder)
+        self.start(recovery, directory)
         monkeypatch.setattr(lock, "current_holder", lambda: Holder(os.getpid(), "later", "controller", "root"))
         with pytest.raises(RecoveryError, match="--start-at-task"):
             recovery.end(RunResult(RECOVERED, 900), time_at(20))
 
     @pytest.mark.parametrize("status", [RECOVERED, FAILED])
     def test_releases_the_lock(
-        self, recovery: Recovery, folder: Path, monkeypatch: pytest.MonkeyPatch, status: str
+        self, recovery: Recovery, directory: Path, monkeypatch: pytest.MonkeyPatch, status: str
     ) -> None:
-        self.start(recovery, folder)
+        self.start(recovery, directory)
         recovery.end(RunResult(status, 900), time_at(20))
         monkeypatch.setattr(lock, "current_holder", lambda: Holder(os.getpid(), "now", "controller", "alice"))
         recovery.start(NODES, time_at(60))
 
 
 class TestCheckMode:
-    def test_complete_recovery_writes_nothing(self, folder: Path) -> None:
-        recovery = Recovery(folder, writes=False)
+    def test_complete_recovery_writes_nothing(self, directory: Path) -> None:
+        recovery = Recovery(directory, writes=False)
         assert recovery.start(NODES, START)["journal"]["nodes"] == NODES
         recovery.step("One", {}, {"restore": "begun", "secrets": [READABLE_CANARY]}, time_at(1))
         for status in (FAILED, RECOVERED):
             result = recovery.end(RunResult(status, 900), time_at(2))
             assert result["record"]["steps"] == []
             assert "record_files" not in result
-        assert not folder.exists()
+        assert not directory.exists()
 
-    def test_does_not_change_the_journal_of_a_killed_run(self, folder: Path) -> None:
-        Recovery(folder, writes=True).start(NODES, START)
-        before = {path.name: path.read_bytes() for path in folder.iterdir()}
-        recovery = Recovery(folder, writes=False)
+    def test_does_not_change_the_journal_of_a_killed_run(self, directory: Path) -> None:
+        Recovery(directory, writes=True).start(NODES, START)
+        before = {path.name: path.read_bytes() for path in directory.iterdir()}
+        recovery = Recovery(directory, writes=False)
         assert recovery.start(NODES, time_at(60))["resumed"] is True
         recovery.step("One", {}, {"restore": "begun"}, time_at(61))
         recovery.end(RunResult(RECOVERED, 900), time_at(62))
-        assert {path.name: path.read_bytes() for path in folder.iterdir()} == before
+        assert {path.name: path.read_bytes() for path in directory.iterdir()} == before

@@ -96,7 +96,7 @@ def test_ignores_incomplete_locks_of_killed_runs(path: str, tmp_path: Path) -> N
     assert acquire(path, make_holder("2")) == {"id": "1"}
 
 
-def test_refuses_a_folder_that_other_users_can_write(path: str, tmp_path: Path) -> None:
+def test_refuses_a_directory_that_other_users_can_write(path: str, tmp_path: Path) -> None:
     tmp_path.chmod(0o777)
     with pytest.raises(FileError, match="other users can write"):
         acquire(path, make_holder("1"))

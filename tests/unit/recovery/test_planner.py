@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test how the input of the recovery plan is read from the servers and from the recovery folder."""
+"""Test how the input of the recovery plan is read from the servers and from the recovery directory."""
 
 from __future__ import annotations
 
@@ -55,19 +55,19 @@ def simulate_serving_nodes(vault: FakeVault) -> None:
     node(vault, OTHER, 200)
 
 
-def write_keys(folder: Path) -> Path:
+def write_keys(directory: Path) -> Path:
     """Write the keys of a temporary cluster, like a killed run."""
-    (folder / INIT_FILE).write_text(json.dumps({"root_token": ROOT}))
-    write_journal(folder, initializing=True)
-    return folder / INIT_FILE
+    (directory / INIT_FILE).write_text(json.dumps({"root_token": ROOT}))
+    write_journal(directory, initializing=True)
+    return directory / INIT_FILE
 
 
-def write_journal(folder: Path, **facts: Any) -> None:
-    (Journal.load(folder) or Journal.new(folder, [URL, OTHER], START)).record_facts(**facts)
+def write_journal(directory: Path, **facts: Any) -> None:
+    (Journal.load(directory) or Journal.new(directory, [URL, OTHER], START)).record_facts(**facts)
 
 
-def read_restore_state(folder: Path) -> str | None:
-    journal = Journal.load(folder)
+def read_restore_state(directory: Path) -> str | None:
+    journal = Journal.load(directory)
     assert journal is not None
     return journal.restore
 

@@ -146,7 +146,7 @@ def test_selects_the_action(nodes: list[dict[str, Any]], facts: dict[str, Any], 
         (
             [serving_node()],
             {"init_file_empty": True, "confirm": "prod"},
-            "init.json in the recovery folder has no keys",
+            "init.json in the recovery directory has no keys",
         ),
         ([sealed_node()], {}, "initialized but sealed: it may hold data"),
         ([sealed_node()], {"confirm": "prod"}, "initialized but sealed"),

@@ -37,15 +37,15 @@ def time_at(seconds: float) -> datetime:
 
 
 @pytest.fixture
-def folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     holder = lock.Holder(os.getpid(), "Tue Nov 24 03:00:00 2026", "controller", "ops")
     monkeypatch.setattr(lock, "current_holder", lambda: holder)
     return tmp_path / "recovery"
 
 
-def complete_recovery(folder: Path, **facts: Any) -> dict[str, Any]:
+def complete_recovery(directory: Path, **facts: Any) -> dict[str, Any]:
     """Run a complete recovery that takes 20 seconds, and return its result."""
-    recovery = Recovery(folder, writes=True)
+    recovery = Recovery(directory, writes=True)
     recovery.start(NODES, time_at(0))
     recovery.step("Choose the snapshot", {}, {"snapshot": SNAPSHOT, "initializing": True}, time_at(2))
     recovery.step(CANARY_STEP, {}, {"secrets": [READABLE_CANARY], **facts}, time_at(12))
@@ -53,82 +53,82 @@ def complete_recovery(folder: Path, **facts: Any) -> dict[str, Any]:
 
 
 class TestRun:
-    def test_record_has_the_times(self, folder: Path) -> None:
-        record = complete_recovery(folder)["record"]
+    def test_record_has_the_times(self, directory: Path) -> None:
+        record = complete_recovery(directory)["record"]
         assert [step["seconds"] for step in record["steps"]] == [2, 10]
         assert (record["rto_seconds"], record["rpo_seconds"], record["rto_met"]) == (12, 3600, True)
 
-    def test_reports_a_missed_objective(self, folder: Path) -> None:
-        recovery = Recovery(folder, writes=True)
+    def test_reports_a_missed_objective(self, directory: Path) -> None:
+        recovery = Recovery(directory, writes=True)
         recovery.start(NODES, time_at(0))
         recovery.step(CANARY_STEP, {}, {"secrets": [READABLE_CANARY]}, time_at(12))
         result = recovery.end(RunResult(RECOVERED, 10), time_at(20))
         assert result["record"]["rto_met"] is False
         assert any("MISSED" in line for line in result["summary"])
 
-    def test_has_no_recovery_time_if_a_canary_is_unreadable(self, folder: Path) -> None:
+    def test_has_no_recovery_time_if_a_canary_is_unreadable(self, directory: Path) -> None:
         record = complete_recovery(
-            folder, secrets=[{**READABLE_CANARY, "readable": False, "problem": "nothing there"}]
+            directory, secrets=[{**READABLE_CANARY, "readable": False, "problem": "nothing there"}]
         )["record"]
         assert record["rto_seconds"] is None
 
-    def test_keeps_only_the_record_after_a_success(self, folder: Path) -> None:
-        (folder / INIT_FILE).parent.mkdir(parents=True)
-        (folder / INIT_FILE).write_text("{}")
-        files = [Path(name) for name in complete_recovery(folder)["record_files"]]
-        assert sorted(path.name for path in folder.iterdir()) == sorted(
+    def test_keeps_only_the_record_after_a_success(self, directory: Path) -> None:
+        (directory / INIT_FILE).parent.mkdir(parents=True)
+        (directory / INIT_FILE).write_text("{}")
+        files = [Path(name) for name in complete_recovery(directory)["record_files"]]
+        assert sorted(path.name for path in directory.iterdir()) == sorted(
             ["recovery.lock", *(file.name for file in files)]
         )
         assert {stat.S_IMODE(file.stat().st_mode) for file in files} == {0o600}
         assert json.loads(files[0].read_text())["status"] == "recovered"
 
-    def test_continues_after_a_failure(self, folder: Path) -> None:
-        recovery = Recovery(folder, writes=True)
+    def test_continues_after_a_failure(self, directory: Path) -> None:
+        recovery = Recovery(directory, writes=True)
         recovery.start(NODES, time_at(0))
         recovery.step("Begin the restore", {}, {"restore": "begun"}, time_at(5))
         failed = recovery.end(RunResult(FAILED, 900, problem="the leader went away"), time_at(9))
         assert (failed["record"]["status"], failed["record"]["problem"]) == ("failed", "the leader went away")
-        resumed = Recovery(folder, writes=True).start(NODES, time_at(60))
+        resumed = Recovery(directory, writes=True).start(NODES, time_at(60))
         assert resumed["resumed"] is True
         assert resumed["journal"]["restore"] == "begun"
         assert resumed["journal"]["runs"] == 2
 
-    def test_recovery_time_includes_the_time_between_runs(self, folder: Path) -> None:
-        Recovery(folder, writes=True).start(NODES, time_at(0))
-        recovery = Recovery(folder, writes=True)
+    def test_recovery_time_includes_the_time_between_runs(self, directory: Path) -> None:
+        Recovery(directory, writes=True).start(NODES, time_at(0))
+        recovery = Recovery(directory, writes=True)
         recovery.start(NODES, time_at(100))
         recovery.step(CANARY_STEP, {}, {"secrets": [READABLE_CANARY]}, time_at(103))
         record = recovery.end(RunResult(RECOVERED, 900), time_at(104))["record"]
         assert [step["seconds"] for step in record["steps"]] == [3]
         assert record["rto_seconds"] == 103
 
-    def test_refuses_the_folder_of_another_cluster(self, folder: Path) -> None:
-        Recovery(folder, writes=True).start(NODES, time_at(0))
-        Recovery(folder, writes=True).step("x", {}, {"restore": "begun"}, time_at(1))
+    def test_refuses_the_directory_of_another_cluster(self, directory: Path) -> None:
+        Recovery(directory, writes=True).start(NODES, time_at(0))
+        Recovery(directory, writes=True).step("x", {}, {"restore": "begun"}, time_at(1))
         with pytest.raises(RecoveryError, match="unfinished recovery of https://vault-1:8200"):
-            Recovery(folder, writes=True).start(["https://other:8200"], time_at(1))
+            Recovery(directory, writes=True).start(["https://other:8200"], time_at(1))
 
-    def test_steps_require_a_started_recovery(self, folder: Path) -> None:
+    def test_steps_require_a_started_recovery(self, directory: Path) -> None:
         with pytest.raises(RecoveryError, match="run the module with state 'started' first"):
-            Recovery(folder, writes=True).step("x", {}, {}, time_at(0))
+            Recovery(directory, writes=True).step("x", {}, {}, time_at(0))
 
-    def test_reports_a_damaged_journal(self, folder: Path) -> None:
-        folder.mkdir()
-        (folder / JOURNAL_FILE).write_text("{")
+    def test_reports_a_damaged_journal(self, directory: Path) -> None:
+        directory.mkdir()
+        (directory / JOURNAL_FILE).write_text("{")
         with pytest.raises(FileError, match=r"journal\.json is damaged"):
-            Recovery(folder, writes=True).start(NODES, time_at(0))
+            Recovery(directory, writes=True).start(NODES, time_at(0))
 
 
-def test_check_mode_writes_nothing(folder: Path) -> None:
-    recovery = Recovery(folder, writes=False)
+def test_check_mode_writes_nothing(directory: Path) -> None:
+    recovery = Recovery(directory, writes=False)
     assert recovery.start(NODES, time_at(0))["resumed"] is False
     recovery.step("Preflight", {}, {"checks": []}, time_at(1))
     assert "record_files" not in recovery.end(RunResult(RECOVERED, 900), time_at(2))
-    assert not folder.exists()
+    assert not directory.exists()
 
 
-def test_markdown_escapes_messages(folder: Path) -> None:
-    record = complete_recovery(folder)["record"]
+def test_markdown_escapes_messages(directory: Path) -> None:
+    record = complete_recovery(directory)["record"]
     page = markdown({**record, "problem": "a | b\nc", "status": "failed"})
     assert "| Status | failed: a \\| b c |" in page.splitlines()
 

@@ -17,8 +17,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.diag
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_checks import (
     check_plugin,
-    creatable_folders,
-    create_folder,
+    creatable_directories,
+    create_directory,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.risks import find_risks
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.server_config import (
@@ -97,24 +97,24 @@ def test_forged_path_cannot_select_another_endpoint_or_file(vault: FakeVault) ->
         assert check_plugin({"command": command, "oci_image": "", "sha256": ""}, ServerConfig(True, "/usr")) is None
 
 
-def test_offers_only_missing_folders_below_a_prefix(tmp_path: Path) -> None:
+def test_offers_only_missing_directories_below_a_prefix(tmp_path: Path) -> None:
     (tmp_path / "log/old").mkdir(parents=True)
     names = ("log/new/sub", "log/old", "log/../etc", "logger", "log/{{ 1 }}", "log/$(id)")
     devices = [{"type": "file", "file_path": f"{tmp_path}/{name}/audit.log"} for name in names]
-    [folder] = creatable_folders(devices, [f"{tmp_path}/log"])
-    create_folder(folder, SERVER)
+    [directory] = creatable_directories(devices, [f"{tmp_path}/log"])
+    create_directory(directory, SERVER)
     assert (tmp_path / "log/new/sub").stat().st_mode & 0o777 == 0o700
 
 
-def test_creates_no_folder_behind_a_link_that_others_control(tmp_path: Path) -> None:
+def test_creates_no_directory_behind_a_link_that_others_control(tmp_path: Path) -> None:
     (tmp_path / "etc").mkdir()
     (tmp_path / "link").symlink_to("etc")
     tmp_path.chmod(0o777)
     with pytest.raises(FileError, match="is a link"):
-        create_folder(f"{tmp_path}/link/cron.d", SERVER)
+        create_directory(f"{tmp_path}/link/cron.d", SERVER)
 
 
-def test_reads_a_configuration_folder_without_secrets(tmp_path: Path) -> None:
+def test_reads_a_configuration_directory_without_secrets(tmp_path: Path) -> None:
     (tmp_path / "a.hcl").write_text('plugin_directory = "/p"\n# plugin_directory = "/old"')
     (tmp_path / "b.json").write_text('{"seal": [{"awskms": {"kms_key_id": "a", "region": "eu", "secret_key": "s"}}]}')
     server = SERVER._replace(arguments=["vault", "server", f"-config={tmp_path}"])
@@ -164,5 +164,5 @@ def test_stopped_check_does_not_block_the_recovery(monkeypatch: pytest.MonkeyPat
 
 @pytest.mark.parametrize(("other_device", "stops"), [("", False), (None, True), ("refused", True)])
 def test_stops_unless_one_audit_device_works(other_device: str | None, stops: bool) -> None:
-    hosts = {"n1": {"audit_devices": ["refused", other_device], "creatable_folders": []}}
+    hosts = {"n1": {"audit_devices": ["refused", other_device], "creatable_directories": []}}
     assert find_risks(recorded(audit_devices=[{}, {}]), hosts, {}, NOW)[0].stops is stops

@@ -269,7 +269,7 @@ DAMAGED_ARCHIVES: dict[str, tuple[Callable[[], bytes], str]] = {
         lambda: repack(lambda m: [*m, member("x", b"")]),
         r"it contains 'x', which is not part of a Vault snapshot",
     ),
-    "name with a folder": (
+    "name with a directory": (
         lambda: repack(lambda m: [replace(m[0], name="./meta.json"), *m[1:]]),
         r"it contains '\./meta\.json'",
     ),
@@ -500,7 +500,7 @@ class TestFile:
             archive.verify_file(tmp_path / "vault.snap")
 
     @pytest.mark.parametrize("path", [".", "/dev/null"])
-    def test_refuses_folders_and_devices(self, path: str) -> None:
+    def test_refuses_directories_and_devices(self, path: str) -> None:
         with pytest.raises(OSError, match="Not a regular file"):
             archive.verify_file(path)
 

@@ -24,8 +24,8 @@ VALID_ARCHIVE = archives.archive()
 TAKEN_AT = datetime(2026, 11, 24, 2, 0, 30, tzinfo=timezone.utc)
 
 
-def write_snapshot(folder: Path, day: int, data: bytes = VALID_ARCHIVE) -> Path:
-    path = folder / f"prod-202611{day:02d}T020000Z.snap"
+def write_snapshot(directory: Path, day: int, data: bytes = VALID_ARCHIVE) -> Path:
+    path = directory / f"prod-202611{day:02d}T020000Z.snap"
     path.write_bytes(data)
     return path
 

@@ -56,11 +56,11 @@ def cluster(vault: FakeVault) -> FakeVault:
 
 @pytest.fixture
 def dest(tmp_path: Path) -> Iterator[Path]:
-    """Return a folder, and verify at the end that it has no partial files."""
-    folder = tmp_path / "backups"
-    folder.mkdir()
-    yield folder
-    assert not [path for path in folder.iterdir() if "partial" in path.name]
+    """Return a directory, and verify at the end that it has no partial files."""
+    directory = tmp_path / "backups"
+    directory.mkdir()
+    yield directory
+    assert not [path for path in directory.iterdir() if "partial" in path.name]
 
 
 def download(vault: FakeVault, dest: Path, *body: Any) -> SnapshotFile:
@@ -108,7 +108,7 @@ class TestTakeSnapshot:
         assert download(cluster, dest / "x.snap").path == dest / "x.snap"
         assert verify_file(dest / "x.snap").index == 4711
 
-    def test_is_not_visible_in_the_folder_before_the_verification(self, cluster: FakeVault, dest: Path) -> None:
+    def test_is_not_visible_in_the_directory_before_the_verification(self, cluster: FakeVault, dest: Path) -> None:
         visible_files: list[list[str]] = []
 
         class ObservedBody(Stream):

@@ -59,7 +59,7 @@ class TestLatest:
         assert json.loads((tmp_path / f"{name}.json").read_text()) == store.manifests[name]
         assert sorted(file.name for file in tmp_path.iterdir()) == [name, f"{name}.json"]
 
-    def test_check_mode_returns_the_path_in_a_future_folder(self, store: MemoryStore, tmp_path: Path) -> None:
+    def test_check_mode_returns_the_path_in_a_future_directory(self, store: MemoryStore, tmp_path: Path) -> None:
         name = add(store, NOW)
         assert run_fetch(tmp_path / "recovery", store, check=True).path == tmp_path / "recovery" / name
 
@@ -93,8 +93,8 @@ class TestLatest:
 
     @pytest.mark.parametrize("foreign_object", ["long name", "deep", "version", "seal"])
     def test_skips_objects_that_are_not_from_a_backup(self, tmp_path: Path, foreign_object: str) -> None:
-        folder, dest = tmp_path / "store", tmp_path / "dest"
-        folder.mkdir()
+        directory, dest = tmp_path / "store", tmp_path / "dest"
+        directory.mkdir()
         dest.mkdir()
         data = make_snapshot(1)
         sha256 = hashlib.sha256(data).hexdigest()
@@ -107,9 +107,9 @@ class TestLatest:
         new = f"{'x' * (226 if foreign_object == 'long name' else 1)}-{NOW:%Y%m%dT%H%M%SZ}.snap"
         old = f"x-{NOW - DAY:%Y%m%dT%H%M%SZ}.snap"
         for name, manifest in ((old, manifests["long name"]), (new, manifests[foreign_object])):
-            (folder / name).write_bytes(data)
-            (folder / f"{name}.json").write_text(manifest)
-        fetched = fetch([FilesystemStore(str(folder))], "latest", dest, 3, NOW)
+            (directory / name).write_bytes(data)
+            (directory / f"{name}.json").write_text(manifest)
+        fetched = fetch([FilesystemStore(str(directory))], "latest", dest, 3, NOW)
         assert fetched.copy.entry.name == old
         ((problem, name),) = ((rejection["problem"], rejection["name"]) for rejection in fetched.rejected)
         assert name == new

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the snapshot store in a folder."""
+"""Test the snapshot store in a directory."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ DAY = timedelta(days=1)
 
 
 @pytest.fixture
-def folder(tmp_path: Path) -> Path:
+def directory(tmp_path: Path) -> Path:
     return tmp_path / "snapshots"
 
 
 @pytest.fixture
-def store(folder: Path) -> filesystem.FilesystemStore:
-    return filesystem.FilesystemStore(str(folder))
+def store(directory: Path) -> filesystem.FilesystemStore:
+    return filesystem.FilesystemStore(str(directory))
 
 
 def put(store: filesystem.FilesystemStore, name: str, data: bytes = b"snapshot") -> None:
@@ -34,7 +34,7 @@ def put(store: filesystem.FilesystemStore, name: str, data: bytes = b"snapshot")
         writer.write(data[3:])
 
 
-def test_written_files_are_readable_only_by_their_owner(store: filesystem.FilesystemStore, folder: Path) -> None:
+def test_written_files_are_readable_only_by_their_owner(store: filesystem.FilesystemStore, directory: Path) -> None:
     put(store, NEW_NAME)
     store.write_manifest(NEW_NAME, {"index": 7})
 
@@ -42,8 +42,8 @@ def test_written_files_are_readable_only_by_their_owner(store: filesystem.Filesy
         assert b"".join(chunks) == b"snapshot"
     assert store.read_manifest(NEW_NAME) == {"index": 7}
     assert store.checksum_matches(NEW_NAME, "0" * 64) is None
-    assert stat.S_IMODE(folder.stat().st_mode) == 0o700
-    assert {stat.S_IMODE(file.stat().st_mode) for file in folder.iterdir()} == {0o600}
+    assert stat.S_IMODE(directory.stat().st_mode) == 0o700
+    assert {stat.S_IMODE(file.stat().st_mode) for file in directory.iterdir()} == {0o600}
 
 
 def test_lists_the_newest_first_and_whether_a_manifest_exists(store: filesystem.FilesystemStore) -> None:
@@ -57,18 +57,18 @@ def test_lists_the_newest_first_and_whether_a_manifest_exists(store: filesystem.
     ]
 
 
-def test_does_not_list_other_files(store: filesystem.FilesystemStore, folder: Path) -> None:
+def test_does_not_list_other_files(store: filesystem.FilesystemStore, directory: Path) -> None:
     put(store, NEW_NAME)
-    (folder / ".hidden.snap").touch()
-    (folder / "notes.txt").touch()
-    (folder / "folder.snap").mkdir()
-    (folder / "latest.snap").symlink_to(NEW_NAME)
+    (directory / ".hidden.snap").touch()
+    (directory / "notes.txt").touch()
+    (directory / "directory.snap").mkdir()
+    (directory / "latest.snap").symlink_to(NEW_NAME)
 
     assert [stored.name for stored in store.list_snapshots()] == [NEW_NAME]
 
 
 def test_lists_the_others_if_a_snapshot_is_deleted_meanwhile(
-    store: filesystem.FilesystemStore, folder: Path, monkeypatch: pytest.MonkeyPatch
+    store: filesystem.FilesystemStore, directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     names = [f"prod-2026112{day}T030000Z.snap" for day in range(3)]
     for name in names:
@@ -77,21 +77,21 @@ def test_lists_the_others_if_a_snapshot_is_deleted_meanwhile(
 
     def delete_others(name: str, mtime: float) -> datetime:
         for other in {*names} - {name}:
-            (folder / other).unlink(missing_ok=True)
+            (directory / other).unlink(missing_ok=True)
         return taken_at(name, mtime)
 
     monkeypatch.setattr(filesystem, "taken_at", delete_others)
     assert len(store.list_snapshots()) == 1
 
 
-def test_missing_folder_counts_as_empty(store: filesystem.FilesystemStore, folder: Path) -> None:
+def test_missing_directory_counts_as_empty(store: filesystem.FilesystemStore, directory: Path) -> None:
     assert store.list_snapshots() == []
     assert store.warnings() == []
     assert store.clean(DAY) == []
-    assert not folder.exists()
+    assert not directory.exists()
 
 
-def test_does_not_create_the_folder_without_its_mount_point(tmp_path: Path) -> None:
+def test_does_not_create_the_directory_without_its_mount_point(tmp_path: Path) -> None:
     store = filesystem.FilesystemStore(str(tmp_path / "mount" / "snapshots"))
 
     with pytest.raises(FileError, match="mount does not exist"):
@@ -101,7 +101,7 @@ def test_does_not_create_the_folder_without_its_mount_point(tmp_path: Path) -> N
     assert list(tmp_path.iterdir()) == []
 
 
-def test_interrupted_write_leaves_no_files(store: filesystem.FilesystemStore, folder: Path) -> None:
+def test_interrupted_write_leaves_no_files(store: filesystem.FilesystemStore, directory: Path) -> None:
     def fail() -> None:
         with store.writer(NEW_NAME) as writer:
             writer.write(b"half")
@@ -110,7 +110,7 @@ def test_interrupted_write_leaves_no_files(store: filesystem.FilesystemStore, fo
     with pytest.raises(ZeroDivisionError):
         fail()
 
-    assert list(folder.iterdir()) == []
+    assert list(directory.iterdir()) == []
 
 
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="needs /dev/full")
@@ -130,9 +130,9 @@ def test_does_not_overwrite_a_snapshot(store: filesystem.FilesystemStore) -> Non
         assert b"".join(chunks) == b"the good one"
 
 
-def test_removes_partial_files_of_killed_runs_only(store: filesystem.FilesystemStore, folder: Path) -> None:
+def test_removes_partial_files_of_killed_runs_only(store: filesystem.FilesystemStore, directory: Path) -> None:
     put(store, OLD_NAME)
-    partial_file = folder / f".{OLD_NAME}.abcd.partial"
+    partial_file = directory / f".{OLD_NAME}.abcd.partial"
     partial_file.write_bytes(b"half")
 
     with store.writer(NEW_NAME) as writer:
@@ -140,11 +140,11 @@ def test_removes_partial_files_of_killed_runs_only(store: filesystem.FilesystemS
         assert store.clean(timedelta(0)) == [f"unfinished file {partial_file}"]
         writer.write(b" and the rest")
 
-    assert sorted(file.name for file in folder.iterdir()) == [OLD_NAME, NEW_NAME]
+    assert sorted(file.name for file in directory.iterdir()) == [OLD_NAME, NEW_NAME]
 
 
 def test_deletes_the_manifest_before_the_snapshot(
-    store: filesystem.FilesystemStore, folder: Path, monkeypatch: pytest.MonkeyPatch
+    store: filesystem.FilesystemStore, directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     put(store, NEW_NAME)
     store.write_manifest(NEW_NAME, {})
@@ -156,7 +156,7 @@ def test_deletes_the_manifest_before_the_snapshot(
     store.delete(NEW_NAME)
 
     assert deleted[:2] == [f"{NEW_NAME}.json", NEW_NAME]
-    assert list(folder.iterdir()) == []
+    assert list(directory.iterdir()) == []
 
 
 def test_reports_a_missing_snapshot(store: filesystem.FilesystemStore) -> None:
@@ -168,7 +168,7 @@ def test_reports_a_missing_snapshot(store: filesystem.FilesystemStore) -> None:
 
 
 @pytest.mark.parametrize("name", ["../vault.snap", ".vault.snap", "vault.txt", "a/b.snap", "a\nb.snap", ""])
-def test_refuses_names_outside_the_folder(store: filesystem.FilesystemStore, name: str) -> None:
+def test_refuses_names_outside_the_directory(store: filesystem.FilesystemStore, name: str) -> None:
     with pytest.raises(FileError, match="is not a valid snapshot name"):
         put(store, name)
     with pytest.raises(FileError, match="is not a valid snapshot name"):
@@ -176,12 +176,12 @@ def test_refuses_names_outside_the_folder(store: filesystem.FilesystemStore, nam
 
 
 def test_warns_of_open_permissions_and_low_free_space(
-    store: filesystem.FilesystemStore, folder: Path, monkeypatch: pytest.MonkeyPatch
+    store: filesystem.FilesystemStore, directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     put(store, NEW_NAME)
     assert store.warnings() == []
 
-    folder.chmod(0o755)
+    directory.chmod(0o755)
     monkeypatch.setattr(filesystem.shutil, "disk_usage", lambda _path: type("Usage", (), {"free": 15}))
 
     mode, free = store.warnings()

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test which snapshot file of a folder is selected for a restore."""
+"""Test which snapshot file of a directory is selected for a restore."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ MTIME = 1795498200
 NOW = datetime(2026, 11, 25, tzinfo=timezone.utc)
 
 
-def write_snapshot(folder: Path, name: str, mtime: int = MTIME, data: bytes = VALID_ARCHIVE) -> str:
-    path = folder / name
+def write_snapshot(directory: Path, name: str, mtime: int = MTIME, data: bytes = VALID_ARCHIVE) -> str:
+    path = directory / name
     path.write_bytes(data)
     os.utime(path, (mtime, mtime))
     return str(path)
@@ -56,11 +56,11 @@ class TestFile:
     def test_refuses_a_missing_file(self, tmp_path: Path) -> None:
         assert (
             get_error(tmp_path / "x.snap")
-            == f"{tmp_path}/x.snap does not exist. Specify a snapshot file or its folder."
+            == f"{tmp_path}/x.snap does not exist. Specify a snapshot file or its directory."
         )
 
 
-class TestFolder:
+class TestDirectory:
     def test_selects_the_newest_by_modification_time(self, tmp_path: Path) -> None:
         write_snapshot(tmp_path, "b.snap", MTIME)
         newest = write_snapshot(tmp_path, "a.snap", MTIME + 1)
@@ -84,7 +84,7 @@ class TestFolder:
         for name in (".vault.snap", "vault.snap.partial", "vault.snap.json", "vault.tar"):
             write_snapshot(tmp_path, name, MTIME + 60)
         (tmp_path / "vault.snap.json").unlink()
-        (tmp_path / "folder.snap").mkdir()
+        (tmp_path / "directory.snap").mkdir()
         (tmp_path / "gone.snap").symlink_to("nowhere")
         result = choose(tmp_path, 9)
         assert (str(result.path), result.rejected) == (valid_path, [])
@@ -157,7 +157,7 @@ class TestFolder:
         with pytest.raises(SnapshotError, match=r"2 more in .*: the seal type is not transit"):
             find(tmp_path, 1, NOW, "transit")
 
-    def test_fails_in_an_empty_folder(self, tmp_path: Path) -> None:
+    def test_fails_in_an_empty_directory(self, tmp_path: Path) -> None:
         assert get_error(tmp_path) == f"Cannot find a valid snapshot for '{tmp_path}': there is no snapshot."
 
 

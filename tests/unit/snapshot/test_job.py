@@ -410,7 +410,7 @@ class TestConcurrentRuns:
     def test_error_names_the_process_of_the_other_run(self, world: World) -> None:
         world.run()
         before = world.metrics.read_text()
-        with (world.folder / "state" / "run.lock").open("r+") as file:
+        with (world.directory / "state" / "run.lock").open("r+") as file:
             assert file.read() == f"{os.getpid()}\n"
             fcntl.flock(file, fcntl.LOCK_EX)
             world.now = NOW + DAY
@@ -449,7 +449,7 @@ class TestCheckMode:
     def test_changes_nothing(self, world: World) -> None:
         report = world.run(check=True)
         assert report.ok
-        assert (world.stores["a"].operations, list(world.folder.iterdir())) == ([], [])
+        assert (world.stores["a"].operations, list(world.directory.iterdir())) == ([], [])
         assert world.vault.sent("GET", API) == []
 
     def test_reports_unavailable_stores_and_a_missing_leader(self, world: World) -> None:
@@ -484,7 +484,7 @@ class TestConfig:
         assert world.metric("last_run_result", '{result="failed"}') == 1
 
     def test_configuration_takes_precedence_over_the_environment(self, world: World) -> None:
-        ca_file = world.folder / "ca.pem"
+        ca_file = world.directory / "ca.pem"
         ca_file.touch()
         environ = {"VAULT_ADDR": "https://other:8200", "VAULT_CACERT": str(ca_file), "VAULT_NAMESPACE": "team"}
         for vault_options, url in (({"url": URL}, URL), ({}, "https://other:8200")):
@@ -500,19 +500,19 @@ class TestConfig:
 
     def test_resets_a_damaged_state_file(self, world: World) -> None:
         world.run()
-        (world.folder / "state" / "state.json").write_text("{")
+        (world.directory / "state" / "state.json").write_text("{")
         report = world.run()
         assert report.ok
         assert "The state was reset" in report.warnings[0]
 
     def test_fails_if_the_state_directory_cannot_be_created(self, world: World) -> None:
-        (world.folder / "state").write_text("a file")
+        (world.directory / "state").write_text("a file")
         report = world.run()
-        assert "Set state_directory to a folder" in (report.problem or "")
+        assert "Set state_directory to a directory" in (report.problem or "")
         assert world.metric("last_run_result", '{result="failed"}') == 1
 
     def test_unwritable_metrics_are_a_warning(self, world: World) -> None:
-        report = world.run(metrics_file=str(world.folder / "missing" / "x.prom"))
+        report = world.run(metrics_file=str(world.directory / "missing" / "x.prom"))
         assert report.ok
         assert "Cannot write the metrics of this run" in report.warnings[0]
 
@@ -552,9 +552,9 @@ class TestKeyGenerations:
 
     def test_recovery_names_the_period_of_the_rekey(self, world: World) -> None:
         self.run_nights(world, "AAABBC")
-        fetched = fetch([world.store("a")], "prod-20261125T020000Z.snap", world.folder, 1, world.now, check=True)
+        fetched = fetch([world.store("a")], "prod-20261125T020000Z.snap", world.directory, 1, world.now, check=True)
         assert "between 2026-11-27 02:00:00 UTC and 2026-11-28 02:00:00 UTC" in str(fetched.rekey)
-        assert fetch([world.store("a")], "latest", world.folder, 1, world.now).rekey is None
+        assert fetch([world.store("a")], "latest", world.directory, 1, world.now).rekey is None
 
 
 @pytest.mark.parametrize("devices", [{"a/": 1}, {"a/": {}}, [1], {"a/": {"type": "http", "options": {"uri": "//["}}}])

@@ -210,16 +210,16 @@ NODE = {
 
 @given(st.dictionaries(st.sampled_from(FIELDS), VALUES, max_size=4))
 def test_random_manifests_raise_only_documented_errors(changed: dict[str, Any]) -> None:
-    with TemporaryDirectory() as folder:
-        path = Path(folder, "prod-20261124T053000Z.snap")
+    with TemporaryDirectory() as directory:
+        path = Path(directory, "prod-20261124T053000Z.snap")
         path.write_bytes(VALID_ARCHIVE)
         manifest = build_manifest(path.name, verify_file(path), ORIGIN, HALF_PAST_FIVE)
         manifest_path(path).write_text(json.dumps({**manifest, **changed}))
         try:
             description = describe(path)
-            store = FilesystemStore(folder)
+            store = FilesystemStore(directory)
             with suppress(SnapshotError):
-                fetch([store], path.name, Path(folder, "fetched.snap"), 1, HALF_PAST_FIVE)
+                fetch([store], path.name, Path(directory, "fetched.snap"), 1, HALF_PAST_FIVE)
             summarize_stores([store], 5, HALF_PAST_FIVE)
         except FileError as error:
             assert "is damaged" in str(error)  # noqa: PT017 - most values are valid
@@ -227,12 +227,12 @@ def test_random_manifests_raise_only_documented_errors(changed: dict[str, Any]) 
         if not description["verified"]:
             return
         plan(PlanInputs(nodes=[NODE], snapshot=description))
-        journal = Journal.new(Path(folder), [], HALF_PAST_FIVE)
+        journal = Journal.new(Path(directory), [], HALF_PAST_FIVE)
         journal.data["snapshot"] = description
         record = build_record(journal, RunResult(RECOVERED, 900), HALF_PAST_FIVE)
-        write_json(Path(folder, "record.json"), record)
+        write_json(Path(directory, "record.json"), record)
         assert markdown(record).encode()
-        assert html(record, folder).encode()
+        assert html(record, directory).encode()
 
 
 def test_unknown_product_is_ignored() -> None:

@@ -133,12 +133,12 @@ class World:
         now: the time of the host.
     """
 
-    def __init__(self, vault: FakeVault, folder: Path) -> None:
+    def __init__(self, vault: FakeVault, directory: Path) -> None:
         self.vault = vault
-        self.folder = folder
+        self.directory = directory
         self.stores: dict[str, MemoryStore] = {}
         self.now = NOW
-        self.metrics = folder / "vault_snapshot.prom"
+        self.metrics = directory / "vault_snapshot.prom"
 
     def open_store(self, options: Mapping[str, Any]) -> MemoryStore:
         """Replace stores.open_store."""
@@ -151,7 +151,7 @@ class World:
         return {
             "vault": {"url": URL, "retries": 0, "auth_method": "approle", "role_id": "r", "secret_id": "theSecretId"},
             "destinations": [{"type": "filesystem", "path": "a"}, {"type": "filesystem", "path": "b"}],
-            "state_directory": str(self.folder / "state"),
+            "state_directory": str(self.directory / "state"),
             "metrics_file": str(self.metrics),
             **overrides,
         }

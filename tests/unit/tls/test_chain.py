@@ -134,9 +134,9 @@ CASES = {
 }
 
 
-def ssl_error(chain: Sequence[CertPair], root: CertPair, folder: Path) -> str:
+def ssl_error(chain: Sequence[CertPair], root: CertPair, directory: Path) -> str:
     """Return the verification error of Python's ssl in a handshake, empty if it succeeds."""
-    file = folder / "chain.pem"
+    file = directory / "chain.pem"
     file.write_bytes(chain[0].key_pem + b"".join(cert.pem for cert in chain))
     server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     server.load_cert_chain(file)

@@ -46,12 +46,12 @@ def fingerprint(cert: CertPair) -> str:
 class Host:
     """The trust store of a Debian host in a directory, with a simplified update program."""
 
-    def __init__(self, folder: Path) -> None:
-        self.anchors = folder / "usr/local/share/ca-certificates"
-        self.links = folder / "etc/ssl/certs"
+    def __init__(self, directory: Path) -> None:
+        self.anchors = directory / "usr/local/share/ca-certificates"
+        self.links = directory / "etc/ssl/certs"
         self.bundle = self.links / "ca-certificates.crt"
-        for directory in (self.anchors, self.links):
-            directory.mkdir(parents=True)
+        for path in (self.anchors, self.links):
+            path.mkdir(parents=True)
         self.commands_run: list[str] = []
         self.update_failures: list[Callable[[], int]] = []
         self.update()
@@ -406,7 +406,7 @@ class TestBundles:
 
     def test_failed_write_is_rolled_back(self, host: Host, tmp_path: Path) -> None:
         before = host.state()
-        with pytest.raises(TlsError, match=r"Create the folder.* All changes were rolled back"):
+        with pytest.raises(TlsError, match=r"Create the directory.* All changes were rolled back"):
             host.apply(
                 make_root("old", OLD),
                 bundles=[BundleFile(str(tmp_path / "a.pem")), BundleFile(str(tmp_path / "no/b.pem"))],

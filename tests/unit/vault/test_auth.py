@@ -55,17 +55,17 @@ each_login = pytest.mark.parametrize("method", list(LOGINS))
 class TestToken:
     """All sources have a token. Each source takes precedence over the next ones."""
 
-    def sources(self, home: Path, folder: Path) -> dict[str, tuple[dict[str, str], dict[str, str]]]:
+    def sources(self, home: Path, directory: Path) -> dict[str, tuple[dict[str, str], dict[str, str]]]:
         (home / ".vault-token").write_text("hvs.home\n")
         (home / "other").write_text("hvs.homeOther\n")
-        (folder / ".vault-token").write_text(" hvs.path\n")
-        (folder / "file").write_text("hvs.file")
+        (directory / ".vault-token").write_text(" hvs.path\n")
+        (directory / "file").write_text("hvs.file")
         environment = {"VAULT_TOKEN": "hvs.environment"}
-        file_options = {"token_path": str(folder), "token_file": "file"}
+        file_options = {"token_path": str(directory), "token_file": "file"}
         return {
             "hvs.option": ({"token": "hvs.option", **file_options}, environment),
             "hvs.file": (file_options, environment),
-            "hvs.path": ({"token_path": str(folder)}, environment),
+            "hvs.path": ({"token_path": str(directory)}, environment),
             "hvs.homeOther": ({"token_file": "other"}, environment),
             "hvs.environment": ({}, environment),
             "hvs.home": ({}, {}),

@@ -18,7 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.server_
     Account,
     Certificate,
     DesiredState,
-    Folder,
+    Directory,
     Outcome,
     ServerFiles,
     TextFile,
@@ -38,7 +38,7 @@ Unknown or unsupported field lisstener found in configuration at STAGE/vault.hcl
 
 
 class Host:
-    """Simulate a host in a folder, with configurable results of Vault and systemd."""
+    """Simulate a host in a directory, with configurable results of Vault and systemd."""
 
     def __init__(self, root: Path) -> None:
         self.root = root
@@ -66,7 +66,7 @@ class Host:
         return code, out.replace("STAGE", str(stage)), err
 
     def files(self, *, check: bool = False, **overrides: str) -> ServerFiles:
-        folders = [Folder(self.path("etc"), 0o755, False), Folder(self.path("etc/tls"), 0o750, False)]
+        directories = [Directory(self.path("etc"), 0o755, False), Directory(self.path("etc/tls"), 0o750, False)]
         certificates = [
             Certificate("ca.pem", self.path("etc/ca.pem"), "authority\n", 0o644),
             Certificate("server.key", self.path("etc/tls/server.key"), overrides.get("key", KEY), 0o640),
@@ -74,7 +74,7 @@ class Host:
         desired = DesiredState(
             program=self.path("vault"),
             user=self.user,
-            folders=[*folders, Folder(self.path("data"), 0o700, True)],
+            directories=[*directories, Directory(self.path("data"), 0o700, True)],
             certificates=certificates,
             environment=TextFile(self.path("etc/vault.env"), SECRET),
             config=TextFile(self.path("etc/vault.hcl"), overrides.get("config", "ui = false\n")),
@@ -178,7 +178,7 @@ def test_error_has_the_output_of_vault_if_no_check_failed(host: Host) -> None:
 
 
 def test_accepts_warnings(host: Host) -> None:
-    host.diagnosed = (2, "[ warning ] Check Raft Folder: a folder\n", "")
+    host.diagnosed = (2, "[ warning ] Check Raft Directory: a directory\n", "")
     assert host.apply().changed
 
 
@@ -217,10 +217,10 @@ def test_corrects_modes(host: Host) -> None:
     assert (host.tree()["data"], host.tree()["etc/vault.env"]) == (0o700, 0o600)
 
 
-def test_refuses_a_link_instead_of_a_folder(host: Host, tmp_path: Path) -> None:
+def test_refuses_a_link_instead_of_a_directory(host: Host, tmp_path: Path) -> None:
     (tmp_path / "elsewhere").mkdir(mode=0o711)
     (host.root / "data").symlink_to(tmp_path / "elsewhere")
-    with pytest.raises(VaultConfigError, match=f"Cannot create the folder {host.path('data')}: "):
+    with pytest.raises(VaultConfigError, match=f"Cannot create the directory {host.path('data')}: "):
         host.apply()
     assert stat.S_IMODE((tmp_path / "elsewhere").stat().st_mode) == 0o711
 

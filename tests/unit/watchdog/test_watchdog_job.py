@@ -35,8 +35,8 @@ def make_config(**overrides: Any) -> dict[str, Any]:
 class World:
     """Simulate Prometheus, Alertmanager and a webhook that can fail. The watchdog runs every 30 seconds."""
 
-    def __init__(self, folder: Path) -> None:
-        self.settings = Settings.from_config(make_config(state_directory=str(folder)))
+    def __init__(self, directory: Path) -> None:
+        self.settings = Settings.from_config(make_config(state_directory=str(directory)))
         self.now = START - STEP
         self.ready_status = 200
         self.unreachable = ""

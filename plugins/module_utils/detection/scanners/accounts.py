@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read a host's accounts and home folders.
+"""Read a host's accounts and home directories.
 
 Only accounts in /etc/passwd are read. For directory service accounts (LDAP, SSSD), the homes in /home are scanned.
 """
@@ -35,7 +35,7 @@ class Accounts(NamedTuple):
 
     Attributes:
         accounts: the accounts in the order of the passwd file.
-        homes: resolved paths of the existing home folders.
+        homes: resolved paths of the existing home directories.
         read_errors: an inventory that contains only the unreadable locations.
     """
 
@@ -90,5 +90,5 @@ def parse(text: str) -> list[Account]:
 
 
 def _list_homes(reader: Reader, inventory: Inventory) -> list[str]:
-    folder, entries = reader.list_folder(inventory, "/home")
-    return [f"{folder}/{entry.name}" for entry in entries if entry.is_dir(follow_symlinks=False)]
+    directory, entries = reader.list_directory(inventory, "/home")
+    return [f"{directory}/{entry.name}" for entry in entries if entry.is_dir(follow_symlinks=False)]

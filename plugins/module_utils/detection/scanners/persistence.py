@@ -23,7 +23,7 @@ KEYS, PRELOAD, SUDOERS = "persistence.authorized_keys", "persistence.ld_preload"
 SETUID, PROFILE, UID0 = "persistence.setuid", "persistence.profile", "persistence.uid0"
 
 LD_PRELOAD = "/etc/ld.so.preload"
-SSHD_CONFIG, SSHD_FOLDER = "/etc/ssh/sshd_config", "/etc/ssh/sshd_config.d"
+SSHD_CONFIG, SSHD_DIRECTORY = "/etc/ssh/sshd_config", "/etc/ssh/sshd_config.d"
 
 FILES = {
     LD_PRELOAD: PRELOAD,
@@ -51,8 +51,8 @@ FILES = {
         PROFILE,
     ),
 }
-FOLDERS = {
-    SSHD_FOLDER: KEYS,
+DIRECTORIES = {
+    SSHD_DIRECTORY: KEYS,
     "/etc/ssh/authorized_keys.d": KEYS,
     "/etc/sudoers.d": SUDOERS,
     "/etc/init.d": units.UNIT,
@@ -78,7 +78,7 @@ HOME_STARTUP_FILES = (
     ".cshrc",
     ".tcshrc",
 )
-SETUID_FOLDERS = (
+SETUID_DIRECTORIES = (
     "/bin",
     "/sbin",
     "/usr/bin",
@@ -93,21 +93,21 @@ SETUID_FOLDERS = (
     "/var/tmp",  # noqa: S108
     "/dev/shm",  # noqa: S108
 )
-"""Scanned together with their direct subfolders. /usr/lib is not included as a whole: it can have 10,000 folders."""
-MAX_FOLDERS = 1_000
-"""Maximum number of subfolders to scan in each setuid folder."""
+"""Scanned together with their direct subdirectories. /usr/lib is not included as a whole: it can have 10,000 directories."""
+MAX_DIRECTORIES = 1_000
+"""Maximum number of subdirectories to scan in each setuid directory."""
 
 
 class Options(NamedTuple):
-    """The folders to search for setuid files, and the folders to skip, such as homes on a network file system."""
+    """The directories to search for setuid files, and the directories to skip, such as homes on a network file system."""
 
-    setuid_folders: tuple[str, ...] = SETUID_FOLDERS
-    skip_folders: tuple[str, ...] = ()
+    setuid_directories: tuple[str, ...] = SETUID_DIRECTORIES
+    skip_directories: tuple[str, ...] = ()
 
     @classmethod
     def from_config(cls, config: Any) -> Options:
         """Validate the "persistence" section. Raises ConfigError."""
-        values = read(config, "persistence", {"setuid_folders": (list, None), "skip_folders": (list, None)})
+        values = read(config, "persistence", {"setuid_directories": (list, None), "skip_directories": (list, None)})
         return cls(**{name: _validate_paths(name, value) for name, value in values.items() if value is not None})
 
 
@@ -126,15 +126,16 @@ def scan(reader: Reader, options: Options) -> Inventory:
     host_accounts = reader.run_once(accounts.read)
     for path, rule in FILES.items():
         reader.add_file(inventory, path, rule)
-    for path, rule in FOLDERS.items():
-        reader.add_folder(inventory, path, rule)
+    for path, rule in DIRECTORIES.items():
+        reader.add_directory(inventory, path, rule)
     for home in host_accounts.homes:
         _scan_home(reader, inventory, home.rstrip("/"))
     _scan_custom_key_files(reader, inventory, host_accounts.accounts)
     visited: set[str] = set()
-    # Folders that contain another listed folder come last, so that each listed folder is scanned to its full depth.
+    # Directories that contain another listed directory come last, so that each listed directory is scanned to its full depth.
     for path in sorted(
-        options.setuid_folders, key=lambda folder: _contains_other_folder(folder, options.setuid_folders)
+        options.setuid_directories,
+        key=lambda directory: _contains_other_directory(directory, options.setuid_directories),
     ):
         _scan_setuid(reader, inventory, path, visited)
     _add_uid0_accounts(inventory, host_accounts.accounts)
@@ -148,24 +149,24 @@ def scan(reader: Reader, options: Options) -> Inventory:
 
 
 def _scan_home(reader: Reader, inventory: Inventory, home: str) -> None:
-    folder, entries = reader.list_folder(inventory, f"{home}/.ssh")
+    directory, entries = reader.list_directory(inventory, f"{home}/.ssh")
     for entry in entries:
         if entry.name in ("authorized_keys", "authorized_keys2"):
-            reader.add_entry(inventory, f"{folder}/{entry.name}", entry, KEYS)
+            reader.add_entry(inventory, f"{directory}/{entry.name}", entry, KEYS)
         elif entry.name == "rc":
-            reader.add_entry(inventory, f"{folder}/{entry.name}", entry, PROFILE)
+            reader.add_entry(inventory, f"{directory}/{entry.name}", entry, PROFILE)
     for name in HOME_STARTUP_FILES:
         reader.add_file(inventory, f"{home}/{name}", PROFILE)
 
 
 def _scan_custom_key_files(reader: Reader, inventory: Inventory, host_accounts: list[accounts.Account]) -> None:
     """Read the key files that sshd_config specifies. Source: sshd_config(5), AuthorizedKeysFile and TOKENS."""
-    files = [SSHD_CONFIG, *(path for path in inventory.items if path.startswith(f"{SSHD_FOLDER}/"))]
+    files = [SSHD_CONFIG, *(path for path in inventory.items if path.startswith(f"{SSHD_DIRECTORY}/"))]
     patterns = [pattern for path in files for pattern in parse_key_file_patterns(reader.read_text(inventory, path))]
     for pattern in dict.fromkeys(patterns):
-        folder, _slash, name = pattern.rpartition("/")
-        if pattern.startswith("/") and "%" not in folder and "%" in name:
-            reader.add_folder(inventory, folder, KEYS)
+        directory, _slash, name = pattern.rpartition("/")
+        if pattern.startswith("/") and "%" not in directory and "%" in name:
+            reader.add_directory(inventory, directory, KEYS)
             continue
         for path in {_expand_tokens(pattern, account) for account in host_accounts}:
             reader.add_file(inventory, path, KEYS)
@@ -185,28 +186,31 @@ def _expand_tokens(pattern: str, account: accounts.Account) -> str:
     return path if path.startswith("/") else f"{account.home.rstrip('/')}/{path}"
 
 
-def _contains_other_folder(folder: str, folders: Sequence[str]) -> bool:
-    return any(path.startswith(f"{folder.rstrip('/')}/") and path.rstrip("/") != folder.rstrip("/") for path in folders)
+def _contains_other_directory(directory: str, directories: Sequence[str]) -> bool:
+    return any(
+        path.startswith(f"{directory.rstrip('/')}/") and path.rstrip("/") != directory.rstrip("/")
+        for path in directories
+    )
 
 
 def _scan_setuid(reader: Reader, inventory: Inventory, path: str, visited: set[str], *, recurse: bool = True) -> None:
-    """Add the setuid and setgid files of a folder and of its direct subfolders."""
-    folder, entries = reader.list_folder(inventory, path, visited)
-    subfolder_count = 0
+    """Add the setuid and setgid files of a directory and of its direct subdirectories."""
+    directory, entries = reader.list_directory(inventory, path, visited)
+    subdirectory_count = 0
     for entry in entries:
         try:
             if entry.is_file(follow_symlinks=False):
                 if entry.stat(follow_symlinks=False).st_mode & (stat.S_ISUID | stat.S_ISGID):
-                    reader.add_entry(inventory, f"{folder}/{entry.name}", entry, SETUID)
+                    reader.add_entry(inventory, f"{directory}/{entry.name}", entry, SETUID)
             elif recurse and entry.is_dir(follow_symlinks=False):
-                subfolder_count += 1
-                if subfolder_count <= MAX_FOLDERS:
-                    _scan_setuid(reader, inventory, f"{folder}/{entry.name}", visited, recurse=False)
+                subdirectory_count += 1
+                if subdirectory_count <= MAX_DIRECTORIES:
+                    _scan_setuid(reader, inventory, f"{directory}/{entry.name}", visited, recurse=False)
         except OSError as error:
-            reader.record_error(inventory, f"{folder}/{entry.name}", error)
-    if subfolder_count > MAX_FOLDERS:
+            reader.record_error(inventory, f"{directory}/{entry.name}", error)
+    if subdirectory_count > MAX_DIRECTORIES:
         inventory.add_blind_spot(
-            folder, f"{folder} contains more than {MAX_FOLDERS} folders; the rest were not scanned."
+            directory, f"{directory} contains more than {MAX_DIRECTORIES} directories; the rest were not scanned."
         )
 
 

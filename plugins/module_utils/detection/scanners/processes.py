@@ -22,8 +22,8 @@ from ..procfs import Owners, Proc
 from ..sockets import Socket, format_endpoint, is_loopback, is_private
 from . import kernel_threads, miners
 
-TEMPORARY_FOLDERS = ("/tmp", "/var/tmp", "/dev/shm", "/run/shm", "/run/user", "/run/lock")  # noqa: S108 - only scanned
-"""Temporary folders in which no program is installed."""
+TEMPORARY_DIRECTORIES = ("/tmp", "/var/tmp", "/dev/shm", "/run/shm", "/run/user", "/run/lock")  # noqa: S108 - only scanned
+"""Temporary directories in which no program is installed."""
 MAX_NAMESPACES = 128
 """Maximum number of other network namespaces, such as those of containers, to scan; each takes up to 10 ms of CPU."""
 
@@ -46,14 +46,14 @@ class Options(NamedTuple):
     Attributes:
         names, arguments: matchers that recognize miners.
         ports: mining pool ports.
-        temporary_folders: temporary folder paths, each with a trailing slash.
+        temporary_directories: temporary directory paths, each with a trailing slash.
         max_namespaces: maximum number of other network namespaces to scan.
     """
 
     names: miners.NameMatcher
     arguments: miners.ArgumentMatcher
     ports: frozenset[int]
-    temporary_folders: tuple[str, ...]
+    temporary_directories: tuple[str, ...]
     max_namespaces: int
 
     @classmethod
@@ -66,24 +66,24 @@ class Options(NamedTuple):
             "miner_names": (list, []),
             "pool_ports": (list, []),
             "pool_names": (list, []),
-            "temporary_folders": (list, []),
+            "temporary_directories": (list, []),
             "defaults": (bool, True),
             "network_namespaces": (int, MAX_NAMESPACES),
         }
         values = read(config, "processes", spec)
-        for name in ("miner_names", "pool_names", "temporary_folders"):
+        for name in ("miner_names", "pool_names", "temporary_directories"):
             if not all(isinstance(item, str) and item.strip() for item in values[name]):
                 raise ConfigError(f"Configuration option 'processes.{name}' must be a list of non-empty strings.")
         if not all(isinstance(item, int) and item is not True and 0 < item < 65536 for item in values["pool_ports"]):
             raise ConfigError("Configuration option 'processes.pool_ports' must list ports from 1 to 65535.")
-        folders = [*values["temporary_folders"], *(TEMPORARY_FOLDERS if values["defaults"] else ())]
-        if not all(item.startswith("/") for item in folders):
-            raise ConfigError("Configuration option 'processes.temporary_folders' must list absolute paths.")
+        directories = [*values["temporary_directories"], *(TEMPORARY_DIRECTORIES if values["defaults"] else ())]
+        if not all(item.startswith("/") for item in directories):
+            raise ConfigError("Configuration option 'processes.temporary_directories' must list absolute paths.")
         return cls(
             miners.NameMatcher([*values["miner_names"], *(miners.NAMES if values["defaults"] else ())]),
             miners.ArgumentMatcher([*values["pool_names"], *(miners.POOLS if values["defaults"] else ())]),
             frozenset(values["pool_ports"]) | (miners.PORTS if values["defaults"] else frozenset()),
-            tuple(f"{item.rstrip('/')}/" for item in folders),
+            tuple(f"{item.rstrip('/')}/" for item in directories),
             values["network_namespaces"],
         )
 
@@ -163,7 +163,7 @@ class _ProcessScanner:
             message = "Cannot identify the executables of some processes: this needs root and CAP_SYS_PTRACE."
             self.add_blind_spot(message)
         except OSError as error:
-            # The kernel returns no path longer than a page, and any user can create such a path with nested folders.
+            # The kernel returns no path longer than a page, and any user can create such a path with nested directories.
             if error.errno != errno.ENAMETOOLONG:
                 raise
             name = os.fsdecode(self._proc.read(f"{pid}/comm", 64)).rstrip("\n")
@@ -226,8 +226,8 @@ class _ProcessScanner:
             matches.append(("process.memfd_executable", "The executable exists only in memory."))
         elif exe.endswith(_DELETED):
             matches.append(("process.deleted_executable", "The executable was deleted."))
-        if exe.startswith(self._options.temporary_folders):
-            matches.append(("process.temporary_executable", "The executable is in a temporary folder."))
+        if exe.startswith(self._options.temporary_directories):
+            matches.append(("process.temporary_executable", "The executable is in a temporary directory."))
         if len(exe) < 256 and len(self._programs) < 4096:
             self._programs[exe] = matches
         return matches
@@ -236,8 +236,8 @@ class _ProcessScanner:
         """Check a program that was started through the dynamic loader like one that was started directly."""
         for argument in command[:65536].split(b"\0", 9)[1:9]:
             path = os.fsdecode(argument)
-            if path.startswith(self._options.temporary_folders):
-                summary = "The dynamic loader runs a program from a temporary folder."
+            if path.startswith(self._options.temporary_directories):
+                summary = "The dynamic loader runs a program from a temporary directory."
                 self._flag("process.temporary_executable", pid, exe, name, summary, {"matched": path})
             elif self._options.names.match(path.rpartition("/")[2]):
                 self._flag("process.miner_name", pid, exe, name, "Process name matches a miner.", {"matched": path})
@@ -305,7 +305,7 @@ class _ProcessScanner:
                 return
 
     def scan_mounts(self) -> None:
-        """Find mounts that cover a process's folder in /proc and thereby hide the process."""
+        """Find mounts that cover a process's directory in /proc and thereby hide the process."""
         try:
             mounts = self._proc.list_pid_mounts()
         except OSError as error:
@@ -314,7 +314,7 @@ class _ProcessScanner:
         points: dict[str, list[str]] = {}
         for point, source in mounts:
             points.setdefault(source, []).append(point)
-        summary = "A mount over the process's folder in /proc hides the process."
+        summary = "A mount over the process's directory in /proc hides the process."
         self._mount_findings += [
             create_finding(
                 "process.hidden", f"{source} on {dirs[0]}", summary, {"mounted": source, "mount_points": dirs}, [source]

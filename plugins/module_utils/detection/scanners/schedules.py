@@ -13,7 +13,7 @@ from ..inventory import Inventory, Reader, empty_inventory, merge
 from . import accounts, units
 
 CRON_FILES = ("/etc/crontab", "/etc/anacrontab", "/etc/cron.allow", "/etc/cron.deny")
-CRON_FOLDERS = (
+CRON_DIRECTORIES = (
     "/etc/cron.d",
     "/etc/cron.hourly",
     "/etc/cron.daily",
@@ -25,7 +25,7 @@ CRON_FOLDERS = (
     "/var/spool/cron/tabs",
 )
 AT_FILES = ("/etc/at.allow", "/etc/at.deny")
-AT_FOLDERS = ("/var/spool/cron/atjobs", "/var/spool/atjobs", "/var/spool/at")
+AT_DIRECTORIES = ("/var/spool/cron/atjobs", "/var/spool/atjobs", "/var/spool/at")
 
 
 def scan(reader: Reader) -> Inventory:
@@ -33,12 +33,12 @@ def scan(reader: Reader) -> Inventory:
     inventory = empty_inventory()
     for path in CRON_FILES:
         reader.add_file(inventory, path, "schedule.cron")
-    for path in CRON_FOLDERS:
-        reader.add_folder(inventory, path, "schedule.cron")
+    for path in CRON_DIRECTORIES:
+        reader.add_directory(inventory, path, "schedule.cron")
     for path in AT_FILES:
         reader.add_file(inventory, path, "schedule.at")
-    for path in AT_FOLDERS:
-        reader.add_folder(inventory, path, "schedule.at", _is_at_job)
+    for path in AT_DIRECTORIES:
+        reader.add_directory(inventory, path, "schedule.at", _is_at_job)
     all_units = reader.run_once(units.scan)
     timer_units = {path: item for path, item in all_units.items.items() if item.rule == units.TIMER}
     return merge(

@@ -39,8 +39,8 @@ USER = (
     "/usr/local/lib/systemd/user",
     "/usr/lib/systemd/user",
 )
-HOME_FOLDERS = (".config/systemd/user.control", ".config/systemd/user", ".local/share/systemd/user")
-SESSION_FOLDERS = ("systemd/user.control", "systemd/transient", "systemd/user")
+HOME_DIRECTORIES = (".config/systemd/user.control", ".config/systemd/user", ".local/share/systemd/user")
+SESSION_DIRECTORIES = ("systemd/user.control", "systemd/transient", "systemd/user")
 
 _MAX_TIMER_BYTES = 64 * 2**10
 """Maximum bytes of a timer file to search for its unit name. The name only determines the rule."""
@@ -48,15 +48,15 @@ _MAX_TIMER_BYTES = 64 * 2**10
 _TRANSIENT = re.compile(r"/run/(?:user/[^/]+/)?systemd/transient(?:/|\Z)")
 
 _SUFFIX = re.compile(r"\.(?:service|socket|path|timer|mount|automount|target|slice|swap|device|scope)\Z")
-_SUBFOLDER = re.compile(r"(?P<unit>.+)\.(?P<kind>d|wants|requires|upholds)\Z", re.DOTALL)
+_SUBDIRECTORY = re.compile(r"(?P<unit>.+)\.(?P<kind>d|wants|requires|upholds)\Z", re.DOTALL)
 _UNIT = re.compile(r"^[ \t]*Unit[ \t]*=[ \t]*(\S+)", re.MULTILINE)
 
 
 class _UnitFile(NamedTuple):
-    """A folder entry that belongs to `unit`. If `follow` is true, the scan also reads the target of a link."""
+    """A directory entry that belongs to `unit`. If `follow` is true, the scan also reads the target of a link."""
 
     entry: os.DirEntry[str]
-    folder: str
+    directory: str
     unit: str
     follow: bool
 
@@ -66,44 +66,46 @@ def scan(reader: Reader) -> Inventory:
     inventory = empty_inventory()
     unit_files: list[_UnitFile] = []
     visited: set[str] = set()
-    for path in _list_unit_folders(reader):
-        folder, entries = reader.list_folder(inventory, path, visited)
-        if folder:
-            reader.add_file(inventory, folder, UNIT)
+    for path in _list_unit_directories(reader):
+        directory, entries = reader.list_directory(inventory, path, visited)
+        if directory:
+            reader.add_file(inventory, directory, UNIT)
         for entry in entries:
             name = entry.name
             if _SUFFIX.search(name):
-                unit_files.append(_UnitFile(entry, folder, name, follow=True))
-            elif match := _SUBFOLDER.match(name):
-                unit_files.extend(_scan_subfolder(reader, inventory, f"{folder}/{name}", match["unit"], match["kind"]))
+                unit_files.append(_UnitFile(entry, directory, name, follow=True))
+            elif match := _SUBDIRECTORY.match(name):
+                unit_files.extend(
+                    _scan_subdirectory(reader, inventory, f"{directory}/{name}", match["unit"], match["kind"])
+                )
     timer_targets = _find_timer_targets(reader, inventory, unit_files)
     for file in unit_files:
         belongs_to_timer = (
             file.unit.endswith("timer") or file.unit in timer_targets or _get_template_name(file.unit) in timer_targets
         )
-        if belongs_to_timer or not _TRANSIENT.match(file.folder):
+        if belongs_to_timer or not _TRANSIENT.match(file.directory):
             _add(reader, inventory, file, TIMER if belongs_to_timer else UNIT, visited)
     return inventory
 
 
-def _list_unit_folders(reader: Reader) -> list[str]:
+def _list_unit_directories(reader: Reader) -> list[str]:
     homes = reader.run_once(accounts.read).homes
-    sessions = [f"{path}/{name}" for path in _list_sessions(reader) for name in SESSION_FOLDERS]
-    return [*SYSTEM, *USER, *(f"{home.rstrip('/')}/{name}" for home in homes for name in HOME_FOLDERS), *sessions]
+    sessions = [f"{path}/{name}" for path in _list_sessions(reader) for name in SESSION_DIRECTORIES]
+    return [*SYSTEM, *USER, *(f"{home.rstrip('/')}/{name}" for home in homes for name in HOME_DIRECTORIES), *sessions]
 
 
 def _list_sessions(reader: Reader) -> list[str]:
-    """Return the runtime folders of logged-in users. Read errors are reported when the units in them are read."""
-    folder, entries = reader.list_folder(empty_inventory(), "/run/user")
-    return [f"{folder}/{entry.name}" for entry in entries]
+    """Return the runtime directories of logged-in users. Read errors are reported when the units in them are read."""
+    directory, entries = reader.list_directory(empty_inventory(), "/run/user")
+    return [f"{directory}/{entry.name}" for entry in entries]
 
 
-def _scan_subfolder(reader: Reader, inventory: Inventory, path: str, unit: str, kind: str) -> list[_UnitFile]:
-    folder, entries = reader.list_folder(inventory, path)
+def _scan_subdirectory(reader: Reader, inventory: Inventory, path: str, unit: str, kind: str) -> list[_UnitFile]:
+    directory, entries = reader.list_directory(inventory, path)
     if kind == "d":
-        return [_UnitFile(entry, folder, unit, follow=True) for entry in entries if entry.name.endswith(".conf")]
+        return [_UnitFile(entry, directory, unit, follow=True) for entry in entries if entry.name.endswith(".conf")]
     # systemd uses only the name of such a link, and loads the unit with that name.
-    return [_UnitFile(entry, folder, entry.name, follow=False) for entry in entries]
+    return [_UnitFile(entry, directory, entry.name, follow=False) for entry in entries]
 
 
 def _find_timer_targets(reader: Reader, inventory: Inventory, unit_files: list[_UnitFile]) -> set[str]:
@@ -115,7 +117,7 @@ def _find_timer_targets(reader: Reader, inventory: Inventory, unit_files: list[_
         timer_targets.add(f"{file.unit[: -len('.timer')]}.service")
         if file.follow:
             timer_targets.update(
-                _UNIT.findall(reader.read_text(inventory, f"{file.folder}/{file.entry.name}", _MAX_TIMER_BYTES))
+                _UNIT.findall(reader.read_text(inventory, f"{file.directory}/{file.entry.name}", _MAX_TIMER_BYTES))
             )
     return timer_targets | {_get_template_name(name) for name in timer_targets}
 
@@ -126,13 +128,13 @@ def _get_template_name(name: str) -> str:
     return f"{before}@.{after.rpartition('.')[2]}" if at else name
 
 
-def _add(reader: Reader, inventory: Inventory, file: _UnitFile, rule: str, unit_folders: set[str]) -> None:
+def _add(reader: Reader, inventory: Inventory, file: _UnitFile, rule: str, unit_directories: set[str]) -> None:
     """Add the item. A link to another scanned unit is recorded without content, because that unit is its own item."""
-    path, follow = f"{file.folder}/{file.entry.name}", file.follow
+    path, follow = f"{file.directory}/{file.entry.name}", file.follow
     if follow and file.entry.is_symlink():
         try:
-            folder = reader.resolve_path(path).rpartition("/")[0]
+            directory = reader.resolve_path(path).rpartition("/")[0]
         except OSError:
-            folder = ""
-        follow = folder not in unit_folders
+            directory = ""
+        follow = directory not in unit_directories
     reader.add_entry(inventory, path, file.entry, rule, follow=follow)

@@ -30,7 +30,7 @@ class StoredSnapshot:
     """A snapshot in a listing.
 
     Attributes:
-        name: ``<cluster>-<YYYYmmddTHHMMSSZ>.snap``, without folder or prefix.
+        name: ``<cluster>-<YYYYmmddTHHMMSSZ>.snap``, without directory or prefix.
         taken_at: Time from the name in UTC, or the time of storage if the name has none.
         size: Size of the archive in bytes.
         has_manifest: True if ``<name>.json`` exists. A backup writes it last, after it has verified the copy. A

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A snapshot store in a local or mounted folder."""
+"""A snapshot store in a local or mounted directory."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from datetime import timedelta
 from pathlib import Path
 from typing import IO, Any
 
-from ...host.files import explain, new_file, remove_unless_in_use, sync_folder, write_json
+from ...host.files import explain, new_file, remove_unless_in_use, sync_directory, write_json
 from ..errors import StoreError
 from ..manifest import read_manifest
 from ..names import SUFFIX, taken_at
@@ -36,21 +36,21 @@ class _FileWriter:
         except OSError as error:
             raise StoreError(
                 f"Cannot write {self._path}: {explain(error)}. The file was not created. Free some space or choose "
-                "another folder, then run this again."
+                "another directory, then run this again."
             ) from error
 
 
 class FilesystemStore:
-    """A folder. The first write creates it with mode 0700 if its parent folder exists."""
+    """A directory. The first write creates it with mode 0700 if its parent directory exists."""
 
     def __init__(self, path: str) -> None:
         self.label = path
-        self._folder = Path(path)
+        self._directory = Path(path)
 
     @contextmanager
     def writer(self, name: str) -> Iterator[_FileWriter]:
         path = self._path(name)
-        self._make_folder()
+        self._make_directory()
         if path.exists():
             raise StoreError(
                 f"{path} already exists and was not overwritten. Check the clock of this host, and run this again."
@@ -60,7 +60,7 @@ class FilesystemStore:
 
     def list_snapshots(self) -> list[StoredSnapshot]:
         try:
-            with os.scandir(self._folder) as entries:
+            with os.scandir(self._directory) as entries:
                 files = {entry.name: entry for entry in entries if entry.is_file(follow_symlinks=False)}
             snapshots = []
             for name, entry in files.items():
@@ -98,35 +98,35 @@ class FilesystemStore:
         return None
 
     def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
-        self._make_folder()
+        self._make_directory()
         write_json(self._path(name, MANIFEST_SUFFIX), manifest)
 
     def read_manifest(self, name: str) -> dict[str, Any] | None:
         return read_manifest(self._path(name))
 
     def list_locks(self) -> list[str]:
-        paths = self._folder.glob(LOCK.format("*") + MANIFEST_SUFFIX)
+        paths = self._directory.glob(LOCK.format("*") + MANIFEST_SUFFIX)
         return [path.name[: -len(MANIFEST_SUFFIX)] for path in paths]
 
     def delete(self, name: str) -> None:
         try:
             self._path(name, MANIFEST_SUFFIX).unlink(missing_ok=True)
             self._path(name).unlink(missing_ok=True)
-            sync_folder(self._folder)
+            sync_directory(self._directory)
         except OSError as error:
             raise StoreError(
-                f"Cannot delete {name} in {self._folder}: {explain(error)}. Check the folder's owner, mode and mount."
+                f"Cannot delete {name} in {self._directory}: {explain(error)}. Check the directory's owner, mode and mount."
             ) from error
 
     def clean(self, older_than: timedelta) -> list[str]:  # noqa: ARG002 - Store interface
         """Remove partial files of any age. A lock on the file shows that a process is still writing to it."""
-        partial = sorted(self._folder.glob(f".*{SUFFIX}*.partial"))
+        partial = sorted(self._directory.glob(f".*{SUFFIX}*.partial"))
         return [f"unfinished file {path}" for path in partial if remove_unless_in_use(path)]
 
     def warnings(self) -> list[str]:
         try:
-            mode = stat.S_IMODE(self._folder.stat().st_mode)
-            free = shutil.disk_usage(self._folder).free
+            mode = stat.S_IMODE(self._directory.stat().st_mode)
+            free = shutil.disk_usage(self._directory).free
         except FileNotFoundError:
             self._check_parent()
             return []
@@ -134,18 +134,18 @@ class FilesystemStore:
             raise self._unreadable(error) from error
         messages = []
         if mode & 0o077:
-            messages.append(f"{self._folder} has mode {mode:04o}, so other users have access: set its mode to 0700.")
+            messages.append(f"{self._directory} has mode {mode:04o}, so other users have access: set its mode to 0700.")
         largest = max((stored.size for stored in self.list_snapshots()), default=0)
         if free < 2 * largest:
             messages.append(
-                f"{self._folder} has {free} bytes free, but two more snapshots may need {2 * largest} bytes. Free "
+                f"{self._directory} has {free} bytes free, but two more snapshots may need {2 * largest} bytes. Free "
                 "some space."
             )
         return messages
 
     def _path(self, name: str, suffix: str = "") -> Path:
         check_name(name)
-        return self._folder / (name + suffix)
+        return self._directory / (name + suffix)
 
     def _chunks(self, file: IO[bytes]) -> Iterator[bytes]:
         try:
@@ -156,21 +156,21 @@ class FilesystemStore:
                 f"Cannot read {file.name}: {explain(error)}. Check the disk, or use another copy."
             ) from error
 
-    def _make_folder(self) -> None:
+    def _make_directory(self) -> None:
         self._check_parent()
         try:
-            self._folder.mkdir(mode=0o700, exist_ok=True)
+            self._directory.mkdir(mode=0o700, exist_ok=True)
         except OSError as error:
             raise StoreError(
-                f"Cannot create the folder {self._folder}: {explain(error)}. Create it manually."
+                f"Cannot create the directory {self._directory}: {explain(error)}. Create it manually."
             ) from error
 
     def _check_parent(self) -> None:
         # The parent is not created: it may be a missing mount, and a snapshot under the mount point would be lost.
-        if not self._folder.parent.is_dir():
+        if not self._directory.parent.is_dir():
             raise StoreError(
-                f"Cannot use the folder {self._folder}: {self._folder.parent} does not exist. Mount or create it."
+                f"Cannot use the directory {self._directory}: {self._directory.parent} does not exist. Mount or create it."
             )
 
     def _unreadable(self, error: OSError) -> StoreError:
-        return StoreError(f"Cannot read {self._folder}: {explain(error)}. Check its owner, mode and mount.")
+        return StoreError(f"Cannot read {self._directory}: {explain(error)}. Check its owner, mode and mount.")

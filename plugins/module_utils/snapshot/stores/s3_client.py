@@ -84,7 +84,7 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
     """
     label = format_label(options)
     try:
-        from botocore.config import Config  # noqa: PLC0415 - not needed for folders
+        from botocore.config import Config  # noqa: PLC0415 - not needed for directories
         from botocore.exceptions import BotoCoreError  # noqa: PLC0415
         from botocore.session import Session  # noqa: PLC0415
     except ImportError as error:

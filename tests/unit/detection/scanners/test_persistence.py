@@ -85,7 +85,7 @@ def test_private_keys_are_not_read(tree: Tree) -> None:
         ("AuthorizedKeysFile /etc/keys/all", "/etc/keys/all"),
     ],
 )
-@pytest.mark.parametrize("config", [persistence.SSHD_CONFIG, f"{persistence.SSHD_FOLDER}/x.conf"])
+@pytest.mark.parametrize("config", [persistence.SSHD_CONFIG, f"{persistence.SSHD_DIRECTORY}/x.conf"])
 def test_keys_are_found_where_sshd_reads_them(tree: Tree, setting: str, path: str, config: str) -> None:
     tree.file(config, f"# AuthorizedKeysFile /etc/no\n{setting}\n")
     tree.file(path)
@@ -99,13 +99,13 @@ def test_any_text_can_be_searched_for_keys(text: str) -> None:
         assert persistence._expand_tokens(pattern, Account("a%u", 1, "/h"))[0] == "/"
 
 
-def test_setuid_and_setgid_files_are_found_in_the_folders_and_one_level_below(tree: Tree) -> None:
+def test_setuid_and_setgid_files_are_found_in_the_directories_and_one_level_below(tree: Tree) -> None:
     tree.file("/usr/bin/sudo", "s", 0o4755)
     tree.file("/usr/bin/wall", "s", 0o2755)
     tree.file("/usr/bin/ls", "s", 0o755)
     tree.file("/tmp/.x/bash", "s", 0o4755)
     tree.file("/tmp/.x/y/deeper", "s", 0o4755)
-    tree.folder("/usr/bin/folder").chmod(0o2755)
+    tree.directory("/usr/bin/directory").chmod(0o2755)
     tree.link("/usr/bin/link", "sudo")
     tree.link("/bin", "usr/bin")
     items = tree.items(SETUID)
@@ -113,24 +113,24 @@ def test_setuid_and_setgid_files_are_found_in_the_folders_and_one_level_below(tr
     assert items["/usr/bin/sudo"].mode == 0o4755
 
 
-def test_folders_for_setuid_files_are_configurable(tree: Tree) -> None:
+def test_directories_for_setuid_files_are_configurable(tree: Tree) -> None:
     tree.file("/usr/bin/sudo", "s", 0o4755)
     tree.file("/opt/x", "s", 0o4755)
     assert [path for path, item in tree.persistence("/opt").items.items() if item.rule == SETUID] == ["/opt/x"]
 
 
-@pytest.mark.parametrize("folders", [("/opt", "/opt/app/"), ("/opt/app", "/opt/")])
-def test_subfolders_of_a_nested_folder_are_scanned(tree: Tree, folders: tuple[str, ...]) -> None:
+@pytest.mark.parametrize("directories", [("/opt", "/opt/app/"), ("/opt/app", "/opt/")])
+def test_subdirectories_of_a_nested_directory_are_scanned(tree: Tree, directories: tuple[str, ...]) -> None:
     tree.file("/opt/app/bin/x", "x", 0o4755)
-    assert "/opt/app/bin/x" in tree.persistence(*folders).items
+    assert "/opt/app/bin/x" in tree.persistence(*directories).items
 
 
-def test_too_many_subfolders_are_a_blind_spot(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(persistence, "MAX_FOLDERS", 2)
+def test_too_many_subdirectories_are_a_blind_spot(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(persistence, "MAX_DIRECTORIES", 2)
     for number in range(3):
         tree.file(f"/tmp/{number}/x", "s", 0o4755)
     inventory = tree.scan_all()
-    assert inventory.blind_spots == ["/tmp contains more than 2 folders; the rest were not scanned."]
+    assert inventory.blind_spots == ["/tmp contains more than 2 directories; the rest were not scanned."]
     assert sum(item.rule == SETUID for item in inventory.items.values()) == 2
 
 
@@ -198,7 +198,7 @@ def test_home_of_a_user_may_be_any_path(tree: Tree) -> None:
     os.mkfifo(home / ".profile")
     tree.link("/home/ada/.config", "loop")
     tree.link("/home/ada/loop", ".config")
-    tree.folder("/home/ada/.zshrc")
+    tree.directory("/home/ada/.zshrc")
     inventory = tree.scan_all()
     assert inventory.blind_spots == []
     assert {path: item.kind for path, item in inventory.items.items() if path.startswith("/home/ada/")} == {
@@ -210,12 +210,14 @@ def test_home_of_a_user_may_be_any_path(tree: Tree) -> None:
 
 def test_invalid_options_are_rejected() -> None:
     assert Options.from_config(None) == Options()
-    assert Options.from_config({"setuid_folders": ["/opt"], "skip_folders": ["/nfs"]}) == Options(("/opt",), ("/nfs",))
+    assert Options.from_config({"setuid_directories": ["/opt"], "skip_directories": ["/nfs"]}) == Options(
+        ("/opt",), ("/nfs",)
+    )
     invalid_configs: list[Any] = [
         {"other": []},
-        {"setuid_folders": "/opt"},
-        {"skip_folders": ["opt"]},
-        {"skip_folders": [1]},
+        {"setuid_directories": "/opt"},
+        {"skip_directories": ["opt"]},
+        {"skip_directories": [1]},
         [],
     ]
     for config in invalid_configs:

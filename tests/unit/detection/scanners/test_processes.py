@@ -130,8 +130,8 @@ def test_deleted_program(tree: Tree, tmp_path: Path) -> None:
 def test_program_whose_file_name_ends_in_deleted(tree: Tree, tmp_path: Path) -> None:
     program = tmp_path.parent / "x (deleted)"
     program.write_text("")
-    folder = tree.process(60, "x", str(program), ["x"])
-    (folder / "root").symlink_to("/")
+    directory = tree.process(60, "x", str(program), ["x"])
+    (directory / "root").symlink_to("/")
     rules = {finding.rule for finding in scan(tree, defaults=False).findings}
     program.unlink()
     assert rules == set()
@@ -150,16 +150,16 @@ def test_container_runtime_copies_itself_to_memory(tree: Tree) -> None:
     assert (scan_single_finding(tree).rule, scan_single_finding(tree).severity) == ("process.memfd_executable", "low")
 
 
-@pytest.mark.parametrize("folder", ["/tmp", "/var/tmp", "/dev/shm", "/run/user/1000", "/dev/shm/.x"])
-def test_program_in_a_temporary_folder(tree: Tree, folder: str) -> None:
-    tree.process(60, "a", f"{folder}/a", ["a"])
+@pytest.mark.parametrize("directory", ["/tmp", "/var/tmp", "/dev/shm", "/run/user/1000", "/dev/shm/.x"])
+def test_program_in_a_temporary_directory(tree: Tree, directory: str) -> None:
+    tree.process(60, "a", f"{directory}/a", ["a"])
     assert (scan_single_finding(tree).rule, scan_single_finding(tree).severity) == (
         "process.temporary_executable",
         "high",
     )
 
 
-def test_program_in_a_temporary_folder_started_by_the_loader(tree: Tree) -> None:
+def test_program_in_a_temporary_directory_started_by_the_loader(tree: Tree) -> None:
     tree.process(60, "ld-musl", "/lib/ld-musl-x86_64.so.1", ["ld", "--library-path", "/lib", "/tmp/a"])
     finding = scan_single_finding(tree)
     assert finding.rule == "process.temporary_executable"
@@ -370,7 +370,7 @@ def test_missing_permission_is_reported_once(tree: Tree) -> None:
         ({"pool_ports": ["3333"]}, "pool_ports"),
         ({"pool_ports": [True]}, "pool_ports"),
         ({"pool_names": "x"}, "pool_names"),
-        ({"temporary_folders": ["x"]}, "temporary_folders"),
+        ({"temporary_directories": ["x"]}, "temporary_directories"),
         ({"network_namespaces": 0}, "network_namespaces"),
         ({"surprise": 1}, "surprise"),
     ],

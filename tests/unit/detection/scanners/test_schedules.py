@@ -43,36 +43,36 @@ CRON_PATHS = [
 
 
 @pytest.mark.parametrize("path", CRON_PATHS)
-def test_cron_jobs_are_found_in_the_folders_of_every_distribution(tree: Tree, path: str) -> None:
+def test_cron_jobs_are_found_in_the_directories_of_every_distribution(tree: Tree, path: str) -> None:
     tree.file(path)
     assert tree.paths("schedule.cron") == {path}
 
 
-def test_mode_of_cron_folders_is_recorded(tree: Tree) -> None:
-    tree.folder("/etc/cron.d").chmod(0o777)
+def test_mode_of_cron_directories_is_recorded(tree: Tree) -> None:
+    tree.directory("/etc/cron.d").chmod(0o777)
     item = tree.items("schedule.cron")["/etc/cron.d"]
     assert (item.kind, item.mode) == ("folder", 0o777)
 
 
-@pytest.mark.parametrize("folder", scheduled.AT_FOLDERS)
-def test_at_jobs_are_found_but_not_the_counter_and_running_jobs(tree: Tree, folder: str) -> None:
+@pytest.mark.parametrize("directory", scheduled.AT_DIRECTORIES)
+def test_at_jobs_are_found_but_not_the_counter_and_running_jobs(tree: Tree, directory: str) -> None:
     for name in (".SEQ", "a0000101c0ffee", "=0000101c0ffee", ".hidden"):
-        tree.file(f"{folder}/{name}")
-    assert tree.paths("schedule.at") == {f"{folder}/a0000101c0ffee", f"{folder}/.hidden"}
+        tree.file(f"{directory}/{name}")
+    assert tree.paths("schedule.at") == {f"{directory}/a0000101c0ffee", f"{directory}/.hidden"}
 
 
-def test_folders_in_the_cron_spool_are_not_cron_jobs(tree: Tree) -> None:
+def test_directories_in_the_cron_spool_are_not_cron_jobs(tree: Tree) -> None:
     tree.file("/var/spool/cron/atjobs/a0000101c0ffee")
     assert tree.paths("schedule.cron") == set()
 
 
-def write_timer(tree: Tree, folder: str, name: str, text: str = "[Timer]\nOnCalendar=daily\n") -> None:
-    tree.file(f"{folder}/{name}.timer", text)
-    tree.file(f"{folder}/{name}.service", "[Service]\nExecStart=/bin/true\n")
+def write_timer(tree: Tree, directory: str, name: str, text: str = "[Timer]\nOnCalendar=daily\n") -> None:
+    tree.file(f"{directory}/{name}.timer", text)
+    tree.file(f"{directory}/{name}.service", "[Service]\nExecStart=/bin/true\n")
 
 
-TIMER_FOLDERS = [
-    *(folder for folder in units.SYSTEM if folder != "/lib/systemd/system"),
+TIMER_DIRECTORIES = [
+    *(directory for directory in units.SYSTEM if directory != "/lib/systemd/system"),
     *units.USER,
     "/root/.config/systemd/user",
     "/root/.config/systemd/user.control",
@@ -84,10 +84,10 @@ TIMER_FOLDERS = [
 ]
 
 
-@pytest.mark.parametrize("folder", TIMER_FOLDERS)
-def test_timer_and_service_with_the_same_name_are_found(tree: Tree, folder: str) -> None:
-    write_timer(tree, folder, "backup")
-    assert tree.paths(TIMER) == {f"{folder}/backup.timer", f"{folder}/backup.service"}
+@pytest.mark.parametrize("directory", TIMER_DIRECTORIES)
+def test_timer_and_service_with_the_same_name_are_found(tree: Tree, directory: str) -> None:
+    write_timer(tree, directory, "backup")
+    assert tree.paths(TIMER) == {f"{directory}/backup.timer", f"{directory}/backup.service"}
 
 
 def test_home_without_an_account_is_scanned(tree: Tree) -> None:
@@ -138,7 +138,7 @@ def test_drop_ins_and_enabling_links_belong_to_their_unit(tree: Tree) -> None:
     }
 
 
-def test_folder_with_two_names_is_scanned_once(tree: Tree) -> None:
+def test_directory_with_two_names_is_scanned_once(tree: Tree) -> None:
     write_timer(tree, "/usr/lib/systemd/system", "a")
     tree.link("/lib", "usr/lib")
     assert tree.paths(TIMER) == {"/usr/lib/systemd/system/a.timer", "/usr/lib/systemd/system/a.service"}
@@ -174,10 +174,10 @@ def test_hostile_timers_are_recorded(tree: Tree, name: str, content: bytes) -> N
 
 
 def test_hostile_files_in_place_of_units_cause_no_error(tree: Tree) -> None:
-    folder = tree.folder("/home/ada/.config/systemd/user")
-    os.mkfifo(folder / "fifo.timer")
+    directory = tree.directory("/home/ada/.config/systemd/user")
+    os.mkfifo(directory / "fifo.timer")
     tree.link("/home/ada/.config/systemd/user/zero.timer", "/dev/zero")
-    tree.folder("/home/ada/.config/systemd/user/folder.timer")
+    tree.directory("/home/ada/.config/systemd/user/directory.timer")
     tree.link("/home/ada/.config/systemd/user/loop.timer.d", ".")
     tree.link("/home/ada/.config/systemd/user/root.wants", "/")
     tree.link("/home/ada/.local/share/systemd/user", "user")
@@ -186,7 +186,7 @@ def test_hostile_files_in_place_of_units_cause_no_error(tree: Tree) -> None:
 
 
 def test_unreadable_location_is_reported_by_the_scanner(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
-    refuse(monkeypatch, "scandir", tree.folder("/var/spool/cron/crontabs"), errno.EACCES)
+    refuse(monkeypatch, "scandir", tree.directory("/var/spool/cron/crontabs"), errno.EACCES)
     inventory = tree.scan_schedules()
     assert inventory.blind_spots == ["/var/spool/cron/crontabs cannot be read: Permission denied."]
     assert inventory.is_unscanned("/var/spool/cron/crontabs/ada")

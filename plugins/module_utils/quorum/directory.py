@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Inspect the Raft data folder of a node, and move, copy or delete its data.
+"""Inspect the Raft data directory of a node, and move, copy or delete its data.
 
 Layout (Vault's physical/raft): ``vault.db`` is a bbolt file, ``raft/`` holds the log and ``peers.json``. bbolt
 holds an exclusive lock on a file that it has open.
@@ -22,8 +22,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+from ..host.directories import Directory, copy_owner_and_mode, open_directory
 from ..host.files import FileError, explain
-from ..host.folders import Folder, copy_owner_and_mode, open_folder
 from ..host.ports import probe_ports
 from .errors import QuorumError
 
@@ -52,7 +52,7 @@ def read_peers(database: Path) -> tuple[int, list[dict[str, Any]]]:
     """
     latest: tuple[int, list[dict[str, Any]]] = (0, [])
     try:
-        with open_folder(database.parent) as folder, folder.read(database.name) as file:
+        with open_directory(database.parent) as directory, directory.read(database.name) as file:
             if os.fstat(file.fileno()).st_size == 0:
                 return latest
             with mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as content:
@@ -119,7 +119,7 @@ def _read_varint(data: bytes, offset: int) -> tuple[int, int]:
 def is_in_use(database: Path) -> bool:
     """Return True if a process (Vault) has the database open. Raise FileError if the lock cannot be checked."""
     try:
-        with open_folder(database.parent) as folder, folder.read(database.name) as file:
+        with open_directory(database.parent) as directory, directory.read(database.name) as file:
             fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
     except BlockingIOError:
         return True
@@ -131,14 +131,14 @@ def is_in_use(database: Path) -> bool:
 
 
 def inspect_data(path: Path) -> dict[str, Any]:
-    """Return the Raft peers, the sizes and the state of Vault's data folder. An empty folder is valid.
+    """Return the Raft peers, the sizes and the state of Vault's data directory. An empty directory is valid.
 
     Raises:
-        FileError: The folder does not exist or cannot be read.
+        FileError: The directory does not exist or cannot be read.
     """
     try:
-        with open_folder(path) as folder:
-            names = folder.names()
+        with open_directory(path) as directory:
+            names = directory.names()
         backups = sorted(name for name in names if name.startswith(BACKUP_PREFIX) and not name.endswith(PARTIAL_SUFFIX))
         free = shutil.disk_usage(path).free
         if DATABASE not in names:
@@ -146,7 +146,7 @@ def inspect_data(path: Path) -> dict[str, Any]:
             return {**empty_state, "free_bytes": free, "backups": backups}
         size = sum(file.stat().st_size for name in _filter_vault_entries(names) for file in _walk_files(path / name))
     except OSError as error:
-        raise FileError(f"Cannot read Vault's data folder {path}: {explain(error)}.") from error
+        raise FileError(f"Cannot read Vault's data directory {path}: {explain(error)}.") from error
     index, peers = read_peers(path / DATABASE)
     return {
         "present": True,
@@ -175,7 +175,7 @@ def reachable_addresses(peers: Sequence[Mapping[str, Any]], urls: Sequence[str])
 
 
 def _filter_vault_entries(names: Sequence[str]) -> list[str]:
-    """Return the names of Vault's own entries, excluding backup folders and ``lost+found``."""
+    """Return the names of Vault's own entries, excluding backup directories and ``lost+found``."""
     return [name for name in names if not name.startswith(BACKUP_PREFIX) and name != "lost+found"]
 
 
@@ -203,13 +203,13 @@ def wait_until_closed(
 
 
 def back_up_data(path: Path, timestamp: str, move: bool, writes: bool = True) -> tuple[bool, Path]:
-    """Copy or move Vault's data in `path` to the subfolder ``custodes-backup-<timestamp>``.
+    """Copy or move Vault's data in `path` to the subdirectory ``custodes-backup-<timestamp>``.
 
     A move stays on the same file system. If an earlier run was killed, a move continues with the remaining files,
     and a copy starts from the beginning.
 
     Returns:
-        True if there was data to copy or move, and the path of the subfolder.
+        True if there was data to copy or move, and the path of the subdirectory.
 
     Raises:
         QuorumError: `path` contains files, but no Vault data.
@@ -217,20 +217,20 @@ def back_up_data(path: Path, timestamp: str, move: bool, writes: bool = True) ->
     """
     backup_name = f"{BACKUP_PREFIX}{timestamp}"
     try:
-        with open_folder(path) as data_folder:
-            existing_names = data_folder.names()
+        with open_directory(path) as data_directory:
+            existing_names = data_directory.names()
             entries = _filter_vault_entries(existing_names)
             if not entries or (backup_name in existing_names and not move):
                 return False, path / backup_name
             if not {DATABASE, PEERS.parts[0], backup_name}.intersection(existing_names):
                 raise QuorumError(
-                    f"Cannot find Vault's Raft data in {path}: the folder contains {', '.join(entries[:3])}. Nothing "
+                    f"Cannot find Vault's Raft data in {path}: the directory contains {', '.join(entries[:3])}. Nothing "
                     "was moved or copied. Use the 'path' value from the storage stanza in Vault's configuration."
                 )
             if writes and move:
-                _move(data_folder, backup_name, entries)
+                _move(data_directory, backup_name, entries)
             elif writes:
-                _copy_to_backup(data_folder, backup_name, entries)
+                _copy_to_backup(data_directory, backup_name, entries)
     except OSError as error:
         raise FileError(
             f"Cannot back up the data in {path} to {path / backup_name}: {explain(error)}. Check the free space, the "
@@ -240,59 +240,59 @@ def back_up_data(path: Path, timestamp: str, move: bool, writes: bool = True) ->
 
 
 def delete(path: Path, writes: bool = True) -> list[str]:
-    """Delete Vault's Raft data, but not the folder. Return the deleted names. Raise FileError if that fails."""
+    """Delete Vault's Raft data, but not the directory. Return the deleted names. Raise FileError if that fails."""
     try:
-        with open_folder(path) as data_folder:
-            names = [name for name in data_folder.names() if name in (DATABASE, PEERS.parts[0])]
+        with open_directory(path) as data_directory:
+            names = [name for name in data_directory.names() if name in (DATABASE, PEERS.parts[0])]
             for name in names if writes else []:
-                data_folder.remove(name)
+                data_directory.remove(name)
     except OSError as error:
         raise FileError(f"Cannot delete Vault's data in {path}: {explain(error)}.") from error
     return names
 
 
-def _move(data_folder: Folder, backup_name: str, entries: Sequence[str]) -> None:
+def _move(data_directory: Directory, backup_name: str, entries: Sequence[str]) -> None:
     with suppress(FileExistsError):
-        os.mkdir(backup_name, 0o700, dir_fd=data_folder.handle)
-    with data_folder.open_subfolder(backup_name) as backup_folder:
+        os.mkdir(backup_name, 0o700, dir_fd=data_directory.handle)
+    with data_directory.open_subdirectory(backup_name) as backup_directory:
         for name in entries:
-            data_folder.rename(name, backup_folder, _find_unused_name(backup_folder, name))
-        copy_owner_and_mode(data_folder.status, backup_folder.handle)
+            data_directory.rename(name, backup_directory, _find_unused_name(backup_directory, name))
+        copy_owner_and_mode(data_directory.status, backup_directory.handle)
 
 
-def _find_unused_name(folder: Folder, name: str) -> str:
+def _find_unused_name(directory: Directory, name: str) -> str:
     """Return the name, with a number appended if an earlier run has already moved an entry of that name."""
-    existing_names = folder.names()
+    existing_names = directory.names()
     names = [name, *(f"{name}.{number}" for number in range(1, 1000))]
     return next(candidate for candidate in names if candidate not in existing_names)
 
 
-def _copy_to_backup(data_folder: Folder, backup_name: str, entries: Sequence[str]) -> None:
+def _copy_to_backup(data_directory: Directory, backup_name: str, entries: Sequence[str]) -> None:
     partial = f"{backup_name}{PARTIAL_SUFFIX}"
-    data_folder.remove(partial)
+    data_directory.remove(partial)
     try:
-        _copy_into(data_folder, entries, data_folder, partial)
+        _copy_into(data_directory, entries, data_directory, partial)
         os.sync()
-        data_folder.rename(partial, data_folder, backup_name)
+        data_directory.rename(partial, data_directory, backup_name)
     except OSError:
-        data_folder.remove(partial)
+        data_directory.remove(partial)
         raise
 
 
-def _copy_into(source: Folder, names: Sequence[str], parent: Folder, folder: str) -> None:
-    """Copy these entries of `source` to a new folder with the same owner and mode. Raise OSError if that fails."""
-    with parent.create(folder) as dest:
+def _copy_into(source: Directory, names: Sequence[str], parent: Directory, directory: str) -> None:
+    """Copy these entries of `source` to a new directory with the same owner and mode. Raise OSError if that fails."""
+    with parent.create(directory) as dest:
         for name in names:
             if stat.S_ISDIR(source.mode(name)):
-                with source.open_subfolder(name) as subfolder:
-                    _copy_into(subfolder, subfolder.names(), dest, name)
+                with source.open_subdirectory(name) as subdirectory:
+                    _copy_into(subdirectory, subdirectory.names(), dest, name)
             else:
                 _copy(source, name, dest)
-        # Set the owner and mode last, so that only root can write to the folder during the copy.
+        # Set the owner and mode last, so that only root can write to the directory during the copy.
         copy_owner_and_mode(source.status, dest.handle)
 
 
-def _copy(source: Folder, name: str, dest: Folder) -> None:
+def _copy(source: Directory, name: str, dest: Directory) -> None:
     with source.read(name) as file, dest.write(name) as target:
         shutil.copyfileobj(file, target, 1024 * 1024)
         target.flush()

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test access by root to a folder in which another user plants symlinks, folders and pipes."""
+"""Test access by root to a directory in which another user plants symlinks, directories and pipes."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ import os
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.folders import open_folder
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum import folder as raft
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.directories import open_directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.quorum import directory as raft
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.peers_json import write_peers
 
 VAULT, MALLORY = 65534, 65533
@@ -18,8 +18,8 @@ VAULT, MALLORY = 65534, 65533
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to another user")
 
 
-def test_a_folder_is_written_through_its_file_descriptor(tmp_path: Path) -> None:
-    with open_folder(tmp_path) as directory:
+def test_a_directory_is_written_through_its_file_descriptor(tmp_path: Path) -> None:
+    with open_directory(tmp_path) as directory:
         (tmp_path / "file").write_bytes(b"old")
         directory.replace("file", b"new")
         with directory.read("file") as file:
@@ -36,27 +36,27 @@ def test_a_folder_is_written_through_its_file_descriptor(tmp_path: Path) -> None
 
 
 def test_planted_links_and_pipes_are_not_opened(tmp_path: Path) -> None:
-    folder, elsewhere = tmp_path / "folder", tmp_path / "elsewhere"
-    folder.mkdir()
+    directory, elsewhere = tmp_path / "directory", tmp_path / "elsewhere"
+    directory.mkdir()
     elsewhere.mkdir()
     (elsewhere / "file").write_bytes(b"of root")
-    (folder / "link").symlink_to(elsewhere)
-    (folder / "file").symlink_to(elsewhere / "file")
-    os.mkfifo(folder / "pipe")
-    with open_folder(folder) as directory:
+    (directory / "link").symlink_to(elsewhere)
+    (directory / "file").symlink_to(elsewhere / "file")
+    os.mkfifo(directory / "pipe")
+    with open_directory(directory) as opened:
         with (
             pytest.raises(PermissionError, match="link is a link, which is not followed"),
-            directory.open_subfolder("link"),
+            opened.open_subdirectory("link"),
         ):
             pass
         with pytest.raises(PermissionError, match="file is a link, which is not followed"):
-            directory.read("file")
+            opened.read("file")
         with pytest.raises(PermissionError, match="pipe is not a regular file"):
-            directory.read("pipe")
-        directory.replace("file", b"new")
-        directory.remove("link")
+            opened.read("pipe")
+        opened.replace("file", b"new")
+        opened.remove("link")
     assert (elsewhere / "file").read_bytes() == b"of root"
-    assert (folder / "file").read_bytes() == b"new"
+    assert (directory / "file").read_bytes() == b"new"
 
 
 @needs_root
@@ -68,7 +68,7 @@ def test_symlinks_in_a_path_are_followed_only_if_root_created_them(tmp_path: Pat
     os.chown(home, VAULT, VAULT)
     (tmp_path / "opt").symlink_to("disk")
     (tmp_path / "loop").symlink_to("loop")
-    with open_folder(tmp_path / "opt" / "data") as directory:
+    with open_directory(tmp_path / "opt" / "data") as directory:
         assert os.fstat(directory.handle).st_ino == (disk / "data").stat().st_ino
     shared = tmp_path / "shared"
     shared.mkdir()
@@ -76,7 +76,7 @@ def test_symlinks_in_a_path_are_followed_only_if_root_created_them(tmp_path: Pat
     for name in ("of-root", "of-mallory"):
         (shared / name).symlink_to(disk)
     os.chown(shared / "of-mallory", MALLORY, MALLORY, follow_symlinks=False)
-    with open_folder(shared / "of-root"):
+    with open_directory(shared / "of-root"):
         pass
     (home / "data").symlink_to(disk / "data")
     os.chown(home / "data", VAULT, VAULT, follow_symlinks=False)
@@ -90,7 +90,7 @@ def test_symlinks_in_a_path_are_followed_only_if_root_created_them(tmp_path: Pat
         (home / "of-mallory", f"belongs to another user \\(ID {MALLORY}\\)"),
         (tmp_path / "loop", "Too many levels"),
     ):
-        with pytest.raises(OSError, match=message), open_folder(path):
+        with pytest.raises(OSError, match=message), open_directory(path):
             pass
 
 

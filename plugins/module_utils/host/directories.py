@@ -1,9 +1,9 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Change files as root in folders owned by another user, who can replace any entry with a link at any time.
+"""Change files as root in directories owned by another user, who can replace any entry with a link at any time.
 
-Therefore, each entry is opened relative to an open folder, and links that another user controls are not followed.
+Therefore, each entry is opened relative to an open directory, and links that another user controls are not followed.
 Functions raise an OSError with the reason if they refuse an entry.
 """
 
@@ -18,12 +18,12 @@ from typing import IO
 
 from .files import Name
 
-_FOLDER_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
+_DIRECTORY_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
 _MAX_LINKS = 40
 
 
-class Folder:
-    """An open folder. It remains the same folder if its path is renamed or replaced.
+class Directory:
+    """An open directory. It remains the same directory if its path is renamed or replaced.
 
     Attributes:
         handle: its file descriptor.
@@ -43,21 +43,21 @@ class Folder:
         return os.stat(name, dir_fd=self.handle, follow_symlinks=False).st_mode
 
     @contextmanager
-    def open_subfolder(self, name: str) -> Iterator[Folder]:
-        """Open a subfolder. Its owner must be the current user or the owner of this folder."""
-        with self._enter(name) as folder:
-            if folder.status.st_uid not in (os.geteuid(), self.status.st_uid):
-                raise _make_owner_error(folder)
-            yield folder
+    def open_subdirectory(self, name: str) -> Iterator[Directory]:
+        """Open a subdirectory. Its owner must be the current user or the owner of this directory."""
+        with self._enter(name) as directory:
+            if directory.status.st_uid not in (os.geteuid(), self.status.st_uid):
+                raise _make_owner_error(directory)
+            yield directory
 
     @contextmanager
-    def create(self, name: str) -> Iterator[Folder]:
-        """Create a subfolder that only the current user can open, and open it."""
+    def create(self, name: str) -> Iterator[Directory]:
+        """Create a subdirectory that only the current user can open, and open it."""
         os.mkdir(name, 0o700, dir_fd=self.handle)
-        with self.open_subfolder(name) as subfolder:
-            if subfolder.status.st_uid != os.geteuid():
-                raise _make_permission_error(subfolder.path, "was replaced by another folder")
-            yield subfolder
+        with self.open_subdirectory(name) as subdirectory:
+            if subdirectory.status.st_uid != os.geteuid():
+                raise _make_permission_error(subdirectory.path, "was replaced by another directory")
+            yield subdirectory
 
     def read(self, name: str) -> IO[bytes]:
         """Open a regular file for reading. Fails for other types, such as a FIFO, without waiting."""
@@ -73,7 +73,7 @@ class Folder:
         return os.fdopen(os.open(name, flags, 0o600, dir_fd=self.handle), "wb")
 
     def replace(self, name: str, content: bytes) -> None:
-        """Atomically create or replace a file, with mode 0600 and the owner of the folder."""
+        """Atomically create or replace a file, with mode 0600 and the owner of the directory."""
         partial = f".{name}.partial"
         with suppress(FileNotFoundError):
             os.unlink(partial, dir_fd=self.handle)
@@ -89,28 +89,28 @@ class Folder:
             with suppress(FileNotFoundError):
                 os.unlink(partial, dir_fd=self.handle)
 
-    def rename(self, name: str, destination: Folder, new_name: str) -> None:
-        """Move an entry to another open folder on the same file system. A link is moved, not followed."""
+    def rename(self, name: str, destination: Directory, new_name: str) -> None:
+        """Move an entry to another open directory on the same file system. A link is moved, not followed."""
         os.rename(name, new_name, src_dir_fd=self.handle, dst_dir_fd=destination.handle)
 
     def remove(self, name: str) -> None:
-        """Remove a file, a link or a folder with its content, if it exists. A link is not followed."""
+        """Remove a file, a link or a directory with its content, if it exists. A link is not followed."""
         with suppress(FileNotFoundError):
             if not stat.S_ISDIR(self.mode(name)):
                 os.unlink(name, dir_fd=self.handle)
                 return
-            with self._enter(name) as folder:
-                for entry in folder.names():
-                    folder.remove(entry)
+            with self._enter(name) as directory:
+                for entry in directory.names():
+                    directory.remove(entry)
             os.rmdir(name, dir_fd=self.handle)
 
     @contextmanager
-    def _enter(self, name: str) -> Iterator[Folder]:
-        folder = Folder(self.open(name, _FOLDER_FLAGS), os.path.join(self.path, name))
+    def _enter(self, name: str) -> Iterator[Directory]:
+        directory = Directory(self.open(name, _DIRECTORY_FLAGS), os.path.join(self.path, name))
         try:
-            yield folder
+            yield directory
         finally:
-            os.close(folder.handle)
+            os.close(directory.handle)
 
     def open(self, name: str, flags: int) -> int:
         """Open an entry and return its file descriptor. The flags must include O_NOFOLLOW."""
@@ -126,14 +126,18 @@ class Folder:
 
 
 @contextmanager
-def open_folder(path: Name) -> Iterator[Folder]:
-    """Open a folder by its path.
+def open_directory(path: Name) -> Iterator[Directory]:
+    """Open a directory by its path.
 
-    A link in the path is followed only if root or the current user created it, in a folder where no other user
-    can replace it. Another user's folder is opened only if its parent is owned by root or the current user. Its
-    subfolders must be owned by that other user, root or the current user.
+    A link in the path is followed only if root or the current user created it, in a directory where no other user
+    can replace it. Another user's directory is opened only if its parent is owned by root or the current user. Its
+    subdirectories must be owned by that other user, root or the current user.
     """
-    current, remaining_parts, links = Folder(os.open("/", _FOLDER_FLAGS), "/"), _split_path(os.path.abspath(path)), 0
+    current, remaining_parts, links = (
+        Directory(os.open("/", _DIRECTORY_FLAGS), "/"),
+        _split_path(os.path.abspath(path)),
+        0,
+    )
     try:
         while remaining_parts:
             name = remaining_parts.pop(0)
@@ -144,9 +148,9 @@ def open_folder(path: Name) -> Iterator[Folder]:
                     raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), os.fspath(path))
                 remaining_parts = [*_split_path(target), *remaining_parts]
                 if target.startswith("/"):
-                    current = _close_and_switch(current, Folder(os.open("/", _FOLDER_FLAGS), "/"))
+                    current = _close_and_switch(current, Directory(os.open("/", _DIRECTORY_FLAGS), "/"))
                 continue
-            child = Folder(current.open(name, _FOLDER_FLAGS), os.path.join(current.path, name))
+            child = Directory(current.open(name, _DIRECTORY_FLAGS), os.path.join(current.path, name))
             owners = {0, os.geteuid(), current.status.st_uid}
             foreign = child.status.st_uid not in owners and not _is_trusted(current)
             current = _close_and_switch(current, child)
@@ -158,7 +162,7 @@ def open_folder(path: Name) -> Iterator[Folder]:
 
 
 def copy_owner_and_mode(status: os.stat_result, handle: int) -> None:
-    """Copy the owner and permissions from `status` to an open file or folder."""
+    """Copy the owner and permissions from `status` to an open file or directory."""
     os.fchown(handle, status.st_uid, status.st_gid)
     os.fchmod(handle, stat.S_IMODE(status.st_mode) & 0o777)
 
@@ -167,28 +171,28 @@ def _split_path(path: str) -> list[str]:
     return [part for part in path.split("/") if part not in ("", ".")]
 
 
-def _close_and_switch(old: Folder, new: Folder) -> Folder:
+def _close_and_switch(old: Directory, new: Directory) -> Directory:
     os.close(old.handle)
     return new
 
 
-def _is_trusted(folder: Folder) -> bool:
-    """Return whether root or the current user owns the folder, and it is not world-writable."""
-    return folder.status.st_uid in (0, os.geteuid()) and not folder.status.st_mode & stat.S_IWOTH
+def _is_trusted(directory: Directory) -> bool:
+    """Return whether root or the current user owns the directory, and it is not world-writable."""
+    return directory.status.st_uid in (0, os.geteuid()) and not directory.status.st_mode & stat.S_IWOTH
 
 
-def _read_trusted_link(folder: Folder, name: str) -> str | None:
+def _read_trusted_link(directory: Directory, name: str) -> str | None:
     """Return the target of a link that no other user controls, or None for any other entry."""
-    status = os.stat(name, dir_fd=folder.handle, follow_symlinks=False)
-    # In a sticky folder, such as /tmp, no other user can replace the link.
-    is_protected = _is_trusted(folder) or (folder.status.st_uid == 0 and folder.status.st_mode & stat.S_ISVTX)
+    status = os.stat(name, dir_fd=directory.handle, follow_symlinks=False)
+    # In a sticky directory, such as /tmp, no other user can replace the link.
+    is_protected = _is_trusted(directory) or (directory.status.st_uid == 0 and directory.status.st_mode & stat.S_ISVTX)
     if not stat.S_ISLNK(status.st_mode) or status.st_uid not in (0, os.geteuid()) or not is_protected:
         return None
-    return os.readlink(name, dir_fd=folder.handle)
+    return os.readlink(name, dir_fd=directory.handle)
 
 
-def _make_owner_error(folder: Folder) -> OSError:
-    return _make_permission_error(folder.path, f"belongs to another user (ID {folder.status.st_uid})")
+def _make_owner_error(directory: Directory) -> OSError:
+    return _make_permission_error(directory.path, f"belongs to another user (ID {directory.status.st_uid})")
 
 
 def _make_permission_error(path: str, reason: str) -> OSError:

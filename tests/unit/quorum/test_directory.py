@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test operations on Vault's data folder: read peers from a bbolt file, copy or move data aside, write peers.json."""
+"""Test operations on Vault's data directory: read peers from a bbolt file, copy or move data aside, write peers.json."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.quorum import folder
+from ansible_collections.custodes.security_dr.plugins.module_utils.quorum import directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.errors import QuorumError
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.peers_json import write_peers
 from hypothesis import given
@@ -39,7 +39,7 @@ def data(tmp_path: Path) -> Path:
 
 
 def test_the_configuration_with_the_highest_index_is_used(data: Path) -> None:
-    index, peers = folder.read_peers(data / "vault.db")
+    index, peers = directory.read_peers(data / "vault.db")
     assert index == 0x12A
     assert [(peer["id"], peer["address"], peer["non_voter"]) for peer in peers] == [
         ("q-1", "10.0.0.1:820", False),
@@ -49,7 +49,9 @@ def test_the_configuration_with_the_highest_index_is_used(data: Path) -> None:
 
 def test_non_voter_peer(tmp_path: Path) -> None:
     (tmp_path / "vault.db").write_bytes(OLD_CONFIG.replace(b"\x12\x16", b"\x12\x16"))
-    assert folder.read_peers(tmp_path / "vault.db")[1] == [{"id": "q-3", "address": "10.0.0.3:8201", "non_voter": True}]
+    assert directory.read_peers(tmp_path / "vault.db")[1] == [
+        {"id": "q-3", "address": "10.0.0.3:8201", "non_voter": True}
+    ]
 
 
 @pytest.mark.parametrize(
@@ -57,27 +59,27 @@ def test_non_voter_peer(tmp_path: Path) -> None:
 )
 def test_a_file_without_a_complete_configuration(tmp_path: Path, content: bytes) -> None:
     (tmp_path / "vault.db").write_bytes(content)
-    assert folder.read_peers(tmp_path / "vault.db") == (0, [])
+    assert directory.read_peers(tmp_path / "vault.db") == (0, [])
 
 
 @given(st.binary(max_size=200))
 def test_random_data_is_parsed_without_an_error(noise: bytes) -> None:
-    result = folder._parse_configuration(noise)
+    result = directory._parse_configuration(noise)
     assert result is None or all(peer["id"] and peer["address"] for peer in result[1])
 
 
-def test_inspects_a_data_folder(data: Path) -> None:
-    result = folder.inspect_data(data)
+def test_inspects_a_data_directory(data: Path) -> None:
+    result = directory.inspect_data(data)
     assert (result["present"], result["in_use"], len(result["peers"])) == (True, False, 2)
     size = (data / "vault.db").stat().st_size + 3
     assert result["data_bytes"] == size
-    folder.back_up_data(data, "timestamp", move=False)
+    directory.back_up_data(data, "timestamp", move=False)
     (data / "custodes-backup-killed.partial").mkdir()
-    second_result = folder.inspect_data(data)
+    second_result = directory.inspect_data(data)
     assert (second_result["data_bytes"], second_result["backups"]) == (size, ["custodes-backup-timestamp"])
-    assert folder.inspect_data(data / "raft")["present"] is False
-    with pytest.raises(FileError, match=r"Cannot read Vault's data folder .*/nowhere: No such file or directory"):
-        folder.inspect_data(data / "nowhere")
+    assert directory.inspect_data(data / "raft")["present"] is False
+    with pytest.raises(FileError, match=r"Cannot read Vault's data directory .*/nowhere: No such file or directory"):
+        directory.inspect_data(data / "nowhere")
 
 
 def test_addresses_that_accept_a_connection() -> None:
@@ -86,20 +88,20 @@ def test_addresses_that_accept_a_connection() -> None:
         closed.close()
         peers = [{"address": reachable}, {"address": refused}, {"address": "[broken"}]
         urls = [f"https://{reachable}", f"https://{refused}"]
-        assert folder.reachable_addresses(peers, urls) == [f"https://{reachable}", reachable]
+        assert directory.reachable_addresses(peers, urls) == [f"https://{reachable}", reachable]
 
 
 def test_a_running_vault_is_detected_by_its_lock(data: Path) -> None:
     with (data / "vault.db").open("rb") as file:
         fcntl.flock(file, fcntl.LOCK_EX)
-        assert folder.is_in_use(data / "vault.db")
+        assert directory.is_in_use(data / "vault.db")
         ticks = iter(range(100))
         with pytest.raises(QuorumError, match=r"Vault still has .* open, 5 s after it was stopped"):
-            folder.wait_until_closed(data, 5, sleep=lambda _seconds: None, monotonic=lambda: float(next(ticks)))
+            directory.wait_until_closed(data, 5, sleep=lambda _seconds: None, monotonic=lambda: float(next(ticks)))
         with pytest.raises(QuorumError, match=r"Cannot write peers\.json: Vault is running with the data in"):
             write_peers(data, [])
-    assert not folder.is_in_use(data / "vault.db")
-    folder.wait_until_closed(data, 0)
+    assert not directory.is_in_use(data / "vault.db")
+    directory.wait_until_closed(data, 0)
 
 
 # ---- copy or move data aside
@@ -111,11 +113,11 @@ def read_files(path: Path) -> dict[str, bytes]:
 
 def test_a_copy_is_complete_and_is_made_only_once(data: Path) -> None:
     before = read_files(data)
-    assert folder.back_up_data(data, "s", move=False) == (True, data / "custodes-backup-s")
+    assert directory.back_up_data(data, "s", move=False) == (True, data / "custodes-backup-s")
     assert read_files(data / "custodes-backup-s") == before
     assert (data / "custodes-backup-s" / "vault.db").stat().st_mode & 0o777 == 0o600
     (data / "vault.db").write_bytes(b"later")
-    assert folder.back_up_data(data, "s", move=False) == (False, data / "custodes-backup-s")
+    assert directory.back_up_data(data, "s", move=False) == (False, data / "custodes-backup-s")
     assert read_files(data / "custodes-backup-s") == before
 
 
@@ -123,7 +125,7 @@ def test_an_interrupted_copy_starts_from_the_beginning(data: Path) -> None:
     before = read_files(data)
     (data / "custodes-backup-s.partial").mkdir()
     (data / "custodes-backup-s.partial" / "rest").write_bytes(b"half")
-    folder.back_up_data(data, "s", move=False)
+    directory.back_up_data(data, "s", move=False)
     assert read_files(data / "custodes-backup-s") == before
     assert not (data / "custodes-backup-s.partial").exists()
 
@@ -131,40 +133,40 @@ def test_an_interrupted_copy_starts_from_the_beginning(data: Path) -> None:
 def test_move_preserves_all_data(data: Path) -> None:
     before = read_files(data)
     (data / "lost+found").mkdir()
-    assert folder.back_up_data(data, "s", move=True)[0]
+    assert directory.back_up_data(data, "s", move=True)[0]
     assert sorted(entry.name for entry in data.iterdir()) == ["custodes-backup-s", "lost+found"]
     assert read_files(data / "custodes-backup-s") == before
-    assert not folder.back_up_data(data, "s", move=True)[0]
+    assert not directory.back_up_data(data, "s", move=True)[0]
     # Vault was restarted in between, so its new data is kept next to the data that was moved earlier.
     (data / "vault.db").write_bytes(b"second")
-    assert folder.back_up_data(data, "s", move=True)[0]
+    assert directory.back_up_data(data, "s", move=True)[0]
     assert read_files(data / "custodes-backup-s") == {**before, "vault.db.1": b"second"}
     with pytest.raises(FileError, match="No such file or directory"):
-        folder.back_up_data(data / "nowhere", "s", move=True)
+        directory.back_up_data(data / "nowhere", "s", move=True)
 
 
 @pytest.mark.parametrize("move", [False, True])
-def test_folder_without_vault_data_is_not_changed(tmp_path: Path, move: bool) -> None:
+def test_directory_without_vault_data_is_not_changed(tmp_path: Path, move: bool) -> None:
     (tmp_path / "passwd").write_bytes(b"of root")
     with pytest.raises(
-        QuorumError, match=r"Cannot find Vault's Raft data in .*: the folder contains passwd\. Nothing was moved"
+        QuorumError, match=r"Cannot find Vault's Raft data in .*: the directory contains passwd\. Nothing was moved"
     ):
-        folder.back_up_data(tmp_path, "s", move=move)
+        directory.back_up_data(tmp_path, "s", move=move)
     # An interrupted run has already moved the database.
     (tmp_path / "custodes-backup-s").mkdir()
-    assert folder.back_up_data(tmp_path, "s", move=move)[0] is move
+    assert directory.back_up_data(tmp_path, "s", move=move)[0] is move
 
 
-def test_does_not_follow_a_link_that_replaces_the_backup_folder(data: Path, tmp_path: Path) -> None:
+def test_does_not_follow_a_link_that_replaces_the_backup_directory(data: Path, tmp_path: Path) -> None:
     elsewhere, before = tmp_path / "elsewhere", read_files(data)
     elsewhere.mkdir(mode=0o711)
     (data / "custodes-backup-s").symlink_to(elsewhere)
     with pytest.raises(
         FileError, match=f"Cannot back up the data in {data} to {data}/custodes-backup-s: .* is a link, which is not"
     ):
-        folder.back_up_data(data, "s", move=True)
+        directory.back_up_data(data, "s", move=True)
     (data / "custodes-backup-t.partial").symlink_to(elsewhere)
-    folder.back_up_data(data, "t", move=False)
+    directory.back_up_data(data, "t", move=False)
     assert read_files(data / "custodes-backup-t") == before
     assert (list(elsewhere.iterdir()), elsewhere.stat().st_mode & 0o777) == ([], 0o711)
 
@@ -184,7 +186,7 @@ def test_the_copy_does_not_write_through_a_planted_link(
 
     monkeypatch.setattr(os, "mkdir", mkdir_and_plant)
     with pytest.raises(FileError, match=r"Cannot back up the data in .* to .*: File exists"):
-        folder.back_up_data(data, "s", move=False)
+        directory.back_up_data(data, "s", move=False)
     assert read_files(elsewhere) == {"file": b"of root"}
     assert read_files(data) == before
 
@@ -193,7 +195,7 @@ def test_the_copy_does_not_follow_a_link_in_the_data(data: Path, tmp_path: Path)
     (tmp_path / "secret").write_bytes(b"of root")
     (data / "raft" / "link").symlink_to(tmp_path / "secret")
     with pytest.raises(FileError, match="raft/link is a link, which is not followed"):
-        folder.back_up_data(data, "s", move=False)
+        directory.back_up_data(data, "s", move=False)
     assert not list(data.glob("custodes-backup-s*"))
 
 
