@@ -3,7 +3,7 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_host_detection --forks 40
 #
-# The first batch is a single host. If too many hosts fail, the rollout stops after it prints the batch summary. To continue
+# The first batch is a single host. If too many hosts fail, the playbook prints the batch summary and stops. To continue
 # with the remaining hosts, add: --limit @host-detection-rollout/unfinished
 #
 # Set these variables with -e or -e @FILE. They have no effect in the inventory.
@@ -12,7 +12,7 @@
 # host_detection_batches  Sizes of the batches. The last size is repeated. Default: [1, "10%", "25%"].
 # host_detection_max_fail_percentage  The rollout stops when the total number of failures exceeds this percentage of the
 #   current batch size. Default: 10.
-# host_detection_rollout_directory  Directory on the controller for summary.json and unfinished. Default:
+# host_detection_rollout_directory  Directory on the controller for the files "summary.json" and "unfinished". Default:
 #   host-detection-rollout.
 #
 # All other options are in roles/host_detection/defaults/main.yml. To remove host detection, set
@@ -63,7 +63,7 @@
         msg: "{{ __host_detection_summary.table }}"
       run_once: true
 
-    - name: Fail on each host that failed or was unreachable
+    - name: Report the error of each failed or unreachable host
       ansible.builtin.fail:
         msg: "{{ __host_detection_summary.reasons[inventory_hostname] }}"
       when: inventory_hostname in __host_detection_summary.reasons

@@ -1,11 +1,14 @@
 ---
-# Install alerts for the security infrastructure, the routes to on-call, and a dead man's switch on a separate host.
+# Install the alert rules for the security infrastructure, and route the alerts to on-call.
+# Also install a dead man's switch on a separate host.
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_monitoring
 #
-# Configures the hosts in these groups: prometheus (a primary and a secondary, see docs/guides/monitoring.md); alertmanager
-# (docs/guides/alert-routes.md); watchdog (docs/guides/watchdog.md). For other group names, set monitoring_hosts,
-# monitoring_alertmanager_hosts and monitoring_watchdog_hosts with -e.
+# The playbook configures the hosts in these inventory groups:
+#   prometheus    a primary and a secondary server. See docs/guides/monitoring.md.
+#   alertmanager  see docs/guides/alert-routes.md.
+#   watchdog      see docs/guides/watchdog.md.
+# If your groups have other names, set monitoring_hosts, monitoring_alertmanager_hosts and monitoring_watchdog_hosts with -e.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

@@ -3,9 +3,10 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_vault
 #
-# The playbook starts new nodes, which you then initialize or recover with recover-vault.yml. It restarts running nodes
-# one at a time, the leader last, and only while all other nodes serve requests. If a node does not come back, the
-# playbook fails and restarts no other node. If the playbook fails or is killed, run it again to resume.
+# The playbook starts new nodes. Afterward, initialize them, or restore a snapshot with recover-vault.yml.
+# The playbook restarts running nodes one at a time, the leader last, and only while all other nodes serve requests.
+# If a node does not come back after its restart, the playbook fails and does not restart any more nodes.
+# If the playbook fails or is killed, run it again to resume.
 #
 # --check shows the changes, and validates the new configuration with Vault. The options are in
 # roles/vault_server/meta/argument_specs.yml.
@@ -27,7 +28,7 @@
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
-  # If a node is unreachable, no node is upgraded. Otherwise that node would keep the old version.
+  # If a node is unreachable, no node is upgraded. Otherwise the unreachable node would keep the old version.
   any_errors_fatal: true
   tasks:
     - name: Install and configure Vault, and restart it node by node

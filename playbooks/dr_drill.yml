@@ -7,9 +7,10 @@
 #     -e dr_drill_mode=drill -e dr_drill_confirm=production --tags logs,alerting \
 #     -e '{"dr_drill_window": {"begin": "2026-11-27T20:00Z", "end": "2026-11-27T22:00Z"}}'
 #
-# Without dr_drill_mode=drill, this is a rehearsal: it stops nothing, and checks that a drill is possible. If a part fails, the other
-# parts still run. At the end of each part, the drill starts the stopped service again. If the controller is lost, a rollback timer on
-# the host restarts the service. If a real alert fires, the drill aborts before the next part.
+# Unless you set dr_drill_mode=drill, the playbook runs a rehearsal, which stops nothing and only checks that a drill is possible.
+# The drill has six parts. If one part fails, the other parts still run. At the end of each part, the drill starts the stopped
+# service again. If the controller fails, a rollback timer on the host restarts the service. If a real alert fires, the drill
+# aborts before the next part.
 # Variables: roles/dr_drill/defaults/main.yml and docs/guides/dr-drill.md. Weekly rehearsal: schedule_dr_drill.yml.
 
 - name: Check that --limit includes all required hosts
@@ -28,9 +29,9 @@
   hosts: localhost
   strategy: ansible.builtin.linear
   gather_facts: false
-  # The tags select the parts through __dr_drill_scope. All other tasks must always run.
+  # Tags select the drill parts (see __dr_drill_scope). All other tasks must run regardless of the tags.
   tags: always
-  # An unreachable host fails its part, but not the drill. The drill must still roll back and write its record.
+  # If a host is unreachable, only the current drill part fails. The playbook must still roll back the fault and write the record.
   ignore_unreachable: true
   module_defaults:
     group/custodes.security_dr.vault:

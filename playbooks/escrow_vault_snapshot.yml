@@ -5,19 +5,21 @@
 #   ansible-playbook -i inventory custodes.security_dr.escrow_vault_snapshot -e vault_escrow_snapshot=/var/backups/vault/ \
 #     -e @escrow.yml --ask-vault-pass
 #
-# vault_escrow_snapshot  Snapshot on the controller, or a directory. In a directory, the newest intact snapshot is used.
-# vault_escrow_stores  Stores for the escrow snapshot, accessed from vault_escrow_host. They need a prefix or directory without
-#   other snapshots. List of store options, such as {type: s3, bucket: ..., prefix: escrow/prod} or {type: filesystem, path: ...}.
-# vault_escrow_host  Isolated inventory host with Vault installed. It may reach the KMS and the stores, but no system that Vault
-#   manages, because a restored copy of Vault revokes expired leases. Defaults to the controller.
-# vault_escrow_must_not_reach  List of host:port, such as Vault's databases. The playbook fails if the host can reach any of them.
-# vault_escrow_seal  Parameters of the origin cluster's seal stanza: region, kms_key_id, endpoint, ...
-# vault_escrow_seal_type  Seal type of the origin cluster. Defaults to awskms.
-# vault_escrow_seal_credentials  Secret parameters of the seal stanza, if neither the environment nor the host has credentials.
+# vault_escrow_snapshot  Snapshot file or directory on the controller. If it is a directory, the newest intact snapshot is used.
+# vault_escrow_stores  Stores for the escrow snapshot, accessed from vault_escrow_host. Each store needs a prefix or directory
+#   that holds no other snapshots. A list of store options, such as {type: s3, bucket: ..., prefix: escrow/prod} or {type: filesystem, path: ...}.
+# vault_escrow_host  Isolated inventory host with Vault installed. It may reach the KMS and the stores. It must not reach any system
+#   that Vault manages, because a restored copy of Vault revokes expired leases. Defaults to the controller.
+# vault_escrow_must_not_reach  List of host:port addresses, such as the databases that Vault manages. The playbook fails if
+#   vault_escrow_host can reach any of them.
+# vault_escrow_seal  Parameters of the source cluster's seal stanza: region, kms_key_id, endpoint, ...
+# vault_escrow_seal_type  Seal type of the source cluster. Defaults to awskms.
+# vault_escrow_seal_credentials  Secret parameters of the seal stanza. Needed only if neither the environment nor the host's
+#   identity provides credentials.
 # vault_escrow_key_shares  Enough recovery key shares to meet the threshold. The playbook asks for them if they are not set.
 # vault_escrow_canaries  KV paths that must be readable in the escrow snapshot without the KMS.
-# vault_escrow_binary  Path or name of the binary. Defaults to `vault`, or to `bao` for a snapshot of OpenBao.
-# vault_escrow_extra_config  HCL for the ephemeral nodes: OpenBao's audit stanzas and its KMS plugin.
+# vault_escrow_binary  Path or name of the Vault binary. Defaults to `vault`, or to `bao` for a snapshot of OpenBao.
+# vault_escrow_extra_config  Additional HCL for the ephemeral nodes, such as OpenBao's audit stanzas and KMS plugin.
 # vault_escrow_work_directory  Parent directory for the temporary data of the ephemeral Vault nodes.
 
 - name: Check that --limit includes all required hosts
@@ -46,7 +48,7 @@
 
     - name: Ask for the recovery key shares
       ansible.builtin.pause:
-        prompt: Recovery key shares of the snapshot's origin, separated by spaces (they are not shown)
+        prompt: Recovery key shares of the source cluster, separated by spaces (input is hidden)
         echo: false
       no_log: true
       register: __vault_escrow_prompt

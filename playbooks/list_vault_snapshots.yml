@@ -4,8 +4,8 @@
 #   ansible-playbook custodes.security_dr.list_vault_snapshots -e @recovery.yml --ask-vault-pass
 #   ansible-playbook custodes.security_dr.list_vault_snapshots -e vault_recovery_snapshot=/var/backups/vault/
 #
-# vault_recovery_store, vault_recovery_snapshot  The store, or the path of a directory, as for recover_vault.
-# vault_snapshot_list_limit  Maximum number of snapshots. Default: 35.
+# vault_recovery_store, vault_recovery_snapshot  Snapshot store, or path to a snapshot directory. Same as in recover_vault.
+# vault_snapshot_list_limit  Maximum number of snapshots to list. Default: 35.
 # vault_snapshot_list_json  Set to true to print JSON with the manifests instead of the table.
 
 - name: Check that --limit includes all required hosts

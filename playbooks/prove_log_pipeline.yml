@@ -3,14 +3,14 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.prove_log_pipeline -e @log-backends.yml
 #
-# log_pipeline_backends  the backends to search, in the format of log_marker_info's `backends`. At least two are required.
+# log_pipeline_backends  the backends to search, in the same format as the `backends` option of log_marker_info. At least two are required.
 # log_pipeline_hosts  the hosts to check. Default: all.
 # log_pipeline_marker_file  a file on the host that Fluent Bit reads. Default: the systemd journal.
 # log_pipeline_marker_format  plain, or cri for a file in /var/log/containers. Default: plain.
 # log_pipeline_wait  seconds to wait for the line. Default: 30.
 # log_pipeline_query_host  the host that queries the backends. Default: localhost, the controller.
 #
-# Changes nothing except for one log line per host. If a line is missing, see docs/guides/log-markers.md.
+# The playbook writes one log line per host, and changes nothing else. If a line is missing, see docs/guides/log-markers.md.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

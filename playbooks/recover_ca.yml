@@ -1,12 +1,14 @@
 ---
-# Recover from the loss of a certificate authority (CA) that was rebuilt with a new root, which no host trusts yet.
+# Recover from the loss of a certificate authority (CA). Use this playbook after you have rebuilt the CA with a new root
+# that no host trusts yet.
 #
 #   ansible-playbook -i inventory custodes.security_dr.recover_ca -e ca_rotation_new=root-2027
 #
-# Requires a running CA. The playbook adds the new root to the trust store of every host and verifies it there. Then it
-# reissues every certificate, and verifies that no client rejects a server. The lost root stays trusted, because its
-# certificates are still valid; rotate_root_ca.yml removes it later. If a run is interrupted, run the same command
-# again to resume. --check changes nothing. The options are in roles/ca_rotation/meta/argument_specs.yml.
+# The rebuilt CA must be running. The playbook adds the new root to the trust store of every host and verifies that each
+# host trusts it. The playbook then reissues every certificate and verifies that no client rejects a server.
+# The lost root stays trusted, because the certificates that it issued are still valid. Remove it later with
+# rotate_root_ca.yml. If a run is interrupted, run the same command again to resume. --check changes nothing.
+# The options are in roles/ca_rotation/meta/argument_specs.yml.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
@@ -56,7 +58,7 @@
   gather_facts: false
   any_errors_fatal: true
   tasks:
-    - name: Read the trust store back
+    - name: Fetch and verify the updated trust store
       ansible.builtin.import_role:
         name: custodes.security_dr.ca_rotation
         tasks_from: verify_trust

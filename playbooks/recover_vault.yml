@@ -8,8 +8,9 @@
 #
 # Before you start, Vault must be running on every node, with an empty data directory. To replace a cluster that holds data, name
 # that cluster in vault_recovery_confirm. The nodes need nothing but Vault: the playbook uses Vault's API from the
-# controller. On the inventory hosts, it locks the cluster against a recovery from another controller, reads
-# the free disk space, checks whether the origin cluster still runs, and restarts Vault if the restore requires it.
+# controller. If the nodes are in the inventory, the playbook also connects to them. There it locks the cluster against
+# a recovery from another controller, reads the free disk space, checks whether the source cluster still runs, and
+# restarts Vault if the restore requires it.
 #
 # If the playbook fails or is killed, run it again to resume where it stopped.
 # --check shows the plan and changes nothing. The options are in roles/vault_recovery/meta/argument_specs.yml.
@@ -114,7 +115,8 @@
                 rolespec_validate: false
               when: __vault_recovery_plan.action == 'verify' or __vault_recovery_restart_reason | length > 0
 
-            # With auto-unseal and canaries, step 6 covers this check: it reads the canaries on every node.
+            # If the cluster uses auto-unseal and canaries are set, this step is not needed, because step 6 reads the
+            # canaries on every node.
             - name: Step 5 - Unseal every node and wait until it serves requests
               ansible.builtin.include_role:
                 name: custodes.security_dr.vault_recovery

@@ -6,10 +6,12 @@
 #
 # vault_login_url  Address of the leader.
 # vault_login_role  AppRole that gets a new secret ID.
-# vault_login_policies  Instead of a role: policies of a new token, which expires after one hour.
-# vault_login_cancel  Set to true to cancel an attempt to generate a root token that is in progress.
+# vault_login_policies  Policies for a new token that expires after one hour. Alternative to vault_login_role.
+# vault_login_cancel  Set to true to cancel a root token generation that is already in progress.
 # vault_login_file  New variables file with the credential. Default: login.json.
-# vault_recovery_ca_cert, vault_recovery_key_shares  As for recover_vault. Without key shares, the playbook prompts for them.
+# vault_recovery_ca_cert, vault_recovery_key_shares  Same as for recover_vault.
+#
+# If vault_recovery_key_shares is not set, the playbook prompts for the key shares.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost
@@ -38,7 +40,7 @@
 
     - name: Prompt for the key shares
       ansible.builtin.pause:
-        prompt: Enter the key shares from the time of the snapshot, on one line, separated by spaces
+        prompt: Enter the key shares that were valid when the snapshot was taken, on one line, separated by spaces
         echo: false
       no_log: true
       register: __vault_login_prompt

@@ -4,11 +4,12 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.recover_vault_quorum -e '{"vault_quorum_lost": ["vault-2", "vault-3"]}'
 #
-# The inventory group `vault` must contain every node of the cluster, with its vault_api_addr. Without vault_quorum_lost, the
-# playbook changes nothing and lists the nodes that do not respond. The recovery makes the data of the survivors authoritative
-# and discards writes that were not replicated to them. The lost nodes must never start again with their old data. If the
-# playbook is interrupted, run it again to resume.
-# The options are in roles/vault_quorum/meta/argument_specs.yml. Key shares, login and canaries are options of recover-vault.yml.
+# The inventory group `vault` must contain every node of the cluster, with its vault_api_addr. If vault_quorum_lost is
+# not set, the playbook changes nothing and lists the nodes that do not respond. The recovery makes the data of the
+# survivors authoritative and discards writes that were not replicated to them. The lost nodes must never start again
+# with their old data. If the playbook is interrupted, run it again to resume. The options are in
+# roles/vault_quorum/meta/argument_specs.yml. The options for the key shares, the login and the canaries are the same as
+# for recover-vault.yml.
 
 - name: Check that --limit includes all required hosts
   hosts: all:localhost

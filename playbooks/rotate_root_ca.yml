@@ -3,11 +3,12 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.rotate_root_ca -e ca_rotation_old=root-2026 -e ca_rotation_new=root-2027
 #
-# The playbook creates the new root and adds it to the trust store of every host. The new root signs only after every
-# host is verified to trust it. Then the playbook reissues all certificates and checks them. The old root stays trusted
-# until the operator confirms its retirement: -e ca_rotation_retire=root-2026. If a host is unreachable, the playbook fails before
-# a step that would cut off that host. If a run is interrupted, run the same command again to resume. --check changes
-# nothing.
+# The playbook creates the new root and adds it to the trust store of every host. The CA starts to sign with the
+# new root only after the playbook has verified that every host trusts it. The playbook then reissues and checks all
+# certificates. The old root stays trusted until you confirm its retirement with -e ca_rotation_retire=root-2026.
+#
+# If a host is unreachable, the playbook fails before any step that would break that host's TLS connections. If a run is
+# interrupted, run the same command again to resume. --check changes nothing.
 # The options are in roles/ca_rotation/meta/argument_specs.yml; docs/guides/certificate-authorities.md describes the inventory.
 
 - name: Check that --limit includes all required hosts
@@ -73,7 +74,7 @@
   gather_facts: false
   any_errors_fatal: true
   tasks:
-    - name: Read the trust store back
+    - name: Fetch and verify the updated trust store
       ansible.builtin.import_role:
         name: custodes.security_dr.ca_rotation
         tasks_from: verify_trust
@@ -138,7 +139,7 @@
         tasks_from: scan_endpoints
       when: not ansible_check_mode
 
-- name: Step 9 - Retire the old root if its name is in ca_rotation_retire
+- name: Step 9 - Retire the old root if ca_rotation_retire is set to its name
   hosts: localhost
   strategy: ansible.builtin.linear
   connection: local
@@ -164,7 +165,7 @@
         name: custodes.security_dr.ca_rotation
         tasks_from: remove_root
 
-    - name: Read the trust store back
+    - name: Fetch and verify the updated trust store
       ansible.builtin.import_role:
         name: custodes.security_dr.ca_rotation
         tasks_from: verify_trust

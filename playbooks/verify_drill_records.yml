@@ -4,7 +4,7 @@
 #   ansible-playbook custodes.security_dr.verify_drill_records -e dr_drill_records=/var/lib/dr-drills
 #
 # dr_drill_records           directory that contains the records.
-# dr_drill_known_sha256      a record hash that you stored elsewhere, such as in the last drill's ticket. Without this hash or signatures,
+# dr_drill_known_sha256      a record hash that you stored elsewhere, such as in the last drill's ticket. If you provide neither this hash nor signatures,
 #   the playbook cannot detect that the newest records were removed, or that all records were rewritten.
 # dr_drill_verify_signature  options for the drill_signature module, such as {method: ssh, key: …, allowed_signers: …}.
 #
@@ -26,7 +26,7 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   vars:
-    # Without this, a relative path would be resolved against the playbook directory.
+    # Resolve a relative path against the working directory. By default, Ansible would use the playbook directory.
     __dr_drill_directory: "{{ dr_drill_records | custodes.security_dr.controller_path }}"
   tasks:
     - name: Verify the hashes of the records

@@ -2,12 +2,13 @@
 major_changes:
   - >-
     deploy_monitoring playbook, monitoring_rules role - install alerts for Prometheus, Alertmanager, Vault, Loki, the log pipeline and
-    certificates, on two Prometheus servers that monitor each other or as a PrometheusRule. Every alert links to its runbook.
+    certificates. Deploy the alerts to two Prometheus servers that monitor each other, or as a PrometheusRule resource.
+    Every alert links to its runbook.
 minor_changes:
   - >-
     alertmanager_routes role, alertmanager_config module - configure the receivers and routes of Alertmanager, with two notification paths
     for critical alerts and a heartbeat for an external dead man's switch. If Alertmanager rejects the configuration, the module restores the
-    previous one.
+    previous configuration.
   - >-
     watchdog role - notifies emergency webhooks when Prometheus or Alertmanager fails.
   - >-

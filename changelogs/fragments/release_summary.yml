@@ -1,4 +1,4 @@
 ---
 release_summary: >-
-  The first release. The collection takes verified snapshots of Vault and OpenBao, and recovers a cluster from them. It also keeps
-  certificate authorities, logs, alerting and host monitoring recoverable, and measures the recovery in a quarterly drill.
+  The first release. The collection takes verified snapshots of Vault and OpenBao, and recovers a cluster from them. It also helps you
+  recover certificate authorities, logs, alerting and host monitoring, and measures the recovery times in a quarterly drill.

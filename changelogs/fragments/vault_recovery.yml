@@ -1,20 +1,20 @@
 ---
 major_changes:
   - >-
-    recover_vault playbook, vault_recovery role - recover a Vault cluster on new nodes from a Raft snapshot. The snapshot is a file, or the
-    newest valid one in a directory or an S3 bucket. If a run stops, the next run continues it.
+    recover_vault playbook, vault_recovery role - recover a Vault cluster on new nodes from a Raft snapshot. You can specify a snapshot file, or use the
+    newest valid snapshot in a directory or an S3 bucket. If a run is interrupted, the next run resumes the recovery.
   - >-
-    recover_vault_quorum playbook, vault_quorum role - recover a Vault cluster that has lost the majority of its nodes, with the data of
+    recover_vault_quorum playbook, vault_quorum role - recover a Vault cluster that has lost the majority of its nodes, using the data on
     the surviving nodes. Lost nodes can join again later.
   - >-
-    escrow_vault_snapshot playbook, vault_escrow_snapshot module - create a snapshot that recovery key shares unseal without the KMS. The
-    module verifies this on a temporary node that has no access to the KMS.
+    escrow_vault_snapshot playbook, vault_escrow_snapshot module - create a snapshot that you can unseal with recovery key shares instead of the KMS. The
+    module tests the snapshot on a temporary node that has no access to the KMS.
 minor_changes:
   - >-
-    vault_recovery - restores only on the cluster that the recovery initialized or that the operator named. It refuses to restore while the
-    cluster that the snapshot is from still answers, unless ``vault_recovery_origin_isolated`` is set.
+    vault_recovery - restores a snapshot only to a cluster that the recovery initialized or that the operator confirmed by name. It refuses
+    to restore while the source cluster of the snapshot still responds, unless ``vault_recovery_origin_isolated`` is set.
   - >-
-    vault_recovery - detects nodes that missed the change of keys during a restore, and restarts Vault on all nodes.
+    vault_recovery - detects nodes that missed the change of encryption keys during a restore, and restarts Vault on all nodes.
   - >-
     vault_recovery_lock module - locks a Vault node for one recovery, so that a second controller cannot recover the same cluster.
   - >-
@@ -24,11 +24,12 @@ minor_changes:
     vault_cluster_info, vault_health_info, vault_secret_info modules - read the state of a Vault cluster, wait for a state, and verify that
     secrets are readable.
   - >-
-    list_vault_snapshots playbook - lists the snapshots of a bucket or a directory as a table.
+    list_vault_snapshots playbook - lists the snapshots in a bucket or a directory as a table.
   - >-
-    custodes snapshot - ``--recovery-kit`` writes ``recovery.yml`` and the CA certificates from the configuration of the backup.
+    custodes snapshot - ``--recovery-kit`` writes ``recovery.yml`` and the CA certificates based on the backup configuration.
   - >-
-    vault_recovery - shows the snapshot, its age, the nodes and the login before the first change. A repeated command reports that there is
-    nothing to do. A snapshot of Vault is refused on OpenBao, and the reverse, unless ``vault_recovery_allow_other_product`` is set.
+    vault_recovery - shows the snapshot, its age, the nodes and the login method before it changes anything. If you run the playbook again after
+    a successful recovery, it reports that there is nothing to do. The role refuses to restore a Vault snapshot to OpenBao, or an OpenBao
+    snapshot to Vault, unless ``vault_recovery_allow_other_product`` is set.
   - >-
-    vault_recovery - reads from the snapshot how many key shares it needs, and refuses fewer before it initializes a node.
+    vault_recovery - reads the key share threshold from the snapshot. If you provide too few key shares, it fails before it initializes a node.

@@ -6,7 +6,7 @@
 - name: Test an outage of both backends, and a killed Fluent Bit
   ansible.builtin.import_playbook: verify/killed.yml
 
-- name: Test the rotation of tokens, one of them after it was revoked
+- name: Test a planned token rotation and the replacement of a revoked token
   ansible.builtin.import_playbook: verify/token_rotation.yml
 
 - name: Test that invalid options are refused and change nothing

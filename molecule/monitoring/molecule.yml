@@ -1,5 +1,6 @@
 ---
-# `make molecule`, or with .venv activated: molecule test, converge, verify, login --host mon-1, destroy, each with --scenario-name=monitoring.
+# Run `make molecule`. Or activate .venv and run `molecule COMMAND --scenario-name=monitoring`,
+# where COMMAND is test, converge, verify, `login --host mon-1` or destroy.
 # tests/lab/molecule.py creates the hosts, and writes the inventory.
 prerun: false
 dependency:
@@ -14,11 +15,11 @@ ansible:
       interpreter_python: auto_silent
       localhost_warning: false
       callback_result_format: yaml
-      # Seconds. The default is ten times lower, and uses much CPU while a task waits.
+      # Poll interval in seconds. The default polls ten times as often and uses a whole CPU core while a task waits.
       internal_poll_interval: 0.01
     ssh_connection:
       pipelining: true
-      # No compression, because the hosts are on this machine. No terminal, because it would add CR to the output of the module raw.
+      # Compression is off because the hosts are local. No terminal is allocated, because the raw module would then return CRLF line endings.
       ssh_args: -o ControlMaster=auto -o ControlPersist=60s
       usetty: false
   env:

@@ -3,14 +3,14 @@
 - name: Test that a healthy system sends only the heartbeat
   ansible.builtin.import_playbook: verify/healthy.yml
 
-- name: Test the outage of a monitoring host and of one path to on-call
+- name: Test the outage of a monitoring host and of one notification path
   ansible.builtin.import_playbook: verify/one_host_down.yml
 
-# Runs while the alerts on that host are pending, which takes a minute and a half.
+# This test runs during the 90 seconds in which the alerts about the failed host are pending.
 - name: Test the automatic rollback of a drill's fault
   ansible.builtin.import_playbook: verify/drill.yml
 
-- name: Test that the alerts on the failed host arrive by the other path
+- name: Test that the alerts about the failed host arrive through the other notification path
   ansible.builtin.import_playbook: verify/alerts.yml
 
 - name: Test that the watchdog alerts when the other host fails as well

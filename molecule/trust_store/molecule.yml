@@ -1,6 +1,7 @@
 ---
-# `make molecule`, or with .venv activated: molecule test, converge, verify, login --host app-1, destroy, each with
-# --scenario-name=trust_store. tests/lab/molecule.py creates the hosts and their inventory.
+# Run `make molecule`. Or activate .venv and run `molecule COMMAND --scenario-name=trust_store`,
+# where COMMAND is test, converge, verify, `login --host app-1` or destroy.
+# tests/lab/molecule.py creates the hosts and their inventory.
 prerun: false
 dependency:
   enabled: false
@@ -14,12 +15,11 @@ ansible:
       interpreter_python: auto_silent
       localhost_warning: false
       callback_result_format: yaml
-      # Seconds. The default is ten times shorter and uses much CPU time while a task waits.
+      # Poll interval in seconds. The default polls ten times as often and uses a whole CPU core while a task waits.
       internal_poll_interval: 0.01
     ssh_connection:
       pipelining: true
-      # No compression, because the hosts are on this machine. With a terminal, the raw module would return lines with
-      # CR LF.
+      # Compression is off because the hosts are local. No terminal is allocated, because the raw module would then return CRLF line endings.
       ssh_args: -o ControlMaster=auto -o ControlPersist=60s
       usetty: false
   env:

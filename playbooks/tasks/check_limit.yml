@@ -1,6 +1,6 @@
 ---
-# Ansible skips a play without hosts and exits with status 0. With a --limit that leaves out localhost, a recovery would
-# do nothing and look like a success. With --tags, it would skip steps that later steps depend on.
+# Ansible skips a play without hosts and exits with status 0. If --limit excludes localhost, a recovery would
+# do nothing and look like a success. If --tags is used, the recovery would skip steps that later steps depend on.
 - name: Fail if --limit or --tags excludes required hosts or steps
   ansible.builtin.fail:
     msg: >-
@@ -13,7 +13,8 @@
       {{ 'Add the missing hosts to the inventory, or select another inventory with -i.' if ansible_limit is not defined else
       'Run it again with --limit ' ~ (ansible_limit ~ ':localhost') | quote ~ ', or without --limit.'
       if __check_limit_missing | unique == ['localhost'] else 'Run it again without --limit.' }}
-    # Each pattern in __check_limit_any_host_in needs at least one selected host. Each pattern in __check_limit_all_hosts_in needs all its hosts.
+    # For each pattern in __check_limit_any_host_in, at least one host must be selected. For each pattern in
+    # __check_limit_all_hosts_in, every host must be selected.
     __check_limit_missing: >-
       {%- set missing = [] -%}
       {%- for pattern in __check_limit_any_host_in -%}

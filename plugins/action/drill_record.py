@@ -77,7 +77,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             try:
                 textfile.write(options["metrics_file"], render_metrics(chain.read_records(directory)))
             except FileError as error:
-                # The record exists, and the next tasks must still run.
+                # Do not fail here. The record is already written, and the next tasks must still run.
                 result["metrics_problem"] = str(error)
         return result
 

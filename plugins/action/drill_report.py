@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Write a report covering all drills. The plugin runs on the controller, where the records and Jinja2 are."""
+"""Write a report covering all drills. The plugin runs on the controller, which has the records and Jinja2."""
 
 from __future__ import annotations
 

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Fail if the hosts of the play do not run tasks in lockstep.
 
-Only the ansible-playbook process knows the strategy.
+This is an action plugin because only the ansible-playbook process knows the strategy.
 """
 
 from __future__ import annotations
@@ -23,7 +23,8 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         """Run the task."""
         super().run(tmp, task_vars)
         self.validate_argument_spec(argument_spec={})
-        # Count all hosts, including failed ones. Otherwise the last host would pass after all others have failed.
+        # Count all hosts, including failed ones. Otherwise, the last host would pass this check
+        # after all other hosts have failed it.
         hosts = (task_vars or {})["ansible_play_hosts_all"]
         # Ansible renders the strategy only in a copy of the play.
         strategy = str(self._templar.template(self._task.get_play().strategy))

@@ -3,8 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Run a module in the forked process of its task, if the module would run with the same Python on this host.
 
-A new Python process with its imports and the payload would cost each module half a second of CPU time. meta/runtime.yml
-lists the modules that use this plugin. On other hosts, and with another Python, Ansible runs them as usual.
+Starting a new Python process, unpacking the module and importing its dependencies takes half a second of CPU time per
+task. meta/runtime.yml lists the modules that use this plugin. If a task runs on another host or with another Python
+interpreter, Ansible runs the module as usual.
 
 The plugin is named after the first of these modules because ansible-test requires a module of the same name.
 """
@@ -21,7 +22,7 @@ from typing import Any
 from ansible.plugins.action import normal
 
 try:
-    # Public since ansible-core 2.19, for tests. Without it, Ansible runs the modules as usual.
+    # This test helper is public since ansible-core 2.19. If it is missing, Ansible runs the modules as usual.
     from ansible.module_utils.testing import patch_module_args
 except ImportError:
     patch_module_args = None
@@ -53,7 +54,7 @@ class ActionModule(normal.ActionModule):  # type: ignore[misc]
             and sys.platform == "linux"
             and self._connection.transport == "local"
             and self._templar.template(task_vars.get("ansible_python_interpreter")) == sys.executable
-            # With delegate_to, the module needs the Python of another host.
+            # If delegate_to is set, the module needs the Python of another host.
             and not (self._connection.become or self._task.async_val or self._task.delegate_to)
             and not any(self._task.environment or ())
         )

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Write the journal of a recovery on the controller, in the ansible-playbook process.
 
-A recovery records about eight steps. As a module, each record would add half a second to the recovery time.
+A recovery records about eight steps. If this were a module, each step would add half a second to the recovery time.
 """
 
 from __future__ import annotations

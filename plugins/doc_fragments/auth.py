@@ -25,8 +25,7 @@ options:
     description:
       - Vault token for O(auth_method=token).
       - If not set, the module tries the file specified by O(token_path) and O(token_file), then the environment
-        variable E(BAO_TOKEN),
-        E(VAULT_TOKEN), then C(~/.vault-token).
+        variables E(BAO_TOKEN) and E(VAULT_TOKEN), and finally C(~/.vault-token).
     type: str
   token_path:
     description:
@@ -38,7 +37,7 @@ options:
     type: str
   role_id:
     description:
-      - AppRole role ID, or the role's name for V(kubernetes), V(jwt), V(cert) and V(aws_iam).
+      - AppRole role ID. For the V(kubernetes), V(jwt), V(cert) and V(aws_iam) auth methods, this is the role name.
     type: str
   secret_id:
     description:
@@ -54,7 +53,8 @@ options:
     type: str
   jwt:
     description:
-      - JSON Web Token for V(jwt). With V(kubernetes), it overrides the pod's service account token.
+      - JSON Web Token for O(auth_method=jwt).
+      - If O(auth_method=kubernetes), this token is used instead of the pod's service account token.
     type: str
   cert_auth_public_key:
     description:

@@ -16,26 +16,26 @@ options:
   url:
     description:
       - Address of a Vault node, with scheme and port.
-      - If not set, E(BAO_ADDR) or else E(VAULT_ADDR) is used.
+      - If not set, the module tries E(BAO_ADDR), then E(VAULT_ADDR).
     type: str
   ca_cert:
     description:
-      - Path to a PEM file, or to a directory of hashed PEM files, with the CA certificates that Vault's certificate is
-        verified against.
-      - It overrides E(REQUESTS_CA_BUNDLE) and E(CURL_CA_BUNDLE).
-      - If not set, E(BAO_CACERT) or else E(VAULT_CACERT) is used. If that is not set either, the trusted CA
-        certificates of the system are used.
+      - CA certificates used to verify Vault's certificate. Specify the path to a PEM file or to a directory of hashed
+        PEM files.
+      - This option overrides E(REQUESTS_CA_BUNDLE) and E(CURL_CA_BUNDLE).
+      - If not set, the module tries E(BAO_CACERT), then E(VAULT_CACERT). If neither is set, it uses the system trust
+        store.
     type: path
     aliases: [cacert]
   validate_certs:
     description:
-      - Whether to verify Vault's certificate. Do not disable it if the module sends a token.
+      - Whether to verify Vault's certificate. Do not disable verification if the module sends a token.
     type: bool
     default: true
   namespace:
     description:
       - Namespace in Vault Enterprise, HCP Vault or OpenBao.
-      - If not set, E(BAO_NAMESPACE) or else E(VAULT_NAMESPACE) is used.
+      - If not set, the module tries E(BAO_NAMESPACE), then E(VAULT_NAMESPACE).
     type: str
   timeout:
     description:
@@ -49,12 +49,13 @@ options:
     default: 5.0
   retries:
     description:
-      - Number of retries for a request that is safe to repeat. The module repeats no write that Vault processed.
-      - Unless this is V(0), the module also repeats requests that a rate limit rejected, for up to 90 seconds each.
+      - Number of retries for a request that is safe to repeat. A write that Vault processed is never repeated.
+      - Unless this is V(0), the module also retries each rate-limited request for up to 90 seconds.
     type: int
     default: 2
   proxies:
     description:
-      - Proxy URL by scheme. If not set, the proxy environment variables are used. V({}) disables proxies.
+      - Dictionary that maps URL schemes to proxy URLs.
+      - If not set, the proxy environment variables are used. V({}) disables proxies.
     type: dict
 """

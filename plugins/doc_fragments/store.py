@@ -29,31 +29,31 @@ options:
         required: true
       required:
         description:
-          - Whether a backup fails without a verified copy in this store. Modules that only read a store ignore this
-            option.
+          - Whether the backup fails if it cannot write a verified copy to this store. Modules that only read a store
+            ignore this option.
         type: bool
         default: true
       retention:
         description:
-          - Retention policy of this store. After a successful backup, the module deletes the snapshots that no rule
-            keeps, but never the newest valid one. Without a policy, no snapshot is deleted.
+          - Retention policy of this store. After a successful backup, the module deletes every snapshot that none of
+            the rules below keeps. It never deletes the newest valid snapshot. If no policy is set, nothing is deleted.
           - Modules that only read a store ignore this option.
         type: dict
         suboptions:
           max_age_days:
             description:
-              - Number of days for which every snapshot is kept.
+              - Minimum number of days to keep every snapshot.
             type: float
             required: true
           min_count:
             description:
-              - Minimum number of valid snapshots to keep, regardless of their age. At least V(1).
+              - Minimum number of valid snapshots to keep, regardless of their age. Must be at least V(1).
             type: int
             required: true
           daily:
             description:
-              - Number of days (UTC) for which the day's newest valid snapshot is kept. Days without a valid snapshot do
-                not count.
+              - Number of daily snapshots to keep. The module keeps the newest valid snapshot of each day (UTC). Days
+                without a valid snapshot do not count.
             type: int
           weekly:
             description:
@@ -70,15 +70,15 @@ options:
             type: bool
       path:
         description:
-          - Path to the directory, for V(filesystem). The module creates it if its parent directory exists.
+          - Path to the directory of a V(filesystem) store. The module creates this directory, but not its parent.
         type: path
       bucket:
         description:
-          - Name of the bucket, for V(s3).
+          - Bucket name of an V(s3) store.
         type: str
       prefix:
         description:
-          - Prefix of the object names in the bucket. By default, there is none. Each cluster needs its own prefix.
+          - Prefix of the object names in the bucket. Empty by default. Each cluster needs its own prefix.
         type: str
       region:
         description:
@@ -90,7 +90,7 @@ options:
         type: str
       endpoint_url:
         description:
-          - URL of the service, if it is not AWS.
+          - URL of the S3-compatible service. Not needed for AWS.
         type: str
       addressing_style:
         description:
@@ -99,11 +99,11 @@ options:
         choices: [auto, path, virtual]
       ca_cert:
         description:
-          - Path to a PEM file with the CA certificates that the service's certificate is verified against.
+          - Path to a PEM file with the CA certificates used to verify the service's certificate.
         type: path
       proxies:
         description:
-          - Proxy URL by scheme. If not set, no proxy is used, even if proxy environment variables are set.
+          - Proxy URLs, keyed by URL scheme. If not set, no proxy is used, even if proxy environment variables are set.
         type: dict
       timeout:
         description:
@@ -115,7 +115,7 @@ options:
         type: int
       profile:
         description:
-          - AWS profile, if O(stores[].access_key) is not set.
+          - AWS profile to use if O(stores[].access_key) is not set.
         type: str
       access_key:
         description:
@@ -136,7 +136,8 @@ options:
         choices: ["aws:kms", AES256, none]
       kms_key_id:
         description:
-          - ID of the key for V(aws:kms). If not set, the AWS managed key for S3 is used, not the default key of the
+          - ID of the KMS key for V(aws:kms) encryption. If not set, the AWS managed key for S3 is used, not the default
+            key of the
             bucket. To use the default key of the bucket, set O(stores[].server_side_encryption=none).
         type: str
       storage_class:

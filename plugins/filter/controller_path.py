@@ -14,7 +14,8 @@ name: controller_path
 short_description: Resolve a path relative to the directory in which ansible-playbook was started
 version_added: 1.0.0
 description:
-  - Modules resolve relative paths in the directory of the playbook, which is inside the installed collection.
+  - By default, modules resolve relative paths against the playbook directory, which is inside the installed collection.
+    This filter uses the directory in which you started C(ansible-playbook) instead.
   - The filter also expands C(~). An empty path stays empty.
 author: the custodes.security_dr authors (@custodes)
 options:

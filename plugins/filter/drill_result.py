@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Convert the results of a part's tasks to the part's entry in the drill record."""
+"""Convert the task results of a drill part to an entry in the drill record."""
 
 from __future__ import annotations
 

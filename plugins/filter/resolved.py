@@ -29,7 +29,8 @@ EXAMPLES = r"""
 
 RETURN = r"""
 _value:
-  description: The input dictionaries with an added C(address) key, once for the name and once for each address.
+  description: Copies of the input dictionaries, with an added C(address) key. Each target appears once with its host
+    name and once for each resolved address.
   type: list
   elements: dict
   sample:
@@ -45,7 +46,7 @@ from ansible.errors import AnsibleFilterError
 
 
 def resolved(targets: Iterable[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    """Return each target with its name and with each of its addresses."""
+    """Return one entry for the host name of each target, and one entry for each resolved address."""
     found: list[dict[str, Any]] = []
     for target in targets:
         host = str(target["host"])

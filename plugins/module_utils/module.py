@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Connect the core code to Ansible: argument specs, login, and errors as `fail_json`."""
+"""Connect the core code to Ansible: define shared argument specs, log in, and report errors with `fail_json`."""
 
 from __future__ import annotations
 
@@ -105,7 +105,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
             self.fail_json(msg=missing_required_lib("hvac"), exception=str(HVAC_IMPORT_ERROR))
 
     def connection(self, url: str | None = None) -> Connection:
-        """Return the connection from the options, or to the node at `url`. Raises VaultConfigError."""
+        """Return the connection settings. If `url` is given, it overrides the url option. Raises VaultConfigError."""
         from .vault.client import Connection  # noqa: PLC0415
 
         return Connection.from_options(self.params, url)

@@ -15,8 +15,8 @@ MAY_BE_EMPTY = frozenset({"namespace"})
 def empty_options(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str, Any]) -> str | None:
     """Return an error message if an option is set but empty, otherwise None.
 
-    An empty value is almost always caused by an empty variable. If the module ignored it, it would use the token from
-    the environment, another address or the credentials of the machine instead.
+    An empty value is almost always caused by an empty variable. If the module ignored the empty value, it would fall
+    back to something unintended, such as the token from the environment, another address or the machine's credentials.
 
     Args:
         spec: an argument spec. An option may be empty if its default is the empty string.

@@ -12,7 +12,7 @@ from email.utils import parsedate_to_datetime
 
 
 def parse_time(text: object) -> int:
-    """Return the Unix time of an RFC 3339 timestamp. 0 if it is invalid, or Go's zero time."""
+    """Return the Unix time of an RFC 3339 timestamp, or 0 if the timestamp is invalid or is Go's zero time."""
     try:
         # Python 3.9 supports neither nanoseconds nor the suffix Z.
         return max(0, int(datetime.fromisoformat(re.sub(r"\.\d+", "", str(text)).replace("Z", "+00:00")).timestamp()))
@@ -21,7 +21,7 @@ def parse_time(text: object) -> int:
 
 
 def format_time(unix_time: float) -> str:
-    """Return a Unix time as in ``2026-11-24 02:00:00 UTC``."""
+    """Format a Unix time, for example as ``2026-11-24 02:00:00 UTC``."""
     return f"{datetime.fromtimestamp(unix_time, timezone.utc):%Y-%m-%d %H:%M:%S} UTC"
 
 

@@ -32,7 +32,7 @@ attributes:
 options:
   path:
     description:
-      - Path to the agent. Its mode is 0755. The directory must exist.
+      - Path to the agent. The file is created with mode 0755. Its directory must already exist.
     type: path
     default: /usr/local/bin/custodes
   interpreter:

@@ -11,10 +11,10 @@ module: agent_service
 short_description: Run a C(custodes) agent command from a systemd timer
 version_added: 1.0.0
 description:
-  - Installs the agent, its directories, credentials, configuration and units. Then enables and starts the timer, and runs
-    the service once to verify the installation.
+  - Installs the agent with its directories, credentials, configuration and systemd units. Then enables and starts the
+    timer, and runs the service once to verify the installation.
   - Before any file is replaced, the new agent validates the new configuration and systemd validates the new units.
-  - If a run is killed, the next run completes its work.
+  - If the task is interrupted, run it again to complete the installation.
   - An upgrade keeps the data of earlier runs (baseline, recorded findings, logs).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -27,7 +27,7 @@ attributes:
   diff_mode:
     support: full
     details:
-      - Shows the agent's files by hash, the complete units, and the configuration without its secrets.
+      - Shows the hashes of the files in the agent, the complete units, and the configuration with secrets masked.
   idempotent:
     support: full
 notes:
@@ -40,15 +40,16 @@ options:
     required: true
   config:
     description:
-      - Configuration of the command. To use a secret for an option C(X), set C(X_credential) to the name of an entry of
-        O(credentials).
+      - Configuration of the command. To keep the value of an option secret, store the value in O(credentials) and add
+        C(_credential) to the option name. For example, replace C(url) with C(url_credential), and set it to the name
+        of the credential.
       - The directories in C(state_directory), C(log_directory) and C(metrics_file) are created if they are missing.
     type: dict
     default: {}
   credentials:
     description:
-      - Secrets by name, stored in C(/etc/custodes/credentials) with mode 0600. Credentials that the configuration no
-        longer uses are deleted.
+      - Secrets, keyed by name. They are stored in C(/etc/custodes/credentials) with mode 0600. Credentials that the
+        configuration no longer uses are deleted.
     type: dict
     default: {}
   units:
@@ -64,24 +65,25 @@ options:
     default: /usr/local/bin/custodes
   interpreter:
     description:
-      - Python interpreter that runs the agent. Defaults to the installed agent's interpreter, because another command
-        may need that virtual environment. On a first installation, the default is C(/usr/bin/python3).
+      - Python interpreter that runs the agent. Defaults to the installed agent's interpreter, because another agent
+        command may need its Python packages. On a first installation, the default is C(/usr/bin/python3).
     type: path
   verify:
     description:
-      - Whether to run the service after a change or after a failed run. If the run fails, the task fails.
+      - Whether to start the service as a test if the task changed something or if the last run of the service failed.
+        If the test run fails, the task fails.
     type: bool
     default: true
   state:
     description:
-      - V(absent) stops the timer and removes the units, the configuration, its credentials and its metrics. It removes
-        the agent if no other configuration is left in C(/etc/custodes).
+      - V(absent) stops the timer and removes the units, the configuration, the credentials and the metrics file. It
+        also removes the agent if no other configuration is left in C(/etc/custodes).
     type: str
     choices: [present, absent]
     default: present
   purge:
     description:
-      - With O(state=absent), whether to remove the baseline, the recorded findings and the logs as well.
+      - Whether O(state=absent) also removes the baseline, the recorded findings and the logs.
     type: bool
     default: false
 """
@@ -126,13 +128,13 @@ ran:
   type: bool
   sample: true
 version:
-  description: Agent version used for the last run. This value and the other run results are null or empty if there was
-    no run.
+  description: Agent version used for the last run. If the service has not run, this value and the other results of the
+    run are null or empty.
   returned: success
   type: str
   sample: 0.2.0
 baseline:
-  description: Baseline of the last run.
+  description: Baseline that the last run compared the host with.
   returned: success
   type: dict
   sample: {state: compared, written: "2026-03-01T10:00:00Z", items: 412}
@@ -160,7 +162,7 @@ blind_spots:
   elements: str
   sample: []
 log_store:
-  description: State of the log store in the last run.
+  description: State of the log store during the last run.
   returned: success
   type: str
   sample: ready
@@ -184,7 +186,7 @@ def main() -> None:
     module = SecurityDrModule(
         {
             "command": {"type": "str", "required": True},
-            # This option may contain secrets, and Ansible logs options on the host. Result masking is set up below.
+            # This option may contain secrets, and Ansible logs options on the host. See also no_log_values below.
             "config": {"type": "dict", "default": {}, "no_log": True},
             "credentials": {"type": "dict", "default": {}, "no_log": True},
             "units": {"type": "dict", "required": True},

@@ -11,9 +11,9 @@ module: alert_receiver_info
 short_description: Check whether an alert arrived at PagerDuty, Opsgenie, Jira Service Management or a webhook
 version_added: 1.0.0
 description:
-  - An alert counts as delivered when its receiver returns it. The module queries the receiver until it returns an alert
-    that contains the marker.
-  - A webhook receiver must provide a URL that returns the alerts that it received.
+  - The module queries the receiver's API until the API returns an alert that contains O(marker). Only then does the
+    alert count as delivered.
+  - A webhook receiver must provide a URL that returns the received alerts.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -36,7 +36,7 @@ options:
     description:
       - For V(webhook), the full URL that returns the received alerts.
       - For the other types, the API URL, such as C(https://api.eu.opsgenie.com). For V(jsm), use
-        C(https://api.atlassian.com/jsm/ops/api/CLOUD-ID). V(pagerduty) and V(opsgenie) have a default.
+        C(https://api.atlassian.com/jsm/ops/api/CLOUD-ID). Optional for V(pagerduty) and V(opsgenie).
     type: str
   token:
     description:
@@ -44,7 +44,7 @@ options:
     type: str
   marker:
     description:
-      - Text that no other alert contains, such as the value of a label.
+      - Text that identifies the alert, such as the value of a label. No other alert may contain this text.
     type: str
     required: true
   since:

@@ -11,7 +11,7 @@ module: alertmanager_alert
 short_description: Send an alert to Alertmanager, or resolve it
 version_added: 1.0.0
 description:
-  - Use it with M(custodes.security_dr.alert_receiver_info) to verify that an alert arrives at its receiver.
+  - Use this module with M(custodes.security_dr.alert_receiver_info) to verify that an alert arrives at its receiver.
   - Alertmanager resolves the alert after O(duration), so that an interrupted drill does not leave the alert firing.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -32,7 +32,7 @@ options:
     required: true
   labels:
     description:
-      - Labels of the alert, including C(alertname). They identify the alert.
+      - Labels of the alert, including C(alertname). Alertmanager identifies an alert by its labels.
     type: dict
     required: true
   annotations:

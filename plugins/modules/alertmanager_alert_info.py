@@ -11,8 +11,8 @@ module: alertmanager_alert_info
 short_description: List the firing alerts in Alertmanager
 version_added: 1.0.0
 description:
-  - Returns the firing alerts that are neither silenced nor inhibited. With O(wait), the module repeats the query until
-    an alert with O(labels) fires.
+  - Returns the firing alerts that are neither silenced nor inhibited. If O(wait) is set, the module repeats the query
+    until an alert that matches O(labels) fires.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -49,7 +49,7 @@ options:
     default: 0.0
   absent:
     description:
-      - Whether to wait until no matching alert fires.
+      - Whether to wait until no matching alert is firing, instead of waiting for a matching alert.
     type: bool
     default: false
 """

@@ -12,7 +12,7 @@ short_description: Configure the receivers and routes of a running Alertmanager
 version_added: 1.0.0
 description:
   - Checks the new configuration with C(amtool check-config), and writes it together with its secret files. Then reloads
-    Alertmanager, and compares the hash of the configuration in use with the file.
+    Alertmanager, and checks that the hash of the loaded configuration matches the file.
   - If amtool or Alertmanager rejects the configuration, the module restores all files, and Alertmanager keeps running
     with the previous configuration.
   - Critical alerts go to all receivers in O(critical) simultaneously. Delivery to one receiver does not wait for
@@ -32,12 +32,13 @@ attributes:
   idempotent:
     support: full
 notes:
-  - Runs on the Alertmanager host. It reloads Alertmanager and never restarts it.
-  - A previous configuration that the module did not write is kept next to O(dest), with the suffix C(.orig).
+  - The module runs on the Alertmanager host. It reloads Alertmanager, but never restarts it.
+  - If the module did not write the existing configuration, it keeps a copy next to O(dest), with the suffix C(.orig).
 options:
   receivers:
     description:
-      - Receivers by name. Each has a C(type) and its options. Each C(*_secret) is a name in O(secrets).
+      - Receivers by name. Each receiver has a C(type) and the options for that type. Each option that ends in
+        C(_secret) names an entry in O(secrets).
       - C(webhook) and C(heartbeat) take C(url) or C(url_secret), C(token_secret), C(token_type) (default C(Bearer)) and
         C(ca_cert). C(heartbeat) also takes C(prometheus), which restricts the receiver to the C(Watchdog) alert from
         that Prometheus server.
@@ -67,16 +68,17 @@ options:
     default: []
   smtp:
     description:
-      - Mail options C(smarthost), C(from), C(hello), C(auth_username), C(auth_identity), C(auth_password_secret) and
+      - SMTP settings. The keys are C(smarthost), C(from), C(hello), C(auth_username), C(auth_identity),
+        C(auth_password_secret) and
         C(require_tls).
     type: dict
     default: {}
   secrets:
     description:
-      - Secrets by name. Secrets that a receiver uses are written to C(alertmanager-secrets) next to O(dest), with mode
-        0640.
-      - The C(url_secret) of a webhook is written directly to O(dest), because Alertmanager before 0.26 cannot read it
-        from a file.
+      - Secrets by name. Secrets that a receiver uses are written with mode 0640 to the
+        C(alertmanager-secrets) directory next to O(dest).
+      - The C(url_secret) of a webhook is written directly to O(dest), because Alertmanager before 0.26 cannot read the
+        URL from a separate file.
     type: dict
     default: {}
   dest:
@@ -102,8 +104,8 @@ options:
     default: amtool
   reload:
     description:
-      - Whether to reload Alertmanager at O(url), and to verify that it uses the configuration. If V(false), reload it
-        yourself.
+      - Whether to reload Alertmanager at O(url), and to verify that it uses the configuration. If V(false), you must
+        reload Alertmanager yourself.
     type: bool
     default: true
   url:

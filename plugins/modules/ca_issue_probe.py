@@ -42,7 +42,7 @@ options:
     default: pki
   provider:
     description:
-      - The certificate authority at O(url). step-ca needs no login.
+      - Type of the certificate authority at O(url). No login is needed for step-ca.
     type: str
     choices: [vault_pki, step_ca]
     required: true
@@ -53,15 +53,15 @@ options:
     required: true
   role:
     description:
-      - Role in Vault's PKI secrets engine. Required for V(vault_pki).
+      - Role in Vault's PKI secrets engine. Required if O(provider=vault_pki).
     type: str
   provisioner:
     description:
-      - Name of a step-ca JWK provisioner. Required for V(step_ca).
+      - Name of a step-ca JWK provisioner. Required if O(provider=step_ca).
     type: str
   provisioner_password:
     description:
-      - Password for the provisioner's encrypted key. Required for V(step_ca).
+      - Password for the provisioner's encrypted key. Required if O(provider=step_ca).
     type: str
   ttl:
     description:
@@ -113,8 +113,8 @@ certificate:
   type: str
   sample: "-----BEGIN CERTIFICATE-----..."
 issuer_fingerprints:
-  description: SHA-256 fingerprints of the issuing certificates in the chain, in hexadecimal. step-ca does not send its
-    root.
+  description: SHA-256 fingerprints of the issuing certificates in the chain, in hexadecimal. The root is not
+    included for step-ca, which does not send it.
   returned: success
   type: list
   elements: str

@@ -11,8 +11,8 @@ module: ca_issuer
 short_description: Prepare, activate or retire the root that a certificate authority signs with
 version_added: 1.0.0
 description:
-  - Creates a new root that does not sign yet (V(prepared)), signs with it (V(active)), or permanently revokes the old
-    root (V(retired)).
+  - Depending on O(state), creates a new root that does not sign yet (V(prepared)), makes the certificate authority
+    sign with the new root (V(active)), or permanently revokes the old root (V(retired)).
   - Does not check whether all hosts trust the new root, or whether a server needs the old root. The playbook
     C(rotate_root_ca.yml) checks both.
   - Does not support step-ca, which has no API to change its roots. The step-ca root files are configured in C(ca.json).
@@ -33,15 +33,16 @@ attributes:
 options:
   provider:
     description:
-      - The certificate authority. The module connects to V(vault_pki) at O(url), and runs C(spire-server) for V(spire).
+      - Type of the certificate authority. For V(vault_pki), the module connects to O(url). For V(spire), it runs
+        C(spire-server).
     type: str
     choices: [vault_pki, spire]
     required: true
   state:
     description:
-      - With Vault, V(active) makes the issuer the mount's default. V(retired) revokes it, and fails if the
-        C(issuer_ref) of a role refers to it. Roles that this login cannot read are not checked.
-      - With SPIRE, V(active) activates the prepared authority. V(retired) taints the old authority, so that every agent
+      - In Vault, V(active) makes the issuer the mount's default, and V(retired) revokes the issuer. Revocation fails if
+        the C(issuer_ref) of a role still refers to the issuer. Roles that the token cannot read are not checked.
+      - In SPIRE, V(active) activates the prepared authority. V(retired) taints the old authority, so that every agent
         gets new certificates immediately, and then revokes the old authority.
     type: str
     choices: [prepared, active, retired]
@@ -49,7 +50,7 @@ options:
   name:
     description:
       - Name or ID of the issuer in Vault, or ID of the authority in SPIRE.
-      - Not used for V(prepared) with SPIRE, which assigns the ID.
+      - Ignored if O(provider=spire) and O(state=prepared), because SPIRE assigns the ID.
     type: str
   common_name:
     description:
@@ -150,7 +151,7 @@ def _apply_state(module: SecurityDrModule) -> dict[str, Any]:
     options, dry_run = module.params, module.check_mode
     name, state = options["name"], options["state"]
     if not name and (options["provider"] == "vault_pki" or state != "prepared"):
-        raise CaError("The option name is missing. Set it to the name of the issuer (SPIRE: the ID of the authority).")
+        raise CaError("The option name is missing. Set it to the Vault issuer name or the SPIRE authority ID.")
     if state == "retired" and not options["confirm"]:
         raise CaError(f"Retiring {name} cannot be undone. Nothing was changed. Set confirm: true to retire it.")
     with open_authority(module) as ca:

@@ -30,8 +30,8 @@ attributes:
 options:
   provider:
     description:
-      - The certificate authority. The module connects to V(vault_pki) and V(step_ca) at O(url), and runs
-        C(spire-server) for V(spire). step-ca needs no login.
+      - Type of the certificate authority. For V(vault_pki) and V(step_ca), the module connects to O(url). For V(spire),
+        it runs C(spire-server). No login is needed for step-ca.
     type: str
     choices: [vault_pki, step_ca, spire]
     required: true
@@ -56,8 +56,9 @@ RETURN = r"""
 issuers:
   description:
     - The roots and issuers.
-    - C(state) is V(active) for the issuer that signs, V(standby) for one that can be activated, V(retired) for a
-      revoked one, V(trusted) for a root without a key in this authority, and V(old) for the previous SPIRE authority.
+    - C(state) is V(active) for the issuer that signs, V(standby) for an issuer that can be activated, and V(retired)
+      for a revoked issuer. It is V(trusted) for a root whose private key this certificate authority does not have, and
+      V(old) for the previous SPIRE authority.
     - C(certificate) and its fields are null if the SPIRE bundle does not contain the certificate.
   returned: success
   type: list

@@ -11,8 +11,8 @@ module: drill_fault
 short_description: Stop a service for a drill, and start it again automatically
 version_added: 1.0.0
 description:
-  - Before the module injects the fault, it starts a rollback timer on the host, which rolls the fault back after
-    O(rollback_after) seconds. The service starts again even if the drill is killed or the controller is lost.
+  - Before the module injects the fault, it starts a rollback timer on the host. The timer rolls the fault back
+    after O(rollback_after) seconds, even if the drill is killed or the controller fails.
   - The timer is a transient systemd timer, or a background process on hosts without systemd.
   - If the fault has no effect, the module rolls it back immediately and fails.
   - In check mode, the module only checks that the fault can be injected.
@@ -40,7 +40,7 @@ options:
     default: injected
   systemd_unit:
     description:
-      - Systemd unit to stop. The rollback starts it again.
+      - Systemd unit to stop. The rollback starts the unit again.
     type: str
   kubernetes:
     description:
@@ -67,8 +67,8 @@ options:
         type: str
   commands:
     description:
-      - Custom commands. Each is a list of arguments and runs without a shell. Do not use secrets, because the process
-        list shows them.
+      - Custom commands. Each command is a list of arguments and runs without a shell. Do not put secrets in the
+        arguments, because they are visible in the process list.
     type: dict
     suboptions:
       inject:
@@ -122,8 +122,9 @@ EXAMPLES = r"""
 RETURN = r"""
 fault:
   description:
-    - The fault, with times in UTC. C(rolled_back_by) is C(drill), C(timer) if the rollback timer ran first, or C(other)
-      if the service recovered before either rollback ran.
+    - Details of the fault. Times are in UTC.
+    - C(rolled_back_by) is C(drill) if this module rolled the fault back, C(timer) if the rollback timer ran first, or
+      C(other) if the service recovered before either rollback ran.
     - Null in check mode, and if there was no fault to roll back.
   returned: always
   type: dict

@@ -12,7 +12,7 @@ short_description: Record the start, the results and the verdict of one part of 
 version_added: 1.0.0
 description:
   - Used by C(playbooks/dr_drill.yml), after M(custodes.security_dr.drill_record) has started the drill.
-  - A part that fails or misses its objective creates a finding.
+  - If a drill part fails or misses its objective, the module creates a finding.
   - The module runs on the controller, regardless of the task's target host.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -34,34 +34,35 @@ options:
     type: path
     required: true
   name:
-    description: Name of the part.
+    description: Name of the drill part.
     type: str
     required: true
   state:
     description:
-      - V(started) records the start and decides whether the part runs.
-      - V(running) adds to the result of the part.
+      - V(started) records the start and decides whether the drill part runs.
+      - V(running) adds values to the result of the drill part.
       - V(finished) records the verdict and decides whether the drill continues.
     type: str
     choices: [started, running, finished]
     default: running
   window_end:
     description:
-      - End of the maintenance window, such as V(2026-11-27T22:00Z). A part that starts later is skipped.
-      - Omit it if the drill does not affect production. The part then always runs.
+      - End of the maintenance window, such as V(2026-11-27T22:00Z). A drill part that would start
+        after this time is skipped.
+      - Omit this option if the drill does not affect production. The drill part then always runs.
     type: str
   firing:
-    description: Result of M(custodes.security_dr.alertmanager_alert_info). The part is skipped if an alert is firing or
-      the query failed.
+    description: Result of M(custodes.security_dr.alertmanager_alert_info). The drill part is skipped if an alert
+      is firing or if the query failed.
     type: dict
     default: {}
   title:
     description:
-      - Title of the part in the record, for O(state=started).
+      - Title of the drill part in the record. Required if O(state=started).
     type: str
   objective:
     description:
-      - Objective of the part, for O(state=started).
+      - Objective of the drill part. Required if O(state=started).
     type: dict
     suboptions:
       description:
@@ -71,7 +72,7 @@ options:
         required: true
       maximum:
         description:
-          - Maximum value. If the measured value is larger, the part fails.
+          - Maximum value. If the measured value is larger, the drill part fails.
         type: float
         required: true
       unit:
@@ -81,7 +82,7 @@ options:
         default: s
   result:
     description:
-      - Values to add to the result of the part.
+      - Values to add to the result of the drill part.
     type: dict
     suboptions:
       measured:
@@ -107,36 +108,36 @@ options:
         default: []
       findings:
         description:
-          - Problems that must be resolved even though the part passed.
+          - Problems that must be resolved even though the drill part passed.
         type: list
         elements: str
         default: []
       failure_reason:
         description:
-          - Reason why the part failed.
+          - Reason why the drill part failed.
         type: str
       owner:
         description:
-          - Owner of this part's findings. Defaults to the operator.
+          - Owner of the findings from this drill part. Defaults to the operator.
         type: str
       due_days:
         description:
           - Number of days until the findings are due. Defaults to 30.
         type: int
   failed_task:
-    description: Result of a task that failed. Its messages become the part's failure reason.
+    description: Result of a task that failed. Its messages become the failure reason of the drill part.
     type: dict
   fault_task:
     description: Result of M(custodes.security_dr.drill_fault), with the additional keys C(host) and C(state).
     type: dict
   stop_on_failure:
-    description: Whether a failure of this part aborts the drill.
+    description: Whether a failure of this drill part aborts the whole drill.
     type: bool
     default: false
 """
 
 EXAMPLES = r"""
-- name: Add evidence to the running part
+- name: Add evidence to the running drill part
   custodes.security_dr.drill_part:
     directory: /var/lib/dr-drills
     name: logs
@@ -146,17 +147,17 @@ EXAMPLES = r"""
 
 RETURN = r"""
 should_run:
-  description: Whether the part may run.
+  description: Whether the drill part may run.
   returned: when O(state=started)
   type: bool
   sample: true
 result:
-  description: Result of the part so far.
+  description: Result of the drill part so far.
   returned: when O(state=running)
   type: dict
   sample: {measured: 1.2}
 summary:
-  description: Verdict of the part, as one line.
+  description: Verdict of the drill part, as one line.
   returned: when O(state=finished)
   type: str
   sample: "logs: passed, 1.2 s of 30"

@@ -11,9 +11,10 @@ module: drill_record
 short_description: Keep tamper-evident records of disaster recovery drills
 version_added: 1.0.0
 description:
-  - Used by C(playbooks/dr_drill.yml). It takes a lock that prevents a second drill, and writes one record for
-    each drill, C(drill-ID.json) with mode 0600. M(custodes.security_dr.drill_part) adds the parts.
-  - Each record contains the hash of the previous record. With O(state=verified), the module fails if a record was
+  - Used by C(playbooks/dr_drill.yml). The module takes a lock, so that only one drill runs at a time.
+  - For each drill, the module writes one record to the file C(drill-ID.json), with mode 0600.
+    M(custodes.security_dr.drill_part) adds the drill parts to this record.
+  - Each record contains the hash of the previous record. If O(state=verified), the module fails if a record was
     modified, removed, added or reordered.
   - If a drill is killed, the next drill writes the missing record, with the outcome C(aborted).
   - The module runs on the controller, regardless of the task's target host. The lock is released when ansible-playbook
@@ -46,16 +47,16 @@ options:
     choices: [started, finished, aborted, verified]
     required: true
   drill:
-    description: Details of the drill, for O(state=started).
+    description: Details of the drill. Required if O(state=started).
     type: dict
     suboptions:
       mode:
-        description: A V(rehearsal) injects no fault and measures nothing.
+        description: Run mode. A V(rehearsal) injects no fault and measures nothing.
         type: str
         choices: [drill, rehearsal]
         required: true
       scope:
-        description: Names of the parts.
+        description: Names of the drill parts to run.
         type: list
         elements: str
         required: true
@@ -81,7 +82,7 @@ options:
         default: ""
   closed_findings:
     description:
-      - Findings from previous drills to close, for O(state=started).
+      - Findings from previous drills to close. Used only if O(state=started).
     type: list
     elements: dict
     default: []
@@ -102,17 +103,17 @@ options:
         type: str
         required: true
   abort_reason:
-    description: Reason why the drill was aborted, for O(state=aborted).
+    description: Reason why the drill was aborted. Required if O(state=aborted).
     type: str
   known_sha256:
     description:
-      - Hash of a record that you stored elsewhere, for O(state=verified). Without it, the module does not detect that
-        the newest records were removed.
+      - Hash of a record that you stored elsewhere. Used only if O(state=verified). If this option is not set, the
+        module cannot detect that the newest records were removed.
     type: str
   metrics_file:
     description:
-      - File for the node_exporter textfile collector, for O(state=finished) and O(state=aborted). It records when each
-        part last passed.
+      - Metrics file for the node_exporter textfile collector. The metrics show when each drill part last passed. Used
+        only if O(state=finished) or O(state=aborted).
     type: path
 """
 
@@ -142,7 +143,7 @@ record:
   sample: {id: 20261127T221500Z, outcome: completed, verdict: passed}
 metrics_problem:
   description: Reason why O(metrics_file) could not be written.
-  returned: when it could not be written
+  returned: when O(metrics_file) could not be written
   type: str
   sample: Cannot write /var/lib/node-exporter/drill.prom
 record_file:
@@ -156,7 +157,7 @@ records:
   type: int
   sample: 4
 newest_sha256:
-  description: Hash of the newest record. Store it elsewhere.
+  description: Hash of the newest record. Store this hash elsewhere, and pass it as O(known_sha256) later.
   returned: when O(state=verified)
   type: str
   sample: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08

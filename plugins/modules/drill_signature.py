@@ -30,14 +30,15 @@ requirements:
 options:
   path:
     description:
-      - For V(signed), the record file. A record that is already signed is not changed.
-      - For V(verified), the records directory.
+      - If O(state=signed), the path to the record file. A record that is already signed is not changed.
+      - If O(state=verified), the path to the records directory.
     type: path
     required: true
   state:
     description:
-      - V(signed) signs one record. The module does not sign records in bulk, because an attacker may have written them.
-      - V(verified) verifies the signatures of all records and fails if one is invalid.
+      - V(signed) signs one record. The module does not sign a whole directory, because an attacker
+        may have added records to it.
+      - V(verified) verifies the signatures of all records and fails if any signature is invalid.
     type: str
     choices: [signed, verified]
     default: signed
@@ -50,7 +51,7 @@ options:
   key:
     description:
       - To sign with V(ssh), specify the private key file, or the public key file if ssh-agent holds the private key.
-      - To verify with V(ssh), specify the signer's identity in O(allowed_signers).
+      - To verify with V(ssh), specify the signer's identity, as listed in O(allowed_signers).
       - For V(vault_transit), the name of the key.
     type: str
     required: true

@@ -12,10 +12,10 @@ short_description: Configure Fluent Bit to ship every log line to two backends
 version_added: 1.0.0
 description:
   - Rejects options that would silently drop log lines, and validates the configuration with C(fluent-bit --dry-run).
-    Then writes the files, restarts Fluent Bit, and waits until its metrics list both outputs.
+    Then writes the files, restarts Fluent Bit, and waits until both outputs appear in the Fluent Bit metrics.
   - If a step fails, the module restores all files. If Fluent Bit was running before, the module restarts it. Otherwise,
     the module stops and disables the service.
-  - If a run is interrupted, the next run completes its work.
+  - If a run is interrupted, the next run completes the remaining steps.
   - C(docs/guides/log-pipeline.md) describes how each output type handles rejected lines.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -48,8 +48,8 @@ options:
       - The first backend. Set either C(preset) or C(type), plus the connection settings.
       - C(preset) is V(grafana_cloud), V(axiom) or V(better_stack). C(type) is V(loki), V(http), V(es), V(opensearch) or
         V(opentelemetry).
-      - The connection settings are C(host), C(port), C(tls) (default V(true)), C(ca_file), C(user), C(token_env) (a
-        name in O(secrets)), C(uri), C(compress) and C(queue_max_bytes).
+      - The connection settings are C(host), C(port), C(tls) (default V(true)), C(ca_file), C(user), C(token_env) (the
+        name of an entry in O(secrets)), C(uri), C(compress) and C(queue_max_bytes).
       - V(loki) also takes C(labels) and C(tenant). V(es) and V(opensearch) take C(index), V(http) takes C(time_key),
         and V(axiom) takes C(dataset).
     type: dict
@@ -60,12 +60,13 @@ options:
   local_file:
     description:
       - Local copy of all lines, written to C(all.log) in the C(path) directory (default C(/var/log/fluent-bit-local)).
-        Fluent Bit rotates it at C(max_bytes) (default 100 MB), and keeps C(keep) rotated files (default 10).
+        Fluent Bit rotates the file when it reaches C(max_bytes) (default 100 MB). C(keep) is the number of rotated
+        files to keep (default 10).
     type: dict
     default: {}
   queue_max_bytes:
     description:
-      - Maximum size of each output's queue on disk, in bytes. When it is full, Fluent Bit drops the oldest lines.
+      - Maximum size of each output's queue on disk, in bytes. When a queue is full, Fluent Bit drops the oldest lines.
     type: int
     default: 5000000000
   outage_seconds:
@@ -75,7 +76,7 @@ options:
     default: 14400
   bytes_per_second:
     description:
-      - Maximum average log volume, in bytes per second.
+      - Highest average log volume that you expect, in bytes per second.
     type: int
     default: 100000
   storage_path:
@@ -111,18 +112,18 @@ options:
     default: /etc/fluent-bit
   binary:
     description:
-      - Path to the Fluent Bit binary. If it does not exist, the module fails when O(unit) is set. In check mode, or
-        without O(unit), the module only warns that the configuration was not validated.
+      - Path to the Fluent Bit binary. If the binary does not exist and O(unit) is set, the module fails. In check
+        mode, or if O(unit) is not set, the module only warns that the configuration was not validated.
     type: path
     default: /opt/fluent-bit/bin/fluent-bit
   unit:
     description:
-      - Content of the systemd unit C(fluent-bit.service). If it is not set, the module does not manage the service.
+      - Content of the systemd unit C(fluent-bit.service). If not set, the module does not manage the service.
     type: str
   manifest:
     description:
       - Path to a Kubernetes manifest. The module writes the configuration as a ConfigMap into this file, and changes
-        nothing else. The pods must set the environment variables.
+        nothing else. The pods must provide the secrets as environment variables.
     type: path
   state:
     description:
@@ -153,7 +154,7 @@ changed_files:
   elements: str
   sample: [/etc/fluent-bit/custodes.yaml]
 validated:
-  description: Whether Fluent Bit validated the configuration. V(false) if it is not installed.
+  description: Whether Fluent Bit validated the configuration. V(false) if Fluent Bit is not installed.
   returned: success
   type: bool
   sample: true

@@ -11,11 +11,11 @@ module: host_detection_info
 short_description: Scan a host for signs of an intruder
 version_added: 1.0.0
 description:
-  - Runs the C(custodes detect) scan once, from the code that Ansible sends to the host. The module installs, records
-    and sends nothing, and leaves no files on the host.
+  - Runs the C(custodes detect) scan once, from the code that Ansible sends to the host. The module does not
+    install anything, record findings or send alerts. It leaves no files on the host.
   - If the P(custodes.security_dr.host_detection#role) role has written a baseline, the scan compares the host with it.
-    Otherwise the scan reports only indicators that need no baseline, such as miners, deleted programs and unexpected
-    listeners.
+    Otherwise the scan reports only indicators that need no baseline, such as cryptocurrency miners, running
+    programs that were deleted from disk, and unexpected listening ports.
   - Requires root, and Python 3.9 or newer on the host, but no other packages.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -84,7 +84,8 @@ counts:
   sample: {critical: 1, high: 0, medium: 0, low: 0, info: 0}
 blind_spots:
   description: >-
-    Locations that the scan could not read, one sentence each. They may be compromised even if there are no findings.
+    Locations that the scan could not read, each described in one sentence. These locations may be compromised even if
+    there are no findings.
   returned: success
   type: list
   elements: str
@@ -138,7 +139,7 @@ def main() -> None:
     """Entry point."""
     module = SecurityDrModule(
         {
-            # This option may contain secrets, and Ansible logs options on the host. Result masking is set up below.
+            # This option may contain secrets, and Ansible logs options on the host. See also no_log_values below.
             "config": {"type": "dict", "no_log": True},
             "path": {"type": "path", "default": "/etc/custodes/detect.json"},
         },

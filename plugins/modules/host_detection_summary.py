@@ -11,8 +11,8 @@ module: host_detection_summary
 short_description: Summarize one batch of a host detection rollout
 version_added: 1.0.0
 description:
-  - Reads the results that the hosts in the batch registered from M(custodes.security_dr.agent_service), adds them to a
-    summary on the controller, and returns a rollout progress table.
+  - Reads the registered result of M(custodes.security_dr.agent_service) for each host in the batch. Adds the results
+    to a summary on the controller, and returns a table that shows the progress of the rollout.
   - Used by C(playbooks/deploy_host_detection.yml) with C(run_once=true). It runs in the ansible-playbook process and
     does not connect to any host.
 author: the custodes.security_dr authors (@custodes)
@@ -32,9 +32,10 @@ attributes:
 options:
   directory:
     description:
-      - Directory on the controller for C(summary.json) and C(unfinished). C(unfinished) lists the hosts that failed or
-        were not tried yet, one per line, for C(--limit @FILE). If the directory cannot be written, the table includes a
-        warning.
+      - Directory on the controller for the files C(summary.json) and C(unfinished). If the directory is not writable,
+        the table includes a warning.
+      - The file C(unfinished) lists the hosts that failed or were not tried yet, one per line. To continue the
+        rollout, pass this file to C(--limit @FILE).
     type: path
     required: true
   register:

@@ -16,7 +16,7 @@ description:
     others.
   - Use this module as the first task of a role that restarts the nodes of a cluster one at a time. A role cannot choose
     the strategy, which comes from the play or from C(ANSIBLE_STRATEGY).
-  - It runs in ansible-playbook's own process and connects to no host.
+  - The module runs in the ansible-playbook process and does not connect to any host.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes

@@ -11,8 +11,8 @@ module: log_marker
 short_description: Log a line with a unique ID
 version_added: 1.0.0
 description:
-  - Logs one line with a random ID, like any other program on the host. M(custodes.security_dr.log_marker_info) then
-    searches for it in the log backends.
+  - Logs one line with a random ID, in the same way as any other program on the host.
+    M(custodes.security_dr.log_marker_info) can then search for this line in the log backends.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -30,9 +30,9 @@ attributes:
 options:
   file:
     description:
-      - File that Fluent Bit reads, and to which the module appends the line. It is created if its directory exists.
-        Symbolic links are refused.
-      - The default is the systemd journal.
+      - Log file to append the line to. Use a file that Fluent Bit reads. The module creates a missing file, but not a
+        missing directory. Symbolic links are refused.
+      - If not set, the module writes the line to the systemd journal.
     type: path
   format:
     description:

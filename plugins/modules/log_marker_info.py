@@ -57,11 +57,12 @@ options:
         description:
           - For V(loki), a stream selector. The default is C({job="fluent-bit"}).
           - For V(elasticsearch) and V(opensearch), an index. The default is all indexes.
-          - For V(http), a JSON body. If it is set, the module sends a POST request, otherwise a GET request.
+          - For V(http), a JSON body. If a body is set, the module sends a POST request. Otherwise,
+            it sends a GET request.
           - For V(http), the module replaces placeholders in O(backends[].url) and the body. The URL or the body must
-            contain C({marker}) or C({pattern}). C({pattern}) expands to a regular expression that matches the marker
-            but not itself. C({since}) is the time in seconds since the Unix epoch. The response must include the log
-            line and must not echo the query.
+            contain C({marker}) or C({pattern}). C({pattern}) expands to a regular expression that matches the marker,
+            but does not contain the marker literally. C({since}) expands to O(since), in seconds since the Unix epoch.
+            The response must include the log line and must not echo the query.
         type: str
         default: ""
       user:

@@ -13,7 +13,7 @@ version_added: 1.0.0
 description:
   - Compares the last reload time and the loaded alert rules with the files on disk. If Prometheus is out of date, the
     module reloads Prometheus, and waits until it evaluates the rules. It never restarts Prometheus.
-  - If a run is interrupted before the reload, the next run completes it.
+  - If a run is interrupted before the reload, the next run reloads Prometheus.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -35,8 +35,8 @@ options:
     default: http://127.0.0.1:9090
   rules:
     description:
-      - Rule files whose alerts Prometheus must evaluate. If a file does not exist, no alerts from that file may remain
-        loaded.
+      - Rule files whose alerts Prometheus must evaluate. If a listed file does not exist, the module verifies that
+        Prometheus no longer has any alerts from that file.
     type: list
     elements: path
     default: []
@@ -48,13 +48,14 @@ options:
     default: []
   force:
     description:
-      - Whether to reload even if no change is detected. Required if a file changed in the same second as the last load.
+      - Whether to reload even if no change is detected. Set this option if a file may have changed in the same second
+        as the last reload, because the module cannot detect such a change.
     type: bool
     default: false
   method:
     description:
       - How to reload Prometheus. V(service) uses C(systemctl reload), which sends a signal. V(http) sends a request,
-        which Prometheus accepts only with C(--web.enable-lifecycle).
+        which Prometheus accepts only if it was started with C(--web.enable-lifecycle).
     type: str
     choices: [service, http]
     default: service
@@ -91,7 +92,7 @@ alerts:
   type: dict
   sample: {/etc/prometheus/rules/monitoring-health.yml: [Watchdog, PrometheusDown]}
 slow_scrapes:
-  description: Scrape intervals of O(jobs) that are longer than 10 seconds, by job.
+  description: Scrape interval in seconds for each job in O(jobs) that is scraped less often than every 10 seconds.
   returned: success
   type: dict
   sample: {vault: 60.0}

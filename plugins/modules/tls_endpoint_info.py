@@ -52,7 +52,7 @@ options:
         type: str
   files:
     description:
-      - PEM files to verify, each with the certificate first and then its intermediates.
+      - PEM files to verify. Each file must contain the certificate first, followed by its intermediates.
     type: list
     elements: path
     default: []

@@ -28,7 +28,7 @@ attributes:
 options:
   roots:
     description:
-      - Root certificates. A root that is removed from this list stays trusted. Set its state to V(absent) instead.
+      - Root certificates. To remove a root, set its state to V(absent). Deleting it from this list leaves it trusted.
     type: list
     elements: dict
     required: true
@@ -40,7 +40,7 @@ options:
         required: true
       content:
         description:
-          - The certificate in PEM format, without a private key. Also required for V(absent).
+          - The certificate in PEM format, without a private key. Required even if the state is V(absent).
         type: str
         required: true
       state:
@@ -78,7 +78,7 @@ options:
     default: keytool
   bundles:
     description:
-      - PEM files that contain exactly these roots. Each file is overwritten, or removed if it would be empty.
+      - PEM files that contain exactly the listed roots. Each file is overwritten, or removed if it would be empty.
     type: list
     elements: dict
     default: []
@@ -108,12 +108,12 @@ options:
         default: "0644"
   external_bundle:
     description:
-      - Current content of a bundle outside of this host, such as a ConfigMap, that RV(bundle) will replace.
+      - Current content of a bundle stored elsewhere, such as in a ConfigMap, that you will replace with RV(bundle).
     type: str
     default: ""
   endpoint_scan:
     description:
-      - C(certificates) from a M(custodes.security_dr.tls_endpoint_info) scan of all endpoints against all roots.
+      - The C(certificates) that M(custodes.security_dr.tls_endpoint_info) returns for all endpoints and all roots.
       - Required to remove a trusted root. The module fails if a certificate chains to that root or to an unknown one.
     type: list
     elements: dict
@@ -150,7 +150,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 roots:
-  description: The roots, with the same fingerprints as in C(anchor) of M(custodes.security_dr.tls_endpoint_info).
+  description: The roots. Their fingerprints match the C(anchor) values of M(custodes.security_dr.tls_endpoint_info).
   returned: success
   type: list
   elements: dict

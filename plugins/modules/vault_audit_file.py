@@ -13,8 +13,8 @@ version_added: 1.0.0
 description:
   - Enables an audit device of type C(file) for the whole cluster. Changes nothing if the device already writes to
     O(file_path).
-  - Fails if a device at the same path writes to another file. The module never replaces an existing device, because
-    that would leave a gap in the audit log.
+  - Fails if the audit device at the path O(device) writes to another file. The module never replaces an existing audit
+    device, because that would leave a gap in the audit log.
   - The token needs C(read) and C(sudo) on C(sys/audit), and C(update) and C(sudo) on C(sys/audit/<path>).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -31,13 +31,13 @@ attributes:
 options:
   device:
     description:
-      - Path at which the device is enabled.
+      - Path at which the audit device is enabled.
     type: str
     default: file
   file_path:
     description:
-      - Path to the file on every node. Its directory must exist, and Vault's user needs write access. Vault refuses
-        requests that it cannot log.
+      - Path to the audit log on every node. Its directory must exist, and Vault's user needs write access. Vault
+        refuses requests that it cannot log.
     type: str
     required: true
 """

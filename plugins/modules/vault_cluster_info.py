@@ -12,8 +12,8 @@ short_description: Read the state of all nodes of a Vault cluster, and wait for 
 version_added: 1.0.0
 description:
   - Queries all nodes simultaneously.
-  - With O(wait_for), it repeats the queries until the cluster reaches that state. After O(wait_timeout), it fails and
-    reports the unmet conditions.
+  - If O(wait_for) is set, the module repeats the queries until the cluster reaches that state. If O(wait_timeout)
+    expires first, the module fails and reports the unmet conditions.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -31,7 +31,7 @@ options:
     description:
       - V(reachable) waits until every node responds.
       - V(unsealed) waits until every node is initialized and unsealed.
-      - V(serving) waits until every node serves requests for secrets, with one leader.
+      - V(serving) waits until every node serves requests for secrets and the cluster has exactly one leader.
       - V(redundant) waits until every node is a healthy voter, so that the cluster tolerates the loss of a node. This
         state requires authentication. Permanent non-voters do not have to become voters.
     type: str
@@ -64,13 +64,13 @@ leader_address:
   type: str
   sample: https://vault-1:8200
 peers:
-  description: Raft configuration. V(null) without a login that can read it.
+  description: Raft configuration. V(null) if the module has no token that is allowed to read it.
   returned: success
   type: list
   elements: dict
   sample: [{node_id: vault-1, address: "10.0.0.1:8201", voter: true, leader: true}]
 autopilot:
-  description: Raft autopilot state. V(null) without a login that can read it.
+  description: Raft autopilot state. V(null) if the module has no token that is allowed to read it.
   returned: success
   type: dict
   sample: {healthy: true, failure_tolerance: 1}

@@ -11,9 +11,9 @@ module: vault_escrow_snapshot
 short_description: Create a Vault snapshot that recovery key shares can unseal without a KMS
 version_added: 1.0.0
 description:
-  - Recovery keys do not unseal a Vault with a KMS seal. While the KMS is available, this module creates a snapshot of
-    the same data that the recovery keys can unseal. It restores O(snapshot) on an ephemeral Vault node, migrates the
-    seal of that node to Shamir, and takes the escrow snapshot.
+  - Recovery keys cannot unseal a Vault that uses a KMS seal. While the KMS is available, this module creates an escrow
+    snapshot, which has the same data but can be unsealed with the recovery keys. The module restores O(snapshot) on an
+    ephemeral Vault node, migrates that node to a Shamir seal, and takes a snapshot of the node.
   - The module verifies the escrow snapshot before storing it. It restores the escrow snapshot on a second ephemeral
     node that has neither a seal stanza nor the KMS credentials, unseals that node with O(key_shares), and reads
     O(canaries).
@@ -22,8 +22,8 @@ description:
   - Both nodes are child processes of this module and listen on 127.0.0.1. The module removes them and their data, even
     on failure.
   - B(Run this module on an isolated host.) A restored copy of Vault revokes expired leases, such as database users. The
-    host may reach the KMS and O(stores), but no system that Vault manages. See O(must_not_reach).
-  - The restored copy enables the origin cluster's audit devices. A file audit device writes to this host. If no audit
+    host may reach the KMS and O(stores), but must not reach any system that Vault manages. See O(must_not_reach).
+  - The restored copy enables the source cluster's audit devices. A file audit device writes to this host. If no audit
     device can be opened, the module fails.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -39,33 +39,33 @@ attributes:
   idempotent:
     support: full
     details:
-      - An existing escrow snapshot of the same O(snapshot) in O(stores) is verified like a new one, and kept.
+      - If O(stores) already hold an escrow snapshot created from O(snapshot), the module verifies and keeps it.
 requirements:
-  - the vault binary on this host, at least as new as the origin cluster's version
+  - the vault binary on this host, at least as new as the source cluster's version
   - cryptography
   - hvac
 options:
   snapshot:
     description:
-      - Path to a snapshot on this host. The origin cluster (where the snapshot was taken) must use O(seal_type).
+      - Path to a snapshot on this host. The source cluster (where the snapshot was taken) must use O(seal_type).
     type: path
     required: true
   key_shares:
     description:
-      - Recovery key shares of the origin cluster. Provide enough shares to meet the threshold. The same shares unseal
+      - Recovery key shares of the source cluster. Provide enough shares to meet the threshold. The same shares unseal
         the escrow snapshot.
     type: list
     elements: str
     required: true
   seal_type:
     description:
-      - Seal type of the origin cluster.
+      - Seal type of the source cluster.
     type: str
     choices: [awskms, azurekeyvault, gcpckms, static, transit]
     default: awskms
   seal_options:
     description:
-      - Parameters from the origin cluster's seal stanza, such as C(region), C(kms_key_id) and C(endpoint).
+      - Parameters from the source cluster's seal stanza, such as C(region), C(kms_key_id) and C(endpoint).
     type: dict
     default: {}
   seal_credentials:
@@ -82,7 +82,8 @@ options:
     default: []
   must_not_reach:
     description:
-      - C(host:port) of each system whose leases Vault manages, such as databases. If this host can reach any of them,
+      - Addresses (C(host:port)) of the systems for which Vault manages leases, such as databases. If this host can
+        reach any of them,
         the module fails before it starts Vault.
     type: list
     elements: str
@@ -94,13 +95,15 @@ options:
     default: vault
   extra_config:
     description:
-      - HCL for the ephemeral nodes, such as OpenBao's C(audit) stanzas, or C(plugin_directory) and C(plugin "kms").
+      - Additional HCL for the ephemeral nodes, such as OpenBao's C(audit) stanzas, or C(plugin_directory) and C(plugin
+        "kms").
     type: str
     default: ""
   work_directory:
     description:
-      - Directory in which the module creates a temporary directory with mode 0700 for the data of the ephemeral nodes. The
-        data needs six times the C(state_size) of the snapshot. Defaults to the system's directory for temporary files.
+      - Parent directory for the temporary data of the ephemeral nodes. The module creates a subdirectory with mode 0700
+        there. It needs free space of six times the snapshot's C(state_size). Defaults to the system's temporary
+        directory.
     type: path
   timeout:
     description:
@@ -155,7 +158,7 @@ steps:
   elements: dict
   sample: [{name: "Migrate the seal to Shamir", seconds: 3.1}]
 isolation_warning:
-  description: Warning about systems whose isolation from this host was not checked.
+  description: Warning that the module did not check whether this host is isolated from every system that Vault manages.
   returned: success
   type: str
   sample: "must_not_reach is empty, so no isolation was checked. ..."

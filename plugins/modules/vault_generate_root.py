@@ -39,7 +39,7 @@ options:
     required: true
   cancel_existing:
     description:
-      - Whether to cancel an attempt that is in progress. It may belong to another operator.
+      - Whether to cancel a root token generation that is already in progress. Another operator may have started it.
     type: bool
     default: false
   wait_timeout:

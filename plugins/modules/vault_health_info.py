@@ -90,19 +90,20 @@ version:
   type: str
   sample: 1.21.0
 cluster_name:
-  description: Name of the cluster. V(null) while sealed, or if the listener redacts it.
+  description: Name of the cluster. V(null) while the node is sealed, or if the listener redacts it.
   returned: always
   type: str
   sample: prod
 cluster_id:
-  description: ID of the cluster. V(null) while sealed.
+  description: ID of the cluster. V(null) while the node is sealed.
   returned: always
   type: str
   sample: 45c5a04b-1d4e-4bd6-a2f8-d9d0a1c1ddbc
 leader_address:
   description:
-    - API address of the leader, as the cluster advertises it. V(null) if the node knows no leader.
-    - If the listener redacts the address, this is the node's redirect target, or V(null) on the leader itself.
+    - API address of the leader, as the cluster advertises it. V(null) if the node is not aware of a leader.
+    - If the listener redacts the leader address, a standby reports the address that it redirects requests to, and the
+      leader itself reports V(null).
   returned: always
   type: str
   sample: https://vault-2.example.com:8200
@@ -128,15 +129,15 @@ replication_problem:
   sample: null
 seal:
   description:
-    - Seal type, recovery seal type, key threshold, number of shares, unseal progress and migration status.
-    - Vault up to 1.14 and OpenBao up to 2.3 do not report the C(type) of an auto-unseal. C(type) is then V(null), and
-      C(recovery_seal) is V(true).
+    - Seal type, recovery seal type, key threshold, number of key shares, unseal progress and migration status.
+    - Vault up to 1.14 and OpenBao up to 2.3 do not report the seal type if auto-unseal is used. C(type) is then
+      V(null), and C(recovery_seal) is V(true).
   returned: always
   type: dict
   sample: {type: awskms, recovery_seal: true, recovery_seal_type: shamir, threshold: 3, shares: 5, progress: 0,
     migration: false, storage_type: raft}
 autopilot:
-  description: Raft autopilot state. V(null) without a token that can read it.
+  description: Raft autopilot state. V(null) if the module has no token that is allowed to read it.
   returned: always
   type: dict
   sample: {healthy: true, failure_tolerance: 1, leader: vault-1, voters: [vault-1, vault-2, vault-3], servers: []}

@@ -48,8 +48,10 @@ options:
     type: str
   output_file:
     description:
-      - Path to a new file for the keys, in the JSON format of C(vault operator init -format=json). It has mode 0600.
-      - The result then contains no keys. The module reserves the disk space before it initializes the cluster.
+      - Path to a new file for the keys, in the JSON format of C(vault operator init -format=json). The file has mode
+        0600.
+      - If this option is set, the result contains no keys. The module reserves disk space for the file before it
+        initializes the cluster.
     type: path
 """
 
@@ -80,8 +82,8 @@ output_file:
   type: str
   sample: /root/vault-init.json
 init:
-  description: Keys and root token. Returned only if O(output_file) is not set, which requires C(no_log) or PGP
-    encryption.
+  description: Keys and root token. Returned only if O(output_file) is not set. In that case, the task must use
+    C(no_log) or PGP encryption.
   returned: changed
   type: dict
   sample: {unseal_keys_b64: [], unseal_shares: 1, unseal_threshold: 1, recovery_keys_b64: [], root_token: ""}

@@ -2,7 +2,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Query the origin cluster's nodes for their cluster ID."""
+"""Query the source cluster's nodes for their cluster ID."""
 
 from __future__ import annotations
 

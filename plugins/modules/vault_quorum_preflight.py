@@ -39,8 +39,8 @@ options:
         required: true
       node_id:
         description:
-          - Vault's C(node_id). Required if it differs from the name of the host and the address does not identify the
-            node.
+          - Vault's C(node_id). Required if the node ID differs from the inventory hostname and the node cannot be
+            identified by its address.
         type: str
         default: ""
       data:
@@ -50,7 +50,7 @@ options:
         default: {}
   lost:
     description:
-      - Names of the nodes that are permanently lost. A node without a host in the inventory is identified by its
+      - Names of the nodes that are permanently lost. A node that is not in the inventory is identified by its
         C(node_id).
     type: list
     elements: str
@@ -108,7 +108,7 @@ survivors:
   elements: str
   sample: [vault-1]
 lost:
-  description: Names of the lost nodes. A node without a host in the inventory is identified by its C(node_id).
+  description: Names of the lost nodes. A node that is not in the inventory is identified by its C(node_id).
   returned: success
   type: list
   elements: str
@@ -138,7 +138,7 @@ follow_ups:
   elements: str
   sample: ["vault-3 is unreachable: ..."]
 problems:
-  description: Conditions that block the recovery. Always empty, because the module fails if there is one.
+  description: Conditions that block the recovery. Always empty, because the module fails if it finds any.
   returned: success
   type: list
   elements: str
@@ -149,7 +149,7 @@ product:
   type: str
   sample: OpenBao
 seal_type:
-  description: Seal type of the survivors. V(null) for an auto-unseal if Vault does not report the type.
+  description: Seal type of the survivors. V(null) if the cluster uses auto-unseal and Vault does not report the type.
   returned: success
   type: str
   sample: shamir

@@ -27,7 +27,7 @@ attributes:
   idempotent:
     support: full
     details:
-      - An existing copy is kept. With O(move), a second run finds no data to move.
+      - An existing copy is kept. If O(move=true), a second run finds no data to move.
 options:
   path:
     description:

@@ -8,11 +8,11 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_raft_peers_info
-short_description: Read the Raft peers from the data of a Vault node, without a leader
+short_description: Read the Raft peers from the data directory of a Vault node
 version_added: 1.0.0
 description:
-  - Reads the latest Raft configuration from Vault's data directory. Unlike Vault's API, the module needs neither a token
-    nor a leader. Vault does not have to be stopped.
+  - Reads the latest Raft configuration from Vault's data directory. Unlike Vault's API, the module needs neither a
+    token nor a leader. Vault does not have to be stopped.
   - Fails if the directory does not exist or cannot be read. An empty directory is valid.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -25,8 +25,8 @@ options:
     required: true
   urls:
     description:
-      - API addresses of all nodes. The module checks from this host which of them accept a connection, and does the
-        same for the cluster ports of the peers.
+      - API addresses of all nodes. The module checks which of these addresses, and which cluster ports of the peers,
+        accept a connection from this host.
       - If empty, the module opens no connection.
     type: list
     elements: str
@@ -80,7 +80,8 @@ backups:
   elements: str
   sample: [custodes-backup-20261124T053000Z]
 reachable_addresses:
-  description: Addresses from O(urls) and RV(peers) that accept a connection from this host. Empty without O(urls).
+  description: Addresses from O(urls) and RV(peers) that accept a connection from this host. Empty if O(urls) is not
+    set.
   returned: success
   type: list
   elements: str

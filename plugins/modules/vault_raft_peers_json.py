@@ -12,7 +12,7 @@ short_description: Write the new Raft peers of a stopped Vault node to peers.jso
 version_added: 1.0.0
 description:
   - Writes C(raft/peers.json). Vault reads its Raft configuration from this file at its next start, and then removes the
-    file. With a Shamir seal, Vault reads the file when it is unsealed.
+    file. If the seal type is Shamir, Vault reads the file only after the node is unsealed.
   - Stop Vault on all survivors first, and write the same peers on each of them.
   - Fails if Vault is running, or if the directory has no Raft data.
 author: the custodes.security_dr authors (@custodes)

@@ -14,7 +14,7 @@ description:
   - Verifies the snapshot, sends it to the leader, and waits until the leader has loaded it.
   - The restore replaces all data of the cluster, including its tokens. Afterwards, the token that the module used is
     only valid if it also exists in the snapshot. The Raft peers do not change.
-  - The module never repeats a restore. If it fails, the message states whether the snapshot was sent.
+  - The module never retries a restore. If it fails, the message states whether the snapshot was sent.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -44,26 +44,26 @@ options:
     default: false
   allow_audit_removal:
     description:
-      - Whether to restore even if OpenBao would remove audit devices, because the nodes lack their C(audit) stanzas.
+      - Whether to restore even if OpenBao would remove audit devices that have no C(audit) stanza on the nodes.
     type: bool
     default: false
   cluster_id:
     description:
-      - ID of the only cluster whose data may be replaced, as C(sys/health) reports it.
+      - Expected ID of the target cluster, as reported by C(sys/health).
       - The module checks the leader's cluster ID immediately before the upload, and sends nothing if the ID differs or
-        is not reported. Without this option, the module replaces any cluster that accepts the token.
+        is not reported. If not set, the module restores to any cluster that accepts the token.
     type: str
   lock:
     description:
       - Recovery lock, as returned by M(custodes.security_dr.vault_recovery_record).
-      - The module sends the snapshot only if the ansible-playbook process that holds the lock is still running. Without
-        this option, a waiting module could still restore after its terminal was closed.
+      - The module sends the snapshot only if the ansible-playbook process that holds the lock is still running. If not
+        set, a module that is still waiting could send the snapshot after the operator has closed the terminal.
     type: dict
   nodes:
     description:
-      - Addresses of all cluster nodes. The module sends the snapshot only to a leader in this list, not to a leader
-        address that a node reports. Before the restore, it waits until the leader has as many Raft peers as this list
-        has entries. After the restore, it waits until each node serves the restored data.
+      - Addresses of all cluster nodes. The module sends the snapshot only to an address in this list, and ignores the
+        leader address that a node reports. Before the restore, it waits until the number of Raft peers matches this
+        list. After the restore, it waits until each node serves the restored data.
     type: list
     elements: str
     default: []
@@ -102,8 +102,8 @@ leader:
   sample: https://vault-2:8200
 sealed:
   description:
-    - Whether the leader sealed itself, because the snapshot has different Shamir keys. If so, unseal every node with
-      the key shares of the origin cluster.
+    - Whether the leader sealed itself because the snapshot has different Shamir keys. If so, unseal every node with
+      the key shares of the source cluster.
   returned: changed, not in check mode
   type: bool
   sample: false
@@ -114,8 +114,8 @@ nodes_problem:
   sample: null
 missed_restore:
   description:
-    - Whether a node failed to load the restored keys, which a race condition in Vault can cause. If so, restart Vault
-      on that node. If the restored cluster is less than a day old, restart all nodes simultaneously.
+    - Whether a node failed to load the restored keys. A race condition in Vault can cause this. If so, restart Vault on
+      that node. If the restored cluster is less than a day old, restart all nodes simultaneously.
   returned: changed, not in check mode
   type: bool
   sample: false
@@ -183,7 +183,7 @@ def main() -> None:
         path = Path(module.params["path"])
         if not path.is_file():
             raise FileError(f"Cannot restore: the snapshot {path} does not exist on this host. Nothing was sent.")
-        # This is not a session, because the restore replaces the token. There is nothing to revoke afterwards.
+        # module.session() is not used because the restore deletes the token, so there is nothing to revoke.
         client = module.login()
         nodes = [VaultClient(module.connection(url)) for url in module.params["nodes"]]
         if not module.params["allow_audit_removal"]:

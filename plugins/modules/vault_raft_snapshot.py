@@ -15,7 +15,7 @@ description:
     it syncs the file to disk and renames it. The file has mode 0600.
   - Also writes a manifest, C(<name>.json), with metadata that the snapshot does not contain (cluster, version and
     seal).
-  - With O(max_age), the module keeps an existing verified snapshot that is recent enough, and is idempotent.
+  - If O(max_age) is set and a verified snapshot is recent enough, the module reuses it and reports no change.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -31,22 +31,25 @@ attributes:
   idempotent:
     support: partial
     details:
-      - Only with O(max_age).
+      - Idempotent only if O(max_age) is set.
 options:
   dest:
     description:
-      - Path to the new file or to an existing directory. If this is a directory, the file name is built from the cluster name
+      - Path to the new file or to an existing directory. If this is a directory, the file name is built from the
+        cluster name
         and a timestamp.
     type: path
     required: true
   max_age:
     description:
-      - Maximum age in seconds for reusing an existing verified snapshot at O(dest). V(0) always takes a new snapshot.
+      - The module reuses an existing verified snapshot at O(dest) if it is no older than this number of seconds. If
+        V(0), the module always takes a new snapshot.
     type: int
     default: 0
   first_byte_timeout:
     description:
-      - Seconds to wait for the first byte of the snapshot. The leader reads its whole database first.
+      - Seconds to wait for the first byte of the snapshot. The leader reads its whole database before it sends any
+        data.
     type: float
     default: 600.0
 """
@@ -116,7 +119,7 @@ cluster_id:
   type: str
   sample: 45c5a04b-1d4e-4bd6-a2f8-d9d0a1c1ddbc
 duration:
-  description: Duration in seconds, from the request to the synced file.
+  description: Seconds from the snapshot request until the file was synced to disk.
   returned: when a snapshot exists
   type: float
   sample: 1.7

@@ -11,9 +11,10 @@ module: vault_raft_snapshot_find
 short_description: Find the newest valid Raft snapshot in a directory
 version_added: 1.0.0
 description:
-  - Verifies the newest C(*.snap) files in a directory, newest first, and returns the first valid one. Also reports why any
+  - Verifies the newest C(*.snap) files in a directory, newest first, and returns the first valid one. Also reports why
+    any
     newer files were rejected. If O(path) is a file, the module verifies only that file.
-  - Fails if there is no valid snapshot among the newest O(candidates).
+  - Verifies at most O(candidates) snapshots, and fails if none of them is valid.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes.info
@@ -30,8 +31,8 @@ options:
     default: 3
   seal_type:
     description:
-      - Seal type of the snapshots to consider in a directory, as recorded in their manifests. V(shamir) selects escrow
-        snapshots.
+      - If set, the module considers only the snapshots in the directory whose manifest records this seal type.
+        V(shamir) selects escrow snapshots.
     type: str
 """
 
@@ -111,12 +112,14 @@ sha256:
   type: str
   sample: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
 passport:
-  description: Seal, key generation, versions, plugins, quotas and leases. See C(docs/reference/snapshot-manifest.md).
+  description: Metadata read from the snapshot (seal, key generation, versions, plugins, quotas and leases). See
+    C(docs/reference/snapshot-manifest.md).
   returned: success
   type: dict
   sample: {seal_type: shamir, shares: 5, threshold: 3, versions: [1.21.4], leases: {database/creds/readonly: 31}}
 rekey:
-  description: Sentence about a change of the keys after this snapshot. V(null) if no newer snapshot shows one.
+  description: Warning that the cluster's keys changed after this snapshot was taken. V(null) if no newer snapshot shows
+    a key change.
   returned: success
   type: str
   sample: null

@@ -13,7 +13,8 @@ version_added: 1.0.0
 description:
   - Reads a complete snapshot of Vault's integrated storage, and verifies its format and all its checksums. If a
     manifest exists, the module compares the snapshot with it. It needs no Vault server.
-  - For a damaged file, the module returns RV(verified=false) and RV(problem). It fails if the file does not exist.
+  - For a damaged file, the module returns RV(verified=false) and gives the reason in RV(problem). It fails if the file
+    does not exist.
   - The module cannot verify who created the snapshot. Only a Vault server with the same seal can check the sealed
     checksums.
 author: the custodes.security_dr authors (@custodes)
@@ -87,7 +88,8 @@ sha256:
   type: str
   sample: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
 passport:
-  description: Seal, key generation, versions, plugins, quotas and leases. See C(docs/reference/snapshot-manifest.md).
+  description: Metadata read from the snapshot (seal, key generation, versions, plugins, quotas and leases). See
+    C(docs/reference/snapshot-manifest.md).
   returned: when verified
   type: dict
   sample: {seal_type: shamir, shares: 5, threshold: 3, versions: [1.21.4], leases: {database/creds/readonly: 31}}

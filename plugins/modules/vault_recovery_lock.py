@@ -31,7 +31,7 @@ attributes:
 options:
   path:
     description:
-      - Path to the lock. Only root may have write access to its directory, and a reboot must clear the directory.
+      - Path to the lock. The parent directory must be writable only by root, and must be cleared at reboot.
     type: path
     default: /run/vault-recovery.lock
   holder:
@@ -41,7 +41,8 @@ options:
     required: true
   force_unlock:
     description:
-      - ID of another recovery whose lock is replaced. Set it only if that recovery is known to be dead.
+      - ID of another recovery whose lock you want to take over. Set it only if you know that the other recovery is no
+        longer running.
     type: str
     default: ""
   data_path:
@@ -66,7 +67,7 @@ path:
   type: str
   sample: /run/vault-recovery.lock
 locked:
-  description: Whether this recovery holds the lock. In check mode, whether no other recovery holds it.
+  description: Whether this recovery holds the lock. In check mode, V(true) if the lock could be acquired.
   returned: success
   type: bool
   sample: true

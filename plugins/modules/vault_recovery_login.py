@@ -27,23 +27,24 @@ attributes:
     support: none
 options:
   key_shares:
-    description: Recovery key shares with auto-unseal, or unseal key shares with Shamir.
+    description: Recovery key shares for auto-unseal, or unseal key shares for a Shamir seal.
     type: list
     elements: str
     required: true
   role:
-    description: Path of an AppRole that gets a new secret ID. A locked role is unlocked.
+    description: Path of an AppRole that gets a new secret ID. If the role is locked out, the module unlocks it.
     type: str
   policies:
     description: Policies of a new token, which expires after one hour. An alternative to O(role).
     type: list
     elements: str
   cancel_existing:
-    description: Whether to cancel an attempt to generate a root token that is in progress.
+    description: Whether to cancel a root token generation that is already in progress.
     type: bool
     default: false
   dest:
-    description: New JSON file with mode 0600 that sets C(vault_recovery_auth). It must not exist.
+    description: Path to the JSON variables file to create. The file sets C(vault_recovery_auth), has mode 0600, and
+      must not exist yet.
     type: path
     required: true
 """
@@ -98,7 +99,7 @@ def main() -> None:
         if is_allowed(client) is False:
             raise VaultConfigError(
                 f"Cannot create a login: {client.connection.url} refuses to generate a root token from key shares. "
-                "Nothing was changed. Allow it temporarily, as in docs/runbooks/disasters/vault-login-lost.md."
+                "Nothing was changed. Allow it temporarily. See docs/runbooks/disasters/vault-login-lost.md."
             )
         if not module.check_mode:
             with new_file(options["dest"]) as file:

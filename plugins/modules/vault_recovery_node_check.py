@@ -2,18 +2,18 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check that a node has the dependencies of a snapshot."""
+"""Check that a node meets the requirements of a snapshot."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_recovery_node_check
-short_description: Check that a node has the dependencies of a snapshot
+short_description: Check that a node meets the requirements of a snapshot
 version_added: 1.0.0
 description:
   - Used by C(playbooks/recover-vault.yml). Checks the targets of the audit devices, the external plugins and the seal.
-  - The checks run as the user of the running server, with its mounts and its network. The host needs Linux and Python,
-    and the task needs root. SELinux, AppArmor and systemd's C(IPAddressDeny) are not applied.
+  - The checks run as the same user as the running server, and in the server's mount and network namespaces. The host
+    needs Linux and Python, and the task needs root. SELinux, AppArmor and systemd's C(IPAddressDeny) are not applied.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -33,23 +33,24 @@ options:
     description: Name of the server's systemd unit.
     type: str
   port:
-    description: API port. It identifies the server if O(service) is not running.
+    description: API port. If O(service) is not running, the module finds the server process by this port.
     type: int
     default: 8200
   create_directories:
-    description: Missing log directories of audit devices to create for the server's user. Existing directories are not changed.
+    description: Missing audit log directories to create. They are owned by the server's user. Existing directories are
+      not changed.
     type: list
     elements: str
     default: []
   directory_prefixes:
-    description: Directories below which O(create_directories) are allowed.
+    description: Directories under which the module may create the directories in O(create_directories).
     type: list
     elements: str
     default: [/var/log]
 """
 
 EXAMPLES = r"""
-- name: Check that a node has the dependencies of a snapshot
+- name: Check that a node meets the requirements of a snapshot
   custodes.security_dr.vault_recovery_node_check:
     snapshot: "{{ chosen }}"
     service: vault
@@ -58,13 +59,14 @@ EXAMPLES = r"""
 
 RETURN = r"""
 audit_devices:
-  description: Problem of each audit device in the manifest. Empty if there is none, V(null) if it was not checked.
+  description: Error message for each audit device in the manifest. An entry is empty if the check passed, and V(null)
+    if the device was not checked.
   returned: success
   type: list
   elements: str
   sample: [Connection refused]
 plugins:
-  description: Problem of each plugin in the manifest, as in RV(audit_devices).
+  description: Error message for each plugin in the manifest, in the same format as RV(audit_devices).
   returned: success
   type: list
   elements: str
@@ -76,7 +78,8 @@ key_ids:
   elements: str
   sample: [alias/vault]
 kms:
-  description: C(problem) or C(clock_offset) in seconds of the seal's service. Empty if it was not checked.
+  description: Result of checking the KMS that the seal uses. Contains either C(problem) or C(clock_offset) (in
+    seconds). Empty if the KMS was not checked.
   returned: success
   type: dict
   sample: {clock_offset: 0}

@@ -13,7 +13,7 @@ version_added: 1.0.0
 description:
   - Used by C(playbooks/recover-vault.yml). Reports failed audit devices, sealed namespaces, missing plugins, failed
     database connections and revoked leases.
-  - The module does not fail if the token lacks a permission. It lists that check in RV(unchecked).
+  - The module does not fail if the token lacks a permission. It lists the affected check in RV(unchecked).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -32,7 +32,8 @@ options:
     type: dict
     default: {}
   started_at:
-    description: Start of the recovery, in ISO 8601. Later leases are not from the snapshot.
+    description: Start time of the recovery, in ISO 8601 format. Leases issued after this time are not from the
+      snapshot.
     type: str
     required: true
   check_databases:

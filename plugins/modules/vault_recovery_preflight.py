@@ -44,7 +44,7 @@ options:
     default: ""
   origin_urls:
     description:
-      - Origin cluster addresses that are not in O(nodes). The origin is the cluster that the snapshot was taken from.
+      - Addresses of the source cluster (the cluster that the snapshot was taken from) that are not in O(nodes).
     type: list
     elements: str
     default: []
@@ -57,13 +57,13 @@ options:
     default: []
   origin_isolated:
     description:
-      - Whether the origin cluster may keep running, because the nodes to recover cannot reach it.
+      - Whether the nodes to recover are isolated from the source cluster, which may then keep running.
     type: bool
     default: false
   verify_with_key_shares:
     description:
-      - Whether the canaries are read with a root token that is generated from key shares. The module then fails if the
-        servers refuse to generate one.
+      - Whether the canaries are read with a root token that is generated from key shares. If V(true), the module fails
+        if the servers refuse to generate such a token.
     type: bool
     default: false
   replace_with_key_shares:
@@ -74,8 +74,8 @@ options:
     default: false
   generate_root_enabled:
     description:
-      - Whether the server configuration allows generating a root token from key shares. Some versions refuse it by
-        default.
+      - Whether the server configuration allows generating a root token from key shares. Some versions do not allow this
+        by default.
     type: bool
     default: false
   login_method:
@@ -83,7 +83,7 @@ options:
     type: str
     default: token
   login_options:
-    description: Maps each option of O(login_method) to whether it has a value.
+    description: Options of O(login_method), each mapped to V(true) if it is set and to V(false) if it is empty.
     type: dict
     default: {}
   allow_other_product:
@@ -177,7 +177,7 @@ leader:
   sample: null
 standby_reads:
   description:
-    - Whether standbys serve reads, as in OpenBao 2.5 and newer, and so have to restart after the restore.
+    - Whether standbys serve reads, as in OpenBao 2.5 and newer. Such standbys must restart after the restore.
   returned: success
   type: bool
   sample: false

@@ -12,8 +12,8 @@ short_description: Write the journal and the record of a Vault recovery
 version_added: 1.0.0
 description:
   - Used by C(playbooks/recover-vault.yml). Holds the lock that prevents a second recovery. Records each step with its
-    time, so that a later run can resume a killed one. Writes the record as JSON, as Markdown and as a self-contained
-    HTML page.
+    time, so that a later run can resume an interrupted run. Writes the recovery record as JSON, as Markdown and as a
+    self-contained HTML page.
   - Each of these files has mode 0600. If the page cannot be written, the task issues a warning but does not fail.
   - The action always runs on the controller, in the ansible-playbook process.
   - The lock belongs to the ansible-playbook process. It is released when that process exits, even if the process is
@@ -53,22 +53,23 @@ options:
     required: true
   nodes:
     description:
-      - Addresses of the nodes, for O(state=started) and O(state=locked).
+      - Addresses of the nodes. Required if O(state=started) or O(state=locked).
     type: list
     elements: str
   lock_id:
     description:
-      - ID of the locks on the nodes, for O(state=started). By default, a new recovery gets a new ID, and a resumed
+      - ID of the locks on the nodes. Used if O(state=started). By default, a new recovery gets a new ID, and a resumed
         recovery keeps its existing ID.
       - Needed if each run has a new O(directory), as in a drill.
     type: str
   holder:
     description:
-      - Identity of this recovery, as returned with O(state=started), for O(state=locked) and O(state=unlocked).
+      - Identity of this recovery, as returned by a task with O(state=started). Required if O(state=locked) or
+        O(state=unlocked).
     type: dict
   locks:
     description:
-      - Results of M(custodes.security_dr.vault_recovery_lock) for each host, for O(state=locked).
+      - Results of M(custodes.security_dr.vault_recovery_lock) for each host. Used if O(state=locked).
     type: list
     elements: dict
     default: []
@@ -79,13 +80,13 @@ options:
     default: {}
   force_unlock:
     description:
-      - ID of another recovery whose lock is ignored, for O(state=locked). Set it only if that recovery is known to be
-        dead.
+      - ID of another recovery whose lock is ignored. Used if O(state=locked). Set it only if you know that the other
+        recovery is no longer running.
     type: str
     default: ""
   step:
     description:
-      - Name of the step, for O(state=step).
+      - Name of the step. Required if O(state=step).
     type: str
   detail:
     description:
@@ -96,8 +97,7 @@ options:
     description:
       - Facts for a later run and for the record. The keys are C(snapshot), C(safety_snapshot), C(restore), C(checks),
         C(secrets), C(dynamic_canaries), C(product), C(server_versions), C(redundant).
-        If all C(secrets) are readable, the recovery
-        time ends with this step.
+      - If all C(secrets) are readable, the measured recovery time ends at this step.
     type: dict
     default: {}
   objective:
@@ -117,7 +117,8 @@ options:
     default: ""
   logs:
     description:
-      - Results of M(custodes.security_dr.vault_server_log_info) that explain O(problem), each with its host in C(item).
+      - Results of M(custodes.security_dr.vault_server_log_info) that explain O(problem). Each result has the host name
+        in C(item).
     type: list
     elements: dict
     default: []
@@ -155,8 +156,8 @@ holder:
   type: dict
   sample: {id: 5d0c1f7a, user: ops, host: ops-1, since: "2026-11-24T03:00:00+00:00", directory: /var/lib/vault-recovery}
 keeps_lock:
-  description: Whether the nodes stay locked, because this recovery changed a node and only a run with the same
-    O(directory) can resume the recovery.
+  description: Whether the nodes stay locked. They stay locked if an unfinished recovery has changed a node, because
+    only a run with the same O(directory) can resume that recovery.
   returned: when O(state=started), O(state=finished) or O(state=failed)
   type: bool
   sample: false
@@ -178,14 +179,14 @@ store:
   type: bool
   sample: false
 record:
-  description: The record.
+  description: The recovery record.
   returned: when O(state=finished) or O(state=failed)
   type: dict
   sample: {status: recovered, rto_seconds: 14.2}
 record_files:
   description:
     - Paths of the record as JSON, as Markdown and as an HTML page, in this order.
-    - The page is missing if it cannot be written.
+    - If the HTML page cannot be written, its path is omitted.
   returned: when O(state=finished) or O(state=failed), not in check mode
   type: list
   elements: str

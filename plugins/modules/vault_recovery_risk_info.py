@@ -29,7 +29,7 @@ options:
     elements: str
     required: true
   node_checks:
-    description: Results of M(custodes.security_dr.vault_recovery_node_check), each with its host in C(item).
+    description: Results of M(custodes.security_dr.vault_recovery_node_check). Each result has the host name in C(item).
     type: list
     elements: dict
     default: []
@@ -45,7 +45,7 @@ options:
     choices: [audit, seal_key, key_shares, leases, clock]
     default: []
   restored:
-    description: Whether the snapshot is already restored, so that its leases are no longer a risk.
+    description: Whether the snapshot is already restored. If V(true), its leases are not reported as a risk.
     type: bool
     default: false
 """

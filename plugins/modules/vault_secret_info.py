@@ -13,7 +13,8 @@ version_added: 1.0.0
 description:
   - Reads secrets as an application does, and reports which ones are readable. Supports KV version 1 and 2, and paths
     that issue credentials, such as C(database/creds/readonly).
-  - Returns the field names. Field values are returned only if O(values=true). Revokes the leases that it created.
+  - Returns the field names. Field values are returned only if O(values=true). The module revokes the leases
+    that it creates.
   - The module does not fail if a secret is missing or permission is denied. It fails if the server is unavailable.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -23,7 +24,7 @@ extends_documentation_fragment:
 attributes:
   check_mode:
     details:
-      - A path that issues credentials creates new ones, even in check mode. The module revokes them immediately.
+      - A path that issues credentials creates new credentials even in check mode. The module revokes them immediately.
 options:
   path:
     description:
@@ -40,16 +41,17 @@ options:
   compare_nodes:
     description:
       - Whether to compare the mounts, the token's policies and the secrets on all O(nodes) with those on the leader.
-        O(path) may then be an empty list.
+        If this option is enabled, O(path) may be an empty list.
     type: bool
     default: false
   invalid_token:
     description:
-      - Token from before a restore. With O(compare_nodes), a node that accepts it is stale.
+      - Token issued before the restore. If O(compare_nodes) is set, any node that accepts this token is reported as
+        stale.
     type: str
   secret_namespace:
     description:
-      - Namespace of the secrets, if it differs from the O(namespace) of the login.
+      - Namespace of the secrets, if it differs from the O(namespace) that the module logs in to.
     type: str
   values:
     description:
@@ -58,8 +60,8 @@ options:
     default: false
   wait_timeout:
     description:
-      - Seconds to keep retrying while the server is unavailable. With V(0), there are no retries.
-      - The module retries an unreadable secret for at most ten seconds, and a refused login once.
+      - Seconds to keep retrying while the server is unavailable. Set it to V(0) to disable retries.
+      - The module retries an unreadable secret for at most ten seconds. It retries a refused login only once.
     type: float
     default: 0.0
 """
@@ -86,7 +88,7 @@ readable:
   type: bool
   sample: true
 stale_nodes:
-  description: One sentence for each node that serves outdated data. Empty without O(compare_nodes).
+  description: One sentence for each node that serves outdated data. Empty unless O(compare_nodes) is set.
   returned: success
   type: list
   elements: str

@@ -14,8 +14,8 @@ description:
   - Writes the configuration, the environment file, the certificates and the systemd unit of a Vault server. It replaces
     each file atomically, and neither starts nor restarts Vault.
   - Before any file is written, C(vault operator diagnose) validates the new configuration with the new certificates and
-    the new environment, as the user that runs Vault. This includes a test of the seal, and fails for unknown options.
-    C(systemd-analyze verify) validates a new unit.
+    the new environment, as the user that runs Vault. The validation tests the seal and rejects unknown options.
+      C(systemd-analyze verify) validates a new unit.
   - The validation uses its own data directory and ports, so it does not affect a running server.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -28,7 +28,7 @@ attributes:
   diff_mode:
     support: full
     details:
-      - Shows the configuration and the unit, but not the environment file and the certificates.
+      - Shows the configuration and the unit, but not the environment file or the certificates.
   idempotent:
     support: full
 notes:
@@ -97,7 +97,7 @@ options:
         type: str
         default: ""
   directories:
-    description: Directories to create, in this order. Their group is the group of O(user).
+    description: Directories to create, in this order. They belong to the group of O(user).
     type: list
     elements: dict
     default: []
@@ -115,13 +115,13 @@ options:
         type: bool
         default: false
   protect_data:
-    description: Whether to refuse a configuration that drops the static seal key or changes an C(audit) stanza.
+    description: Whether to refuse a configuration that removes the static seal key or changes an C(audit) stanza.
     type: bool
     default: false
   started_file:
     description:
-      - Path to a file that the unit touches as root when it starts Vault, for RV(newer_than_start).
-      - A file that another user owns counts as missing.
+      - Path to a file that the unit touches as root when it starts Vault. Used to compute RV(newer_than_start).
+      - If a user other than root owns the file, the module treats it as missing.
     type: path
     default: /run/vault.started
 """

@@ -2,17 +2,17 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find in a server's log why it does not serve requests."""
+"""Search a Vault server's log for the reason it does not serve requests."""
 
 from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: vault_server_log_info
-short_description: Find in a server's log why it does not serve requests
+short_description: Search a Vault server's log for the reason it does not serve requests
 version_added: 1.0.0
 description:
   - Used by C(playbooks/recover-vault.yml). Runs a command that prints the log of Vault or OpenBao, and searches it for
-    known causes. Only one line of the log is returned, without tokens and passwords.
+    known causes. The module returns only one log line, and redacts any tokens and passwords in it.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes.info
@@ -24,7 +24,7 @@ options:
 """
 
 EXAMPLES = r"""
-- name: Find in a server's log why it does not serve requests
+- name: Search a Vault server's log for the reason it does not serve requests
   custodes.security_dr.vault_server_log_info:
     command: journalctl --unit=vault --lines=2000 --output=cat
   become: true
@@ -37,7 +37,7 @@ cause:
   type: str
   sample: A disk is full. Free up space.
 line:
-  description: Line that shows the cause, or else the server's last error.
+  description: Log line that shows the cause. If no cause was recognized, this is the last error that the server logged.
   returned: success
   type: str
   sample: "write /opt/vault/data/vault.db: no space left on device"

@@ -12,9 +12,9 @@ short_description: Set up least-privilege Vault access for snapshots
 version_added: 1.0.0
 description:
   - Writes an ACL policy that allows a token to take a snapshot, to read the configuration that the manifest records,
-    and to revoke itself. The policy allows no access to secrets and no change.
-  - With O(role), it also enables AppRole if necessary, and writes an AppRole whose tokens have only that policy. For
-    other auth methods, add O(policy) to your role.
+    and to revoke itself. The policy does not allow reading secrets or changing anything else.
+  - If O(role) is set, the module also enables the AppRole auth method if necessary, and writes an AppRole whose tokens
+    have only that policy. For other auth methods, add O(policy) to your own role.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -28,12 +28,12 @@ attributes:
   idempotent:
     support: partial
     details:
-      - O(new_secret_id) creates a new secret ID in each run.
+      - If O(new_secret_id) is V(true), each run creates a new secret ID.
 options:
   recovery_role:
     description:
-      - Path of the AppRole that a recovery uses, such as V(auth/approle/role/recovery).
-      - The policy then allows reading the metadata of its secret IDs.
+      - Path of the AppRole used to log in during a recovery, such as V(auth/approle/role/recovery).
+      - If set, the policy also allows reading the metadata of that AppRole's secret IDs.
     type: str
   policy:
     description:
@@ -57,7 +57,7 @@ options:
     default: []
   secret_id_ttl:
     description:
-      - Lifetime of a secret ID in seconds. V(0) means that it does not expire. Backups fail after it has expired.
+      - Lifetime of a secret ID in seconds. V(0) means that it does not expire. Backups fail once the secret ID expires.
     type: int
     default: 0
   new_secret_id:
@@ -82,12 +82,13 @@ EXAMPLES = r"""
 
 RETURN = r"""
 role_id:
-  description: Role ID of the AppRole. V(null) without O(role), and in check mode if the AppRole does not exist.
+  description: Role ID of the AppRole. V(null) if O(role) is not set. Also V(null) in check mode if the AppRole does not
+    exist yet.
   returned: success
   type: str
   sample: 5f1c2b8e-3c8f-4f3e-9a55-6c1f1c9c3a51
 secret_id:
-  description: New secret ID. V(null) without O(new_secret_id), and in check mode.
+  description: New secret ID. V(null) in check mode, or if O(new_secret_id) is V(false).
   returned: success
   type: str
   sample: null

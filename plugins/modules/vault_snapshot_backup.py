@@ -14,9 +14,9 @@ description:
   - Streams one snapshot from the leader to all stores simultaneously, and verifies it during the download. Then it
     verifies each stored copy, writes its manifest, and deletes old snapshots according to the retention policy.
   - Fails unless every required store has a verified copy. The result includes any error for each store.
-  - If the Raft index is lower than before, or too many keys are missing since the last valid snapshot, the module
-    stores the snapshot, flags it, and fails. This happens if Vault was reinitialized. A flagged snapshot is never
-    restored as the latest one.
+  - The module compares the new snapshot with the last valid one. If the Raft index is lower or too many keys are
+    missing, the module stores the snapshot, flags it, and fails. This happens, for example, if Vault was reinitialized.
+    A recovery never selects a flagged snapshot as the latest snapshot.
   - The snapshot agent runs the same backup every night. Only one backup runs at a time on a host.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -28,17 +28,17 @@ attributes:
   check_mode:
     support: full
     details:
-      - Logs in, finds the leader and lists every store, and changes nothing.
+      - Logs in, finds the leader and lists the contents of every store. Changes nothing.
   diff_mode:
     support: none
   idempotent:
     support: partial
     details:
-      - Only with O(min_interval).
+      - Idempotent only if O(min_interval) is set.
 options:
   state_directory:
     description:
-      - Directory for the lock and for the last snapshot's metadata, which the next run needs.
+      - Directory for the lock file and for the last snapshot's metadata, which the next run needs.
     type: path
     default: /var/lib/custodes/vault-snapshot
   metrics_file:
@@ -53,13 +53,14 @@ options:
     default: false
   min_interval:
     description:
-      - Minimum age in seconds of the last valid snapshot. If every required store has a more recent one, the module
-        skips the backup.
+      - Minimum time between backups, in seconds. The module skips the backup if every required store has a valid
+        snapshot that is more recent than this.
     type: float
     default: 0.0
   first_byte_timeout:
     description:
-      - Seconds to wait for the first byte of the snapshot. The leader reads its whole database first.
+      - Seconds to wait for the first byte of the snapshot. The leader reads its whole database before it sends any
+        data.
     type: float
     default: 600.0
   max_key_loss_percent:
@@ -76,18 +77,18 @@ options:
     default: 7
   accept_flagged:
     description:
-      - Whether to accept a snapshot that would be flagged, because the change was intended. Use it only for a single
-        run.
+      - Whether to accept a snapshot that would otherwise be flagged. Set this option for a single run only, when the
+        lower Raft index or key count is expected.
     type: bool
     default: false
   recovery_role:
     description:
-      - Path of the AppRole that a recovery uses, such as V(auth/approle/role/recovery).
+      - Path of the AppRole used to log in during a recovery, such as V(auth/approle/role/recovery).
       - The manifest records the age and the expiry time of its secret IDs.
     type: str
   seal_key_id:
     description:
-      - ID of the seal's key, for the manifest. Vault does not report it.
+      - Seal key ID to record in the manifest. Vault does not report it.
     type: str
 """
 

@@ -12,11 +12,11 @@ short_description: Download the newest valid snapshot from one or more stores
 version_added: 1.0.0
 description:
   - Downloads a snapshot to a temporary file next to O(dest), verifies it during the download, and compares it with its
-    manifest. Then it renames the file, which has mode 0600, and writes the manifest as C(<name>.json).
+    manifest. Then it renames the file and writes the manifest as C(<name>.json). The file has mode 0600.
   - If a copy is invalid or cannot be read, the module tries the copy in the next store, then the previous snapshot.
     RV(rejected) lists the rejected copies.
-  - A snapshot that is flagged, or that was never verified in its store, can only be downloaded by name. The module then
-    issues a warning.
+  - A snapshot that is flagged, or that was not verified after its upload, can only be downloaded by name. The module
+    then issues a warning.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.store
@@ -53,7 +53,8 @@ options:
     default: 3
   seal_type:
     description:
-      - Seal type of the snapshots to consider, as recorded in their manifests. V(shamir) selects escrow snapshots.
+      - If set, the module considers only snapshots whose manifest records this seal type. V(shamir) selects escrow
+        snapshots.
     type: str
 """
 
@@ -146,12 +147,14 @@ index:
   type: int
   sample: 4102
 passport:
-  description: Seal, key generation, versions, plugins, quotas and leases. See C(docs/reference/snapshot-manifest.md).
+  description: Metadata read from the snapshot (seal, key generation, versions, plugins, quotas and leases). See
+    C(docs/reference/snapshot-manifest.md).
   returned: success
   type: dict
   sample: {seal_type: shamir, shares: 5, threshold: 3, versions: [1.21.4], leases: {database/creds/readonly: 31}}
 rekey:
-  description: Sentence about a change of the keys after this snapshot. V(null) if no newer snapshot shows one.
+  description: Warning that the cluster's keys changed after this snapshot was taken. V(null) if no newer snapshot shows
+    a key change.
   returned: success
   type: str
   sample: null

@@ -21,7 +21,7 @@ extends_documentation_fragment:
 options:
   limit:
     description:
-      - Maximum number of copies to describe. Each one needs a request for its manifest.
+      - Maximum number of snapshot copies to return. The module makes one request per copy to read its manifest.
     type: int
     default: 20
 """
@@ -47,8 +47,8 @@ latest:
   type: dict
   sample: {name: prod-20261124T020000Z.snap, store: /var/backups/vault, verified: true, flagged: null}
 snapshots:
-  description: Newest copies. Valid copies come first, then flagged ones, then those that were never verified in their
-    store.
+  description: Newest snapshot copies. Valid copies come first, then flagged copies, then copies that were not verified
+    after the upload.
   returned: success
   type: list
   elements: dict

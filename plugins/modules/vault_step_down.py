@@ -29,7 +29,7 @@ attributes:
 options:
   wait_timeout:
     description:
-      - Seconds to wait for another leader.
+      - Seconds to wait for another node to become the leader.
     type: float
     default: 30.0
 """

@@ -28,7 +28,7 @@ attributes:
 options:
   key_shares:
     description:
-      - Unseal key shares of a Shamir seal. With O(migrate), the key shares that the migration needs.
+      - Unseal key shares of a Shamir seal. If O(migrate) is set, pass the key shares that the seal migration needs.
     type: list
     elements: str
     required: true

@@ -27,7 +27,7 @@ from benchmarks._measure import HEADER, RESULTS, Row, read_row
 
 DIRECTORY = Path(__file__).parent
 STOP_GRACE_SECONDS = 15.0
-"""Seconds that an interrupted benchmark has to stop its servers."""
+"""Time in seconds that an interrupted benchmark is given to stop its servers."""
 
 
 @dataclass

@@ -29,7 +29,7 @@ RESULTS = "BENCHMARK_RESULTS"
 TIMEOUT = 600.0
 """Seconds after which a command is killed."""
 OUTPUT_TAIL_LINES = 40
-"""Lines of the output of a failed command that the error shows."""
+"""Number of output lines to show in the error message for a failed command."""
 
 
 class BenchmarkError(Exception):
@@ -52,7 +52,7 @@ class Cost:
 
     @classmethod
     def of(cls, runs: Sequence[Run]) -> Cost:
-        """Return the medians of the seconds, and the highest peak, of several runs."""
+        """Return the median times and the highest peak memory of several runs."""
         return cls(
             statistics.median(run.seconds for run in runs),
             statistics.median(run.cpu for run in runs),
@@ -217,7 +217,7 @@ def note(text: str) -> None:
 def main(measure: Callable[[], Iterable[Row]]) -> int:
     """Run one benchmark. Print and record each row immediately. Return the exit status.
 
-    After an error, the rows before it still count.
+    If an error occurs, the rows recorded before the error are kept.
     """
     met = True
     try:

@@ -1,12 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compare a scan of a host with 400 processes with detect.sh, a typical script of an operator.
+"""Compare the agent's scan with detect.sh, a typical operator script, on a host that runs 400 processes.
 
     python -m benchmarks.detect
 
 Both query the same two servers on loopback. A second measurement is the CPU time of a scan of 5,000 processes and 2,000
-listeners in a simulated /proc. Without root, both see fewer processes.
+listeners in a simulated /proc. If they do not run as root, both see fewer processes.
 
 As root, the benchmark runs in its own PID namespace. Unlike the script, the scan also inspects the networks of
 containers and reads more about suspicious processes, so other processes of the machine would distort the comparison.
@@ -41,7 +41,7 @@ SCRIPT = Path(__file__).with_name("detect.sh")
 ISOLATION_FLAGS = ["-I", "-S"]
 NAMESPACE = ["unshare", "--pid", "--fork", "--mount-proc", "--kill-child"]
 IN_NAMESPACE_VARIABLE = "BENCHMARK_IN_NAMESPACE"
-"""Environment variable of the process in the namespace."""
+"""Environment variable that marks the process inside the PID namespace."""
 
 # Prints the peak memory of the scan and of each of its child processes when they end. ru_maxrss is unsuitable: it
 # includes the memory of the parent at the fork.
@@ -213,7 +213,7 @@ def make_proc(proc: Path) -> None:
 
 
 def enter_namespace() -> None:
-    """Run this program again in its own PID namespace, and exit, if the user may create one."""
+    """If the user may create a PID namespace, run this program again inside a new one, and then exit."""
     if IN_NAMESPACE_VARIABLE in os.environ:
         return
     if os.geteuid() == 0 and subprocess.run([*NAMESPACE, "true"], check=False).returncode == 0:

@@ -6,8 +6,8 @@
     python -m benchmarks.recover
 
 Both start with running, empty servers. The comparison ends when the canaries are readable at all three nodes. Until
-then, the playbook does more than the script (lock, journal, preflight, free space). Its total also includes the steps
-after that (redundancy, record).
+then, the playbook does more than the script (lock, journal, preflight, free space). The playbook's total time also
+includes the later steps (redundancy check, recovery record).
 
 A node can miss the change of keys during a restore. The ratio excludes rounds in which this caused a restart of Vault.
 Dynamic canaries are disabled, because a Vault built with `-tags minimal` has no database engine.

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Compare the CPU time that a roll-out costs the controller with that of a plain playbook for the same files.
+"""Compare the controller's CPU time for a rollout and for a plain playbook that deploys the same files.
 
     python -m benchmarks.rollout [--hosts 10 20 40] [--only ours|plain]
 
@@ -37,7 +37,7 @@ FLEETS = (10, 20, 40)
 FORKS = 10
 RATIO_GOAL = 0.5
 GROWTH_GOAL = 1.2
-"""Limit for the cost of a host in the largest fleet, divided by its cost in the smallest one."""
+"""Maximum ratio of the per-host cost in the largest fleet to the per-host cost in the smallest fleet."""
 SPARE_MIB = 1024
 TIMEOUT = 1800.0
 """Seconds for one run of a playbook."""
@@ -181,7 +181,7 @@ class Controller:
 
 
 def _reap_ssh_clients() -> None:
-    """Stop the remaining ssh clients, because the kernel counts their CPU time only after their end."""
+    """Stop the remaining ssh clients, because the kernel counts their CPU time only after they exit."""
     children = Path(f"/proc/self/task/{os.getpid()}/children")
     for pid in map(int, children.read_text().split()):
         with contextlib.suppress(OSError):
@@ -303,7 +303,7 @@ def measure() -> Iterator[Row]:
     parser.add_argument("--only", choices=("ours", "plain"), help="one side only")
     options = parser.parse_args()
     fleets = sorted(options.hosts)
-    # Short: the path of a socket has at most 107 bytes.
+    # Keep the path short, because a socket path is limited to 107 bytes.
     directory = Path(tempfile.mkdtemp(prefix="custodes-"))
     directory.chmod(0o700)
     try:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Recover on hosts that lack the dependencies of a snapshot, and follow the runbooks. The server has its sandbox."""
+"""Recover on hosts that lack the dependencies of a snapshot, and follow the runbooks. The server is sandboxed."""
 
 from __future__ import annotations
 
@@ -173,7 +173,7 @@ def test_audit_directory_plugin_lease_quota_namespace_and_login(tmp_path: Path, 
             "/var/log/vault-audit does not exist, and /var/log is read-only for the server",
             "set vault_recovery_create_directories to /var/log/vault-audit",
             "cannot start on vault-1: /opt/plugins/totp: No such file",
-            "on vault-2: /opt/plugins/totp has another checksum",
+            "on vault-2: /opt/plugins/totp has a different checksum",
             "on vault-3: the server cannot execute",
             "these mounts are unavailable: otp/",
             "database/creds/readonly: 1 of 1",

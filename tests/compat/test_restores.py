@@ -87,7 +87,7 @@ def test_invalid_key_size_after_a_migration(lab: Lab, tmp_path: Path, monkeypatc
 def test_every_node_has_the_snapshot_after_each_recovery(
     lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """OpenBao issue 2455: the restore of another cluster's snapshot left out the active node."""
+    """OpenBao issue 2455: restoring another cluster's snapshot did not update the active node."""
     monkeypatch.setenv("VAULT_BIN", str(binary(OPENBAO_2_7)))
     origin = make_origin(lab, database=False)
     paths = ("sys/internal/ui/mounts", "sys/policy", "kv1/dr/canary")

@@ -36,7 +36,7 @@ SLOWEST_TEST_FILES = (
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Run the slowest tests first, so that no worker is idle while another one finishes them.
+    """Run the slowest tests first, so that no worker is left running slow tests while the others are idle.
 
     Tests marked `vault` or `openbao` are skipped on the other product.
     """

@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Run modules against real servers, in the test's process or through ansible-playbook -vvv, and find leaked secrets.
 
-A module behaves the same either way, but ansible-playbook costs seconds of CPU time. It is only used to test that
-module payloads are complete (test_module_payloads.py) and that hidden results stay hidden.
+A module behaves the same either way, but ansible-playbook costs seconds of CPU time. The tests use ansible-playbook
+only to check that module payloads are complete (test_module_payloads.py) and that hidden results stay hidden.
 """
 
 from __future__ import annotations
@@ -116,7 +116,7 @@ class Ansible:
     ) -> list[Result]:
         """Run the tasks in one play of ansible-playbook, as `run` does.
 
-        With `typed_failures`, each failure must have one of the collection's error types. Raises LeakError if the
+        If `typed_failures` is true, each failure must have one of the collection's error types. Raises LeakError if the
         output of ansible-playbook -vvv contains a secret.
         """
         results_file = self.home / "results.json"

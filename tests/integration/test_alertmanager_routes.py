@@ -215,7 +215,7 @@ def test_errors_are_reported_and_change_nothing(site: Site, ansible: Ansible, tm
     assert site.metric("alertmanager_config_last_reload_successful") == 1
 
 
-def test_without_alertmanager_removal_succeeds_and_installation_names_the_next_step(ansible: Ansible) -> None:
+def test_missing_alertmanager_allows_removal_but_fails_installation_with_advice(ansible: Ansible) -> None:
     options = {**OPTIONS, "secrets": SECRETS, "dest": "/nowhere/alertmanager.yml"}
     removed, install_run = ansible.run(
         [
@@ -318,14 +318,14 @@ def test_the_peers_are_applied_or_rolled_back(peers: Peers) -> None:
     assert "--cluster.peer=a:9094 --cluster.peer=[fd00::1]:9094" in valid_drop_in
     code, output, calls = peers.run("a:9094", "[fd00::1]:9094")
     assert (code, calls) == (0, []), output
-    # A drop-in with which the service does not start is rolled back.
+    # If a drop-in prevents the service from starting, it is rolled back.
     code, output, calls = peers.run("bad:9094")
     assert code != 0
     assert calls == ["daemon-reload", "restart"] * 2
     assert "does not start with alertmanager_routes_peers bad:9094" in output
-    assert "was restored, and the service was restarted with it." in output
+    assert "was restored, and the service was restarted with the previous peers." in output
     assert drop_in.read_text() == valid_drop_in
-    # A run that was interrupted before daemon-reload, and one that was interrupted before the restart.
+    # Simulate two interrupted runs: the first stops before daemon-reload, the second before the restart.
     state = show.read_text()
     show.write_text(state.replace("NeedDaemonReload=no", "NeedDaemonReload=yes"))
     assert peers.run("a:9094", "[fd00::1]:9094")[2] == ["daemon-reload", "restart"]
@@ -392,7 +392,7 @@ def test_critical_alerts_take_the_second_path_when_the_first_fails(tmp_path: Pat
 
 
 def test_a_stopped_prometheus_is_detected_while_the_other_one_runs(tmp_path: Path) -> None:
-    """Two heartbeats through a real Alertmanager, with one URL of the external service for each."""
+    """A real Alertmanager sends the heartbeat of each Prometheus server to a separate URL."""
     with Receiver() as receiver:
         beats = {
             name: {"type": "heartbeat", "url": f"{receiver.http}/{name}", "prometheus": name} for name in ("one", "two")
@@ -448,6 +448,6 @@ def test_the_heartbeat_is_sent_at_every_interval(tmp_path: Path) -> None:
         finally:
             server.kill()
         times = [request.time for request in receiver.arrived("beat")]
-        # One heartbeat may be late on a busy machine. With wrong intervals, Alertmanager sends only every second one.
+        # One heartbeat may be late on a busy machine. Wrong intervals would drop every second heartbeat.
         assert min(later - earlier for earlier, later in zip(times, times[1:], strict=False)) < 4.5, "3 s each"
         assert not receiver.arrived("page")

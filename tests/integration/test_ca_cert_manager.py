@@ -18,7 +18,7 @@ SIMULATED = Path(__file__).with_name("ca") / "collections"
 
 
 def certificate(name: str, *, stuck: bool = False) -> list[dict[str, Any]]:
-    """Return a Certificate and its Secret. The simulation reissues it when the Secret is deleted, unless `stuck`."""
+    """Return a Certificate and its Secret. Deleting the Secret triggers a reissue, unless `stuck` is true."""
     status = {"revision": 1, "conditions": [{"type": "Ready", "status": "True"}]}
     spec = {"secretName": f"{name}-tls"}
     key = {"api_version": "cert-manager.io/v1", "kind": "Certificate", "namespace": "web", "name": name}
@@ -44,7 +44,7 @@ def run(
     env = {**FORKED_MODULES, "ANSIBLE_COLLECTIONS_PATH": os.pathsep.join(paths), "LAB_KUBERNETES": str(file)}
     variables = {
         "ca_rotation_cert_manager": names,
-        # A string, as with -e.
+        # Pass a string, as `-e` does.
         "ca_rotation_wait": "4",
         "ca_rotation_directory": str(directory),
         "__ca_rotation_fingerprints": {"new": root},

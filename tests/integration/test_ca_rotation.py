@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests of rotate_root_ca.yml and recover_ca.yml with a real Vault, real servers, and clients that keep connecting.
 
-The hosts are directories on this machine. The tests of the role trust_store cover the trust stores of real hosts. Two
+The hosts are directories on this machine. The trust_store role's own tests cover real hosts. Two
 hosts are sufficient: a third would test nothing more.
 """
 
@@ -89,7 +89,7 @@ class VaultSite:
         return sorted(certificate.subject.rfc4514_string().removeprefix("CN=") for certificate in bundle)
 
     def issuers(self) -> list[str]:
-        """Return the issuer of the certificate of each server, as seen by a client on its host."""
+        """Return the issuer of each server's certificate, as seen by a client on the same host."""
         return [connect(self.bundle(host), server.port) for host, server in self.servers.items()]
 
     def server_pems(self) -> list[bytes]:
@@ -110,7 +110,7 @@ class VaultSite:
             "ca_rotation_probes": [{"role": "servers", "name": "probe.example.com"}],
             "ca_rotation_reissue_tasks": str(HERE / "reissue.yml"),
             "ca_rotation_directory": str(self.directory / "rotation"),
-            # A string, as with -e.
+            # Pass a string, as `-e` does.
             "ca_rotation_wait": "4",
             "lab_issue_url": f"{self.cluster.addresses[0]}/v1/pki/issue/servers",
             "lab_issue_token": self.vault.token,
@@ -120,7 +120,7 @@ class VaultSite:
         return Playbook({**base_variables, **variables}, self.directory / "rotation", self._inventory(), name, env)
 
     def steps(self, *tasks_from: str, **variables: Any) -> Playbook:
-        """Return a playbook of the given task files of the role, with hosts that are verified to trust root-2."""
+        """Return a playbook that runs the given task files of the role. Its hosts count as already trusting root-2."""
         directory = self.directory / "steps"
         directory.mkdir(exist_ok=True)
         tasks = [
@@ -189,7 +189,7 @@ def vault_site(lab: Lab, tmp_path_factory: pytest.TempPathFactory) -> Iterator[V
 
 
 def environment(directory: Path) -> dict[str, str]:
-    """Return an environment that caches the facts of a host, so that not every run gathers them."""
+    """Return an environment that caches host facts, so that later runs do not gather them again."""
     return {
         **FORKED_MODULES,
         "ANSIBLE_GATHERING": "smart",
@@ -234,7 +234,9 @@ def test_a_root_is_rotated(vault_site: VaultSite) -> None:
         assert vault_site.default_issuer_name() == "root-1"
 
         # One host is missing.
-        assert_refused(rotate.run("--limit", "localhost,host-1"), "not verified to trust root-2: host-2")
+        assert_refused(
+            rotate.run("--limit", "localhost,host-1"), "could not verify that these hosts trust root-2: host-2"
+        )
         assert vault_site.default_issuer_name() == "root-1"
         assert vault_site.issuers() == ["root-1", "root-1"]
 
@@ -257,7 +259,7 @@ def test_a_root_is_rotated(vault_site: VaultSite) -> None:
         assert [vault_site.roots(host) for host in HOSTS] == [["root-1", "root-2"]] * 2
 
         retire_run = assert_succeeded(rotate.run("-vvv", **confirmation), vault_site)
-        # A host gets only the fields of the scan that its module reads, without the chains.
+        # Each host receives only the scan fields that its module reads, and no certificate chains.
         (endpoint_scan, *_others) = re.findall(
             r" endpoint_scan:\n(.+?) endpoint_scan_max_age:", retire_run.output, re.DOTALL
         )
@@ -279,7 +281,10 @@ def test_a_root_is_rotated(vault_site: VaultSite) -> None:
     # The removed root is not trusted again if a server reverts to its old certificate.
     new_certificate = vault_site.server_pems()[0]
     write_private(vault_site.directory / "host-1/server.pem", old_certificate)
-    assert_refused(rotate.run("--limit", "localhost,host-1", **confirmation), "not verified to trust root-2: host-2")
+    assert_refused(
+        rotate.run("--limit", "localhost,host-1", **confirmation),
+        "could not verify that these hosts trust root-2: host-2",
+    )
     assert [vault_site.roots(host) for host in HOSTS] == [["root-2"]] * 2
     write_private(vault_site.directory / "host-1/server.pem", new_certificate)
 
@@ -296,7 +301,7 @@ def check_retirement_and_other_mounts(vault_site: VaultSite) -> None:
     steps = vault_site.steps(
         "retire", "activate", ca_rotation_activate_tasks=str(activate), ca_rotation_probes=probes
     ).run()
-    assert_refused(steps, "run the playbook again with its name in ca_rotation_retire")
+    assert_refused(steps, "run the playbook again with ca_rotation_retire set to that name")
     assert not vault_site.pki.issuer("root-1").revoked
     # The check runs after the operator's tasks.
     assert "Vault's role other/web issues from CN=other, not from root-2" in steps.words
@@ -320,7 +325,9 @@ def test_recovery_of_a_rebuilt_authority(vault_site: VaultSite) -> None:
         not in assert_succeeded(recover.run("--check", ca_rotation_new=issuer_id), vault_site).words
     )
     assert vault_site.issuers() == before
-    assert_refused(recover.run("--limit", "localhost,host-1"), "not verified to trust rebuilt: host-2")
+    assert_refused(
+        recover.run("--limit", "localhost,host-1"), "could not verify that these hosts trust rebuilt: host-2"
+    )
     assert vault_site.issuers() == before
     assert_succeeded(recover.run(), vault_site)
     assert vault_site.issuers() == ["rebuilt", "rebuilt"]
@@ -416,7 +423,7 @@ def test_rotation_with_roots_in_files(tmp_path: Path) -> None:
     assert "UNREACHABLE" in unreachable_run.output
     assert not (tmp_path / "signs").exists()
     result = site.run(ca_rotation_hosts="here")
-    assert "run the playbook again with its name in ca_rotation_retire" in result.words
+    assert "run the playbook again with ca_rotation_retire set to that name" in result.words
     assert (tmp_path / "signs").exists()
     assert connect(site.bundle("here"), site.server.port) == "new root"
     assert site.roots("here") == ["old root", "new root"]
@@ -444,7 +451,7 @@ def test_rotation_with_roots_in_files(tmp_path: Path) -> None:
 
 
 def test_expired_old_root_is_replaced_and_removed(tmp_path: Path) -> None:
-    """The trust store role would reject an expired root, so it is not added to more hosts, only removed."""
+    """The trust store role would reject an expired root, so the rotation removes that root and never adds it."""
     old, new = Authority(tmp_path / "old", "old root", days=-1), Authority(tmp_path / "new", "new root")
     site = FileCaSite(tmp_path, old, new, "here", "later")
     for name in ("later", "later-app"):
@@ -459,7 +466,7 @@ def test_expired_old_root_is_replaced_and_removed(tmp_path: Path) -> None:
 
 
 def test_new_root_that_expires_first_is_accepted_if_servers_use_it(tmp_path: Path) -> None:
-    """The new root is the successor of a lost root, which recover_ca.yml has already distributed."""
+    """The new root replaces a lost root, and recover_ca.yml has already distributed the new root."""
     old, new = Authority(tmp_path / "old", "old root", days=90), Authority(tmp_path / "new", "new root")
     site = FileCaSite(tmp_path, old, new, "here")
     assert_refused(site.rotate.run("--check"), "before old. No host was changed.")

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the rotation of a root in a real Vault. A repeated step changes nothing."""
+"""Test root CA rotation in a real Vault, and that repeating a step changes nothing."""
 
 from __future__ import annotations
 
@@ -38,7 +38,9 @@ def test_a_root_is_rotated(lab: Lab) -> None:
     client.write_data("pki/roles/web", data={"allow_any_name": True, "issuer_ref": "old", "max_ttl": "48h"})
     client.write_data("pki/roles/mail", data={"allow_any_name": True})
     with pytest.raises(
-        CaError, match=r"so it was not revoked: web\. Run for each role: vault patch pki/roles/web issuer_ref=default"
+        CaError,
+        match=r"was not revoked because these roles in pki still use it: web\. Run this command for each role: "
+        r"vault patch pki/roles/web issuer_ref=default",
     ):
         pki.retire("old")
     headers = {"X-Vault-Token": cluster.root_token, "Content-Type": "application/merge-patch+json"}
@@ -96,5 +98,5 @@ def test_ca_modules_end_to_end(lab: Lab, ansible: Ansible) -> None:
     assert results[21]["issuer_fingerprints"] == [new["fingerprint_sha256"]]
     assert results[21]["issuer"] == "CN=Root 2"
     assert [result["error_type"] for result in results[22:24]] == ["VaultApiError", "VaultApiError"]
-    # The maximum of a mount is 32 days by default.
+    # The maximum TTL of a mount is 32 days by default.
     assert "valid for 32 days, not for 87600h" in results[24]["msg"]

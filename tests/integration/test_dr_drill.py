@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test playbooks/dr_drill.yml with real servers: all six parts, and failures of single parts."""
+"""Test playbooks/dr_drill.yml with real servers: all six drill parts, and failures of individual parts."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from lab.processes import wait_for
 
 SCHEMA = json.loads((ROOT / "docs/reference/schemas/drill-record.schema.json").read_text())
 AFTER_INJECTION_TASK = "Fail if the fault was not injected"
-"""The task after the injection of a fault."""
+"""Name of the task that runs right after a fault is injected."""
 
 
 @pytest.fixture(scope="module")
@@ -183,7 +183,7 @@ def test_failed_part_does_not_stop_the_others(site: DrillLab, tmp_path: Path) ->
     record = read_newest_record(tmp_path)
     assert record["outcome"] == "aborted"
     assert [part["name"] for part in record["parts"]] == ["logs"]
-    assert len(record["findings"]) == 1, "the finding of the previous drill, although the log line differs"
+    assert len(record["findings"]) == 1, "the previous drill's finding must be reused, although the log line differs"
 
 
 def test_alert_does_not_arrive(site: DrillLab, tmp_path: Path) -> None:

@@ -51,7 +51,7 @@ def origin(lab: Lab) -> Iterator[Origin]:
 
 @pytest.fixture
 def options(lab: Lab, origin: Origin, tmp_path: Path) -> dict[str, Any]:
-    """Return the options of the module for this origin."""
+    """Return the module options for this source cluster."""
     for name in ("escrow", "work"):
         (tmp_path / name).mkdir()
     return {
@@ -172,9 +172,9 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
     assert escrow_run.rc == 0, escrow_run.output
     assert [word for word in (*options["key_shares"], SECRET_KEY) if word in escrow_run.output] == []
     assert_nothing_left(options, file_count=2)
-    assert "This host may reach other systems" in escrow_run.words
+    assert "This host might be able to reach other systems" in escrow_run.words
 
-    # The time is that of the source, and the name contains "-escrow". A second run changes nothing.
+    # The escrow snapshot has the source snapshot's timestamp, and "-escrow" in its name. A second run changes nothing.
     [snapshot] = escrow.glob("*.snap")
     manifest = json.loads(snapshot.with_name(f"{snapshot.name}.json").read_text())
     source = json.loads(origin.snapshot.with_name(f"{origin.snapshot.name}.json").read_text())
@@ -193,7 +193,7 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
     if options["extra_config"]:
         assert manifest["audit_stanzas"] == ['audit "file" "main"']
         refusal = ansible.one("vault_escrow_snapshot", **{**options, "extra_config": ""})
-        assert "OpenBao would remove the devices" in refusal["msg"]
+        assert "OpenBao would remove the audit devices" in refusal["msg"]
         shamir.configure(audit=audit_stanza(lab.directory))
         shamir.wipe_and_start()
 
@@ -217,14 +217,14 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
     )
     refused = recovery.run(vault_recovery_seal="")
     assert refused.rc != 0
-    assert "you need an escrow snapshot, and this is not one" in refused.words
+    assert "you need an escrow snapshot, which this snapshot is not" in refused.words
     result = recovery.run()
     assert result.rc == 0, result.output
     assert result.record["snapshot"]["path"] == str(snapshot)
     for node in shamir.nodes:
         client = shamir.client(node, origin.root_token)
         assert client.read("secret/data/dr/canary")["data"]["data"] == origin.seed.value
-    # The escrow snapshot contains the token that took it. This token expires.
+    # The escrow snapshot contains the token that was used to take the snapshot. This token expires.
     client = shamir.client(token=origin.root_token)
     accessors = client.list("auth/token/accessors")["data"]["keys"]
     [extra] = set(accessors) - set(origin.accessors)

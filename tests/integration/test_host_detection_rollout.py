@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the roll-out of host detection in batches. An action plugin simulates its only task on a host."""
+"""Test the roll-out of host detection in batches. An action plugin simulates the only task that runs on a host."""
 
 from __future__ import annotations
 
@@ -139,7 +139,7 @@ def test_failed_first_host_stops_the_rollout_after_its_summary(fleet: Fleet) -> 
     assert len(result.unfinished) == 10
 
 
-def test_continues_after_few_failures_and_repeats_them_with_limit(fleet: Fleet) -> None:
+def test_continues_after_a_few_failures_and_retries_failed_hosts_with_limit(fleet: Fleet) -> None:
     outcomes = ["good", "good", "failed", "good", "unreachable", "good", "good", "good", "good", "good"]
     result = fleet.run(outcomes, host_detection_batches=[1, "100%"], host_detection_max_fail_percentage=30)
     assert result.rc != 0

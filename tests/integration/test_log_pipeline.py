@@ -120,7 +120,7 @@ class Pipeline:
 
     @staticmethod
     def lines(loki: Loki) -> Counter[int]:
-        """Return the numbers of the delivered lines, with the number of copies."""
+        """Return how often each line was delivered, by line number."""
         counts: Counter[int] = Counter()
         start = time.time_ns() - 3600 * 10**9
         while True:
@@ -138,7 +138,7 @@ class Pipeline:
             start = max(int(value[0]) for value in values) + 1
 
     def wait_complete(self, loki: Loki, count: int, timeout: float = 60) -> float:
-        """Wait until Loki has all lines, and return the seconds. Raises LabError."""
+        """Wait until Loki has all lines, and return the wait time in seconds. Raises LabError."""
         start_time = time.monotonic()
         wait_for(f"{count} lines in {loki.directory.name}", lambda: len(self.lines(loki)) >= count, timeout)
         assert set(self.lines(loki)) == set(range(count))
@@ -307,7 +307,7 @@ def test_a_full_queue_drops_the_oldest_lines(tmp_path: Path, capsys: pytest.Capt
             lambda: pipeline.fluent_bit.count("fluentbit_output_dropped_records_total", "secondary") > 0,
             90,
         )
-        # Long enough for twice the limit.
+        # Wait until twice the queue limit has been written.
         peak_bytes = 0
         for _second in range(20):
             time.sleep(1)
@@ -343,7 +343,7 @@ def test_the_secondary_rejects_the_token(tmp_path: Path, capsys: pytest.CaptureF
             alert_seconds = time.monotonic() - start_time
             is_current = max(pipeline.lines(pipeline.primary)) > writer.count - 5 * RATE
             assert pipeline.firing("LogPipelineDown") == {"secondary"}
-            # For the type http, Fluent Bit drops the lines after this response.
+            # If the output type is `http`, Fluent Bit drops the lines after this response.
             wait_for("an alert on dropped lines", lambda: pipeline.firing("LogPipeline.*Dropped") == {"secondary"}, 60)
             count = writer.stop()
             pipeline.wait_complete(pipeline.primary, count, 10)

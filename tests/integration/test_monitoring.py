@@ -1,10 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The time from a fault to the receiver, with two Prometheus servers that monitor each other, Alertmanagers and Vault.
+"""Measure the time from a fault until its alert reaches the receiver.
 
-Vault is real. The metrics of Fluent Bit and cert-manager are simulated. All faults except the last one start
-simultaneously, so that the test takes two minutes. It prints the time of each alert.
+Vault, the Alertmanagers, and two Prometheus servers that monitor each other are real. The metrics of Fluent Bit and
+cert-manager are simulated. All faults except the last one start simultaneously, so that the test takes two minutes. The
+test prints the time of each alert.
 """
 
 from __future__ import annotations
@@ -34,8 +35,8 @@ RULES = ROOT / "roles" / "monitoring_rules" / "files" / "monitoring-health.rules
 INTERVALS = {"scrape_interval": "10s", "scrape_timeout": "5s", "evaluation_interval": "10s"}
 """The same values that the monitoring_rules role configures."""
 GOAL, TARGET_DOWN_GOAL = 120.0, 90.0
-"""Maximum seconds from the fault to the receiver. The second value applies to alerts on `up`: 60 s, which
-test_monitoring_rules calculates, and 30 s for a busy machine."""
+"""Maximum seconds from a fault until its alert arrives. TARGET_DOWN_GOAL applies to alerts on the `up` metric.
+It is the 60 s that test_monitoring_rules calculates, plus a 30 s margin for a busy machine."""
 
 
 class Site:

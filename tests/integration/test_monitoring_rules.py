@@ -291,7 +291,7 @@ def parse_duration(text: str) -> int:
 
 
 RETRY_SECONDS = {"PrometheusNotificationsFailing": 60, "AlertmanagerDeliveryFailing": 20}
-"""Seconds until the failure repeats often enough: Prometheus retries after a minute, Alertmanager after seconds."""
+"""Seconds until enough retries have failed to fire the alert. Prometheus retries more slowly than Alertmanager."""
 
 
 OPERATOR_CONFIG = f"scrape_configs: [{{job_name: theirs, basic_auth: {{username: a, password: {SECRET}}}}}]\n"
@@ -307,7 +307,7 @@ def make_configure_playbook(site: Site, directory: Path) -> Playbook:
         "monitoring_rules_install": True,
         "monitoring_rules_directory": str(directory / "rules"),
         "monitoring_rules_promtool": str(PROMTOOL),
-        # All components in the file monitoring-health, whose alerts have a time limit.
+        # Select every component of the monitoring-health rule file, because those alerts have a time limit.
         "monitoring_rules_components": ["alertmanager", "vault", "fluent_bit", "loki", "certificates"],
         "monitoring_rules_targets": {"prometheus": ["a:9090", "b:9090"], "fluent-bit": ["h:2020"]},
         "monitoring_rules_alertmanagers": ["a:9093"],
@@ -339,7 +339,7 @@ def test_the_operators_configuration_is_kept_and_not_shown(site: Site, tmp_path:
         assert SECRET not in result.output
     assert backup.read_text() == OPERATOR_CONFIG
     assert [stat.S_IMODE(file.stat().st_mode) for file in (config, backup)] == [0o640, 0o640]
-    # The diff shows changes of the role's own file. A later manual change does not replace the first copy.
+    # The diff shows changes of the role's own file. A later manual change does not replace the first backup copy.
     changed = run.run("--diff", monitoring_rules_alertmanagers=["b:9093"])
     assert "+      - b:9093" in changed.output
     config.write_text("scrape_configs: []\n")
@@ -359,10 +359,10 @@ def test_packaged_prometheus_gets_a_complete_configuration(rendered: Path) -> No
 
 
 def test_all_alerts_arrive_within_two_minutes_and_target_down_alerts_within_one(rendered: Path) -> None:
-    """Add the longest times from the fault to the receiver: scrape, timeout, window, evaluation, `for`, group_wait.
+    """Add up the worst-case delays of each alert: scrape, timeout, window, evaluation, `for` and group_wait.
 
-    A rate is 0 only when its whole window is; increase() and changes() react to the first sample. The groups on
-    backups and host detection have no such limit, because their metrics are hours old.
+    rate() drops to 0 only after a whole window without an increase, but increase() and changes() react to the first
+    sample. The backup and host detection rule groups have no time limit, because their metrics are hours old.
     """
     (group,) = yaml.safe_load((rendered / "rules" / "monitoring-health.yml").read_text())["groups"]
     interval = parse_duration(group["interval"])

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test that a run fails if it does nothing: with --limit for any group, or for a role without its playbook."""
+"""Test that a run fails if it would do nothing, either because of --limit or because a role needs its playbook."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ RUN_BY_A_PLAYBOOK = {"vault_recovery", "vault_quorum", "ca_rotation", "dr_drill"
 
 
 def write_inventory(directory: Path) -> Path:
-    """Write an inventory of unreachable hosts: every task on one of them fails."""
+    """Write an inventory of unreachable hosts, so that any task that runs on a host fails."""
     unreachable = {"ansible_host": "127.0.0.1", "ansible_port": 9, "ansible_ssh_common_args": "-o ConnectTimeout=1"}
     hosts = {group: {"hosts": {f"host-of-{group.replace('_', '-')}": unreachable}} for group in GROUPS}
     roles = {"hosts": {f"role-{role}": unreachable for role in ROLES}}

@@ -31,7 +31,7 @@ STEPS = [
 
 @dataclass(frozen=True)
 class Loss:
-    """A cluster of three voters with a secret that is in no snapshot, and the nodes that a test destroys.
+    """A cluster of three voters that loses two nodes. It has a secret that is not in any snapshot.
 
     Attributes:
         survivor: A standby node.
@@ -170,7 +170,7 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
     first_lost.stop()
     loss.origin.cluster.wait_active()
     assert "The quorum is not lost: " in loss.run_preflight(ansible, first_lost)["msg"]
-    # A node that hangs may be alive behind a broken network.
+    # A node that hangs may still be running behind a broken network.
     second_lost.pause()
     wait_for("the survivor is not the leader", lambda: loss.survivor.health() != 200)
     hang_message = loss.run_preflight(ansible, first_lost, second_lost)["msg"]
@@ -218,7 +218,7 @@ def test_recover_after_the_loss_of_two_nodes_and_their_data(unsealed_by_kms: Los
 
 def test_a_sealed_majority_has_not_lost_the_quorum(shamir: Loss, ansible: Ansible) -> None:
     cluster, lost = shamir.origin.cluster, shamir.lost[0]
-    # Two nodes are alive, but the controller reaches neither their API nor their hosts.
+    # Two nodes are running, but the controller reaches neither their API nor their hosts.
     message = shamir.run_preflight(ansible, *shamir.lost, unreachable=shamir.lost)["msg"]
     for name in shamir.names(*shamir.lost):
         assert (

@@ -100,7 +100,7 @@ def test_expired_lease_newer_secret_id_and_quota(lab: Lab, tmp_path: Path) -> No
     plan = playbook.run("--check")
     assert plan.rc != 0
     assert "database/creds/readonly: 1 of 2" in plan.words
-    assert "accepts only secret IDs that were issued by" in plan.words
+    assert "accepts only secret IDs issued at or before" in plan.words
     refused = playbook.run(vault_recovery_accept_risks="leases", vault_recovery_auth=newer_login)
     assert "knows only the credentials and policies that existed at" in refused.record["problem"]
 
@@ -133,7 +133,7 @@ def test_expired_lease_newer_secret_id_and_quota(lab: Lab, tmp_path: Path) -> No
     assert "password authentication failed" in connection
 
 
-def test_restart_after_an_interrupted_upload_is_not_taken_for_a_restore(lab: Lab, tmp_path: Path) -> None:
+def test_restart_after_an_interrupted_upload_is_not_mistaken_for_a_restore(lab: Lab, tmp_path: Path) -> None:
     origin = make_origin(lab, nodes=1, awskms=False, database=False)
     playbook, node = recovery(origin, tmp_path), origin.cluster.nodes[0]
     back_up(origin.cluster.client(), node.ca_file, tmp_path)

@@ -63,7 +63,7 @@ def test_recovery_does_not_succeed_while_a_standby_is_stale(lab: Lab, tmp_path: 
     assert temporary_token not in failed.output
     assert origin.seed.value["value"] not in failed.output
 
-    # The journal already lists a restart, so only the comparison of the nodes can cause another one.
+    # The journal already lists a restart, so only the comparison of the nodes can cause a second restart.
     finished = playbook.run()
     assert finished.rc == 0, finished.output
     assert finished.record_file.with_suffix(".md").read_text().startswith("# OpenBao recovery")
@@ -95,7 +95,7 @@ def test_nodes_need_the_audit_stanzas_and_no_self_initialization(lab: Lab, ansib
     cluster.configure(initialize=None)
     cluster.wipe_and_start()
     record = playbook.run().record
-    assert 'lacks these stanzas of the origin cluster: audit "file" "main"' in record["problem"]
+    assert 'lacks these stanzas of the source cluster: audit "file" "main"' in record["problem"]
     assert record["restore"] is None
     refusal, allowed = ansible.run(
         [task("vault_raft_restore", check=True, allow_audit_removal=allow) for allow in (False, True)],

@@ -12,7 +12,7 @@ from lab import Lab
 from lab.playbook import FORKED_VAULT_MODULES, make_origin
 
 
-def test_transit_cluster_comes_first(ansible: Ansible, tmp_path: Path) -> None:
+def test_transit_cluster_must_be_available_before_the_recovery(ansible: Ansible, tmp_path: Path) -> None:
     with Lab() as lab:
         transit = lab.cluster("transit", nodes=1, awskms=False)
         transit.initialize(wait_voters=False)

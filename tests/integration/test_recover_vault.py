@@ -52,14 +52,14 @@ BUCKET = "recovery"
 
 @pytest.fixture(scope="module")
 def origin(lab: Lab) -> Iterator[Origin]:
-    """Return a cluster of three Vault nodes or one OpenBao node. test_recover_vault_faults.py uses three of OpenBao."""
+    """Return three Vault nodes or one OpenBao node. test_recover_vault_faults.py covers three OpenBao nodes."""
     origin = make_origin(lab, nodes=3 if server().product == "Vault" else 1)
     yield origin
     origin.cluster.stop()
 
 
 def assert_recovered(origin: Origin) -> None:
-    """Check that every node has the secrets of the origin, and that the database engine issues credentials."""
+    """Check that every node has the source cluster's secrets, and that the database engine issues credentials."""
     for node in origin.cluster.nodes:
         client = origin.cluster.client(node, origin.root_token)
         assert client.read("secret/data/dr/canary")["data"]["data"] == origin.seed.value, node.name
@@ -70,7 +70,7 @@ def assert_recovered(origin: Origin) -> None:
 
 
 def assert_no_token_left(origin: Origin) -> None:
-    """Check that only the tokens of the origin exist, because the recovery has revoked its own."""
+    """Check that only the source cluster's tokens exist, because the recovery has revoked its own tokens."""
     assert accessors(origin.cluster, origin.root_token) == list(origin.accessors)
 
 
@@ -79,7 +79,7 @@ def assert_no_token_left(origin: Origin) -> None:
 
 @pytest.fixture(scope="module")
 def store(lab: Lab, origin: Origin) -> dict[str, Any]:
-    """Return the options of a bucket with a snapshot of the origin and a newer, damaged one."""
+    """Return the options of a bucket that holds a valid snapshot of the source cluster and a newer, damaged one."""
     bucket, s3 = lab.moto.create_bucket(BUCKET), lab.moto.s3()
     content = origin.snapshot.read_bytes()
     manifest = json.loads(origin.snapshot.with_name(f"{origin.snapshot.name}.json").read_text())
@@ -127,7 +127,7 @@ class TotalLossRecovery:
 def total(
     lab: Lab, origin: Origin, store: dict[str, Any], tmp_path_factory: pytest.TempPathFactory
 ) -> TotalLossRecovery:
-    """Run check mode, kill a run during the download and one after it, and then recover."""
+    """Run in check mode, kill one run during the download and another run after the download, and then recover."""
     directory = tmp_path_factory.mktemp("total")
     if origin.seed.dynamic_canaries:
         lab.postgres.query("ALTER SYSTEM SET log_statement = 'ddl'")
@@ -230,7 +230,7 @@ def test_record_has_all_steps_and_checks(total: TotalLossRecovery) -> None:
         "every node runs the snapshot's product, at the same or a newer version": "passed",
         "the nodes have the snapshot's seal type": "passed",
         "free space on every node": "passed",
-        "the origin cluster is not running": "passed",
+        "the source cluster is not running": "passed",
         "the nodes may be overwritten": "passed",
         "key shares can generate a root token": "passed",
     }
@@ -391,7 +391,7 @@ def test_replaces_confirmed_data_after_a_safety_snapshot(serving: Origin, tmp_pa
 
 @pytest.mark.vault
 def test_generates_root_tokens_from_key_shares_without_a_login(serving: Origin, tmp_path: Path) -> None:
-    """The safety snapshot needs a token of the target, and the canaries need one of the restored cluster."""
+    """The safety snapshot needs a token for the target cluster. The canaries need a token for the restored cluster."""
     wrong_shares = [base64.b64encode(letter * 33).decode() for letter in (b"v", b"w")]
     playbook = serving.playbook(
         tmp_path,

@@ -40,7 +40,7 @@ PREFLIGHT = "Check every node and plan the recovery"
 INITIALISE = "Initialize the first node"
 RECORD_RESTORE = "Record the start of the restore"
 RESTORE = "Wait for the Raft peers and restore the snapshot on the leader"
-UNSEAL = "Unseal every node with the key shares of the origin cluster"
+UNSEAL = "Unseal every node with the key shares of the source cluster"
 READ = "Read every canary on every node"
 
 
@@ -95,7 +95,7 @@ def read_journal(playbook: Playbook) -> dict[str, object]:
 
 
 def has_origin_data(origin: Origin) -> bool:
-    """Return whether the first node has the origin's data."""
+    """Return whether the first node has the source cluster's data."""
     return serves_origin_data(origin, origin.cluster.nodes[0])
 
 
@@ -157,7 +157,7 @@ def test_recovery_finishes_after_a_kill_at_every_step_and_a_wrong_login(single: 
 
 
 def test_shamir_recovery_without_inventory_finishes_after_a_kill(shamir: Origin, tmp_path: Path) -> None:
-    """Recover without an inventory, as on Kubernetes, and with more key shares than the origin's threshold."""
+    """Recover without an inventory, as on Kubernetes, and with more key shares than the source cluster's threshold."""
     cluster = shamir.cluster
     cluster.wipe_and_start()
     base_playbook = shamir.playbook(
@@ -193,7 +193,7 @@ def test_node_that_missed_the_key_change_is_reported_even_if_it_serves_requests(
     # A leader that loses contact with its only remaining voter during a restore seals itself.
     cluster.use_default_raft_timeouts()
     cluster.wipe_and_start()
-    # If only two nodes were voters yet, the loss of one of them would cost the quorum.
+    # While only two nodes are voters, losing either of them would break the quorum.
     cluster.initialize(shares=1, threshold=1)
     late_node = cluster.nodes[2]
     late_node.kill()
@@ -280,7 +280,7 @@ def test_node_that_stays_down_is_excluded_and_joins_later(lost: Origin, tmp_path
 
 
 def test_openbao_standbys_use_the_restored_mounts(lost: Origin, tmp_path: Path) -> None:
-    """With standby reads (the default), each node serves root token requests without the active node."""
+    """If standby reads are enabled (the default), each node serves root token requests without the active node."""
     cluster = lost.cluster
     if cluster.server.product != "OpenBao":
         pytest.skip("Vault's standbys forward every request: needs OpenBao")
@@ -343,7 +343,7 @@ def test_the_manifest_of_another_snapshot_is_refused(single: Origin, ansible: An
     shutil.copy2(single.snapshot, snapshot)
     manifest = json.loads(single.snapshot.with_name(f"{snapshot.name}.json").read_text())
     write_private(snapshot.with_name(f"{snapshot.name}.json"), json.dumps({**manifest, "sha256": "0" * 64}).encode())
-    assert "belongs to another one" in ansible.one("vault_raft_snapshot_find", path=str(snapshot))["msg"]
+    assert "describes a different snapshot" in ansible.one("vault_raft_snapshot_find", path=str(snapshot))["msg"]
 
 
 def test_latest_snapshot_without_a_store_is_refused(tmp_path: Path) -> None:

@@ -101,14 +101,14 @@ def test_snapshot_is_not_restored_while_its_origin_is_live(origin: Origin, tmp_p
     try:
         refused = recovery(origin, node, tmp_path).run()
         assert refused.rc == 2, refused.output
-        assert "The origin cluster, which the snapshot was taken from, is still running" in refused.words
+        assert "The source cluster, which the snapshot was taken from, is still running" in refused.words
         assert all(other.address in refused.words for other in others)
         assert node.health() == 501
         # The check runs on the node's own host, because reachability matters from there.
         assert "(queried from " in refused.words
         assert "queried from the controller" not in refused.words
 
-        # Without an inventory, the controller queries the nodes of the origin. Check mode does the same.
+        # If there is no inventory, the controller queries the source cluster's nodes. Check mode does the same.
         standalone_playbook = recovery(
             origin, node, tmp_path / "alone", vault_recovery_ca_cert=str(origin.cluster.ca_file)
         )
@@ -140,14 +140,14 @@ def test_origin_that_returns_after_the_preflight_stops_the_restore(lab: Lab, ori
     failed = run.finish()
     copy.stop()
     assert failed.rc == 2, failed.output
-    assert "which the snapshot was taken from, answers again at" in failed.record["problem"]
+    assert "which the snapshot was taken from, responds again at" in failed.record["problem"]
     assert failed.record["restore"] is None
 
 
 def test_restore_targets_the_copy_even_if_it_advertises_the_origin_address(
     lab: Lab, origin: Origin, tmp_path: Path
 ) -> None:
-    """A rehearsal copy has the ID and tokens of its origin. With a cloned configuration, it has the api_addr too."""
+    """A rehearsal copy has the source cluster's ID and tokens. A cloned configuration also gives it the api_addr."""
     origin.cluster.wait_ready_all()
     copy = lab.cluster("copy", nodes=1)
     (node,) = copy.nodes

@@ -66,7 +66,10 @@ def test_refuses_a_recovery_from_another_controller(inventory: Path, tmp_path: P
     for arguments in (["--check"], []):
         refused = bob.run(*arguments)
         assert refused.rc == 2, refused.output
-        assert "another recovery of this cluster is in progress, by alice on the controller" in refused.words
+        assert (
+            "another recovery of this cluster is in progress. It was started by alice on the controller"
+            in refused.words
+        )
         assert f"Its lock is {tmp_path}/lock-1 on vault-1, vault-2" in refused.words
         assert "Find the newest valid snapshot" not in refused.output
         assert holders(inventory) == ["alice", "alice"]

@@ -43,7 +43,7 @@ def test_the_rules_are_valid(promtool: str, file: Path) -> None:
 def split(file: Path, directory: Path) -> Iterator[Path]:
     """Write each test of a file to its own file, with only the alerts that it names.
 
-    promtool evaluates every rule at every step. Alerts without a test would take four fifths of its time.
+    promtool evaluates every rule at every step. Evaluating the other alerts would take 80% of its run time.
     """
     # Like promtool, keep values such as 0x3600 as strings.
     tests = yaml.load(file.read_text(), Loader=yaml.BaseLoader)  # noqa: S506

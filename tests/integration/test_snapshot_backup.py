@@ -286,7 +286,7 @@ def test_next_run_succeeds_after_the_failures_of_s3(failing: FaultyBackup) -> No
 
 
 def _list_rejected(run: BackupJob) -> list[dict[str, str]]:
-    """Return the snapshots that a download of the latest one from the bucket skips."""
+    """Return the snapshots that are skipped when the latest snapshot is fetched from the bucket."""
     directory = Path(run.config["state_directory"]) / "fetched"
     directory.mkdir(exist_ok=True)
     return fetch(run.stores[1:], "latest", directory, 1, datetime.now(timezone.utc)).rejected

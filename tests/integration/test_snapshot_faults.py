@@ -182,7 +182,7 @@ def test_modules_skip_damaged_snapshots(ansible: Ansible, real_snapshot: bytes, 
 
 
 def _at_first_data(monkeypatch: pytest.MonkeyPatch, callback: Callable[[], object]) -> None:
-    """Call `callback` when the first part of a snapshot arrives, and for each part that was already sent."""
+    """Call `callback` for each chunk of a snapshot that arrives, starting with the first chunk."""
 
     class HookedReader(archive.SnapshotReader):
         def feed(self, data: bytes) -> None:
@@ -193,7 +193,7 @@ def _at_first_data(monkeypatch: pytest.MonkeyPatch, callback: Callable[[], objec
 
 
 def _wait_for_successor(cluster: VaultCluster, standby: VaultNode) -> VaultNode:
-    """Wait until a node is active and the standby knows which one, and return it."""
+    """Wait until a node is active and the standby knows the new leader. Return the active node."""
     successor = cluster.wait_active()
 
     def knows_leader() -> bool:

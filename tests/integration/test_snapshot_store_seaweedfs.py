@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the S3 features that moto only simulates on a real SeaweedFS: checksums, versions, object lock, pagination."""
+"""Test checksums, versions, object lock and pagination on a real SeaweedFS, because moto only simulates them."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def bucket(s3: SeaweedFS) -> str:
 
 
 def make_store(s3: SeaweedFS, bucket: str, **options: Any) -> Store:
-    """Open the store. SSE-S3 is the encryption that SeaweedFS has without a KMS."""
+    """Open the store. It uses SSE-S3, which SeaweedFS supports without a KMS."""
     defaults = {
         "type": "s3",
         "bucket": bucket,

@@ -33,7 +33,7 @@ PREFIX = "snapshots/eu"
 
 SMALL = b"a small snapshot" * 1000
 LARGE = os.urandom(2**20) * 20
-"""Three parts, the last one not full."""
+"""Data for three upload parts. The last part is smaller than the others."""
 
 _numbers = itertools.count()
 
@@ -400,7 +400,7 @@ def test_missing_snapshot_or_bucket_is_reported(moto: Moto, bucket: str) -> None
         content(store)
     missing_store = make_store(moto, "there-is-no-such-bucket")
     for operation in (missing_store.list_snapshots, missing_store.warnings, lambda: missing_store.clean(timedelta(0))):
-        with pytest.raises(FileError, match=r"404 NoSuchBucket.*Create the bucket, or correct bucket"):
+        with pytest.raises(FileError, match=r"404 NoSuchBucket.*Create the bucket, or correct the bucket"):
             operation()
     assert "404 NoSuchBucket" in put_expecting_error(missing_store, SMALL)
 

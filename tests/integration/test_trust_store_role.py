@@ -111,7 +111,7 @@ def test_configmap_follows_the_same_rules(site: Site, tmp_path: Path) -> None:
     rerun = site.converge(trust_store_roots=both)
     assert (rerun.rc, rerun.output.count("changed=0")) == (0, 2), rerun.output
 
-    # Without the files, only the ConfigMap contains the old root.
+    # After the files are removed, only the ConfigMap contains the old root.
     for host in ("app-1", "app-2"):
         Path(f"{site.bundle}-{host}").unlink()
     without_old_root = [make_root("old", old, "absent"), make_root("new", new)]

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test all login methods of a real Vault that need no cloud and no directory server, through a module."""
+"""Test a module against a real Vault with every login method that needs neither a cloud nor a directory server."""
 
 from __future__ import annotations
 

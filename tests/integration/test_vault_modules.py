@@ -330,7 +330,7 @@ def test_reads_secrets_and_revokes_their_leases(
 ) -> None:
     paths = [seeded.canary, seeded.canary_v1, "database/creds/readonly"]
     bad = ["secret/dr/missing", "secret/app/api", "nowhere/at/all"]
-    # A token instead of a login, because the end of a login would also revoke the leases.
+    # Use a token instead of a login, because logging out would also revoke the leases.
     token = cluster.client().auth.token.create(policies=["recovery-verify"])["auth"]["client_token"]
     ansible.secrets += seeded.value.values()
     before = _roles(lab)

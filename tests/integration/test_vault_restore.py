@@ -83,7 +83,7 @@ def _simulate_client_writes(cluster: VaultCluster) -> Iterator[None]:
 
 @pytest.fixture
 def snapshot(origin: VaultCluster, tmp_path: Path) -> Path:
-    """A snapshot of the origin, whose marker was `saved` and is `newer` now."""
+    """A snapshot of the source cluster. The marker is `saved` in the snapshot, and `newer` in the running cluster."""
     _write_marker(origin, "saved")
     path = download.take_snapshot(_client(origin), tmp_path / "origin.snap", 60).path
     _write_marker(origin, "newer")

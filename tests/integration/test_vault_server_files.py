@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test that systemd reads the environment file, and Vault the configuration, that the vault_server role renders."""
+"""Test that systemd and Vault can read the environment file and configuration that the vault_server role renders."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the releases of the vault_server role: root runs only a binary that root installed, with the same checksum."""
+"""Test that the vault_server role runs a binary as root only if root installed it and its checksum matches."""
 
 from __future__ import annotations
 

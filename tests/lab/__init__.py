@@ -14,13 +14,13 @@ if TYPE_CHECKING:
 
 __all__ = ["Lab", "LabError"]
 
-# No proxy reaches this machine's loopback interface. Downloads of packages still use the proxy.
+# A proxy cannot reach this machine's loopback interface, so bypass it. Package downloads still use the proxy.
 _no_proxy_hosts = [os.environ.get("no_proxy") or os.environ.get("NO_PROXY"), "localhost", "127.0.0.1"]
 os.environ["no_proxy"] = os.environ["NO_PROXY"] = ",".join(filter(None, _no_proxy_hosts))
 
 
 def __getattr__(name: str) -> Any:
-    """Import the servers on first use, because `lab.archives` and `lab.binaries` do not need their dependencies."""
+    """Import the servers on first use, so that `lab.archives` and `lab.binaries` work without their dependencies."""
     if name == "Lab":
         from .lab import Lab
 

@@ -19,13 +19,13 @@ Entry = tuple[str, bytes]
 GZIP = 16 + zlib.MAX_WBITS
 END_OF_TAR = bytes(1024)
 SEALED = b"\x0a\x9c\x01" + bytes(range(156)) + b"s"
-# Longer than deflate's 32 KiB window, so that random slices do not compress.
+# The pool is longer than deflate's 32 KiB window, so that random slices do not compress.
 _POOL = random.Random(1).getrandbits(8 * 2**22).to_bytes(2**22, "little")  # noqa: S311
 
 
 @dataclass(frozen=True)
 class Member:
-    """One file in the tar archive. `size` is the size in its header in bytes, which may differ from that of `data`."""
+    """One file in the tar archive. `size` is the byte count in its header, and may differ from `len(data)`."""
 
     name: str
     data: Iterable[bytes]
@@ -100,7 +100,7 @@ def encode_entry(key: str, value: bytes) -> bytes:
 
 @dataclass(frozen=True)
 class Entries:
-    """Entries that can be iterated repeatedly: about `size` bytes in values of `smallest` to `largest` bytes.
+    """Reusable iterable of entries that total about `size` bytes. Each value has `smallest` to `largest` bytes.
 
     `compressible` is the fraction of each value, 0 to 1, that deflate can compress almost completely.
     """

@@ -27,7 +27,7 @@ def documented_recovery_policy() -> str:
 
 
 def back_up(admin: hvac.Client, ca_file: Path, directory: Path, **destination: Any) -> Report:
-    """Run the nightly job with its least-privilege policy. It writes `directory`/snapshots and `directory`/metrics.prom."""
+    """Run the nightly job with its least-privilege policy. It writes snapshots/ and metrics.prom in `directory`."""
     admin.sys.create_or_update_policy("backup", snapshot_policy(RECOVERY_ROLE))
     token = admin.auth.token.create(policies=["backup"], no_default_policy=True)["auth"]["client_token"]
     config = {

@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A headless Chromium that is controlled through two pipes.
 
-Source: the Chrome DevTools Protocol; with --remote-debugging-pipe it reads messages from file descriptor 3, writes them
-to 4, and ends each with a zero byte.
+Source: the Chrome DevTools Protocol. With --remote-debugging-pipe, Chromium reads messages from file descriptor 3
+and writes messages to file descriptor 4. Each message ends with a zero byte.
 """
 
 from __future__ import annotations

@@ -24,14 +24,14 @@ def cache_directory() -> Path:
         cause = error.strerror or str(error)
     if cause:
         raise LabError(
-            f"Cannot use the cache directory {directory}: {cause}. Set XDG_CACHE_HOME to a directory that you can write."
+            f"Cannot use the cache directory {directory}: {cause}. Set XDG_CACHE_HOME to a writable directory."
         )
     return directory
 
 
 @contextmanager
 def locked(name: str, waiting: Callable[[], None] | None = None) -> Iterator[None]:
-    """Hold the lock of this name. `waiting` is called if another process holds it."""
+    """Hold the named lock. Call `waiting` if another process already holds it."""
     with (cache_directory() / f"{name}.lock").open("w") as handle:
         try:
             fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)

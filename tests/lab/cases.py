@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run a role for several failing cases in one ansible-playbook, because each start takes as long as a case."""
+"""Run a role for several failing cases in one ansible-playbook run, to save the startup time for each case."""
 
 from __future__ import annotations
 

@@ -38,7 +38,7 @@ class S3Server(Server):
 
     @cached_property
     def access_key(self) -> str:
-        """The access key of this server. For moto, it is the secret."""
+        """The access key of this server. Moto verifies no signatures, so its access key must stay secret."""
         return secrets.token_hex(16)
 
     @cached_property
@@ -95,7 +95,7 @@ class Moto(S3Server):
     def __init__(self, directory: Path, address: str = "127.0.0.1") -> None:
         port = free_port()
         self.endpoint = f"http://{address}:{port}"
-        # -I prevents imports of the modules in this directory instead of others with the same name.
+        # -I prevents the modules in this directory from shadowing other modules with the same name.
         command = [sys.executable, "-I", str(Path(__file__).with_name("moto_server.py")), address, str(port)]
         env = {"LAB_ACCESS_KEY": self.access_key}
         super().__init__("moto", command, directory, ready=self._answers, env=env)

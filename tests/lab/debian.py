@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Programs from Debian packages. They are unpacked and not installed, because Debian starts installed servers."""
+"""Programs from Debian packages. The lab only unpacks them, because installing a package starts its server."""
 
 from __future__ import annotations
 

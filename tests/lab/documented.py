@@ -168,7 +168,7 @@ def _ansible(name: str) -> str:
 
 
 def _check_playbook(arguments: Sequence[str]) -> Iterator[str]:
-    """Check the playbook, the options and tags with ansible-playbook, and that the playbook has each variable."""
+    """Check the playbook, options and tags with ansible-playbook. Check that the playbook knows each variable."""
     yield from _check_playbook_options(arguments)
     playbooks = [
         f"playbooks/{argument.removeprefix(COLLECTION)}.yml"
@@ -337,7 +337,7 @@ def _make_subcommand_check(program: Callable[[], str], help_flag: str) -> Callab
 
 
 def _unknown_flags(arguments: Sequence[str], help_text: str, *, clustered: bool = False) -> Iterator[str]:
-    """Yield flags that are not in the help. `clustered` is for programs that accept -ab instead of -a -b."""
+    """Yield flags that are not in the help. Set `clustered` if the program accepts -ab for -a -b."""
     known = set(re.findall(r"(?<![\w-])--?[A-Za-z0-9](?:[\w.-]*\w)?", help_text.replace("--[no-]", "--")))
     for argument in arguments:
         flag = argument.partition("=")[0]

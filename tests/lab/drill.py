@@ -3,9 +3,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A site on loopback for playbooks/dr_drill.yml, with all services that the drill stops or uses.
 
-It has a snapshot of a stopped Vault server, an empty DR cluster, and a Vault server as the CA. Fluent Bit, or a
+The site has a snapshot of a stopped Vault server, an empty DR cluster, and a Vault server as the CA. Fluent Bit, or a
 replacement if it is not installed, sends logs to two Loki servers. Two Prometheus servers monitor each other and send
-alerts to Alertmanager and a webhook. There is a TLS server, and host detection on this machine, which needs root.
+alerts to Alertmanager and a webhook. The site also has a TLS server. Host detection runs on this machine and needs
+root.
 """
 
 from __future__ import annotations
@@ -98,8 +99,8 @@ class DrillLab:
         lab: provides Vault servers, KMS, S3 and the alert receiver.
 
     Attributes:
-        parts: parts of the drill that can run on this machine.
-        left_out: a sentence for each part or service that is skipped or replaced.
+        parts: drill parts that can run on this machine.
+        left_out: a sentence for each drill part or service that is skipped or replaced.
     """
 
     def __init__(self, lab: Lab) -> None:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Generate sample records of several years of drills, for the tests, the benchmark and the picture of the report."""
+"""Generate several years of sample drill records for the tests, the benchmark and the report screenshot."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ PARTS = (
     ),
     ("monitoring", "Monitoring detects the loss of Prometheus", "time until its alert is at the receiver", 120, 39, 6),
 )
-"""Name, title, objective, maximum, typical value, and additional duration of each part, in seconds."""
+"""Name, title, objective, maximum, typical value, and additional duration of each drill part, in seconds."""
 
 
 def sample_records(count: int, seed: int = 7) -> list[tuple[str, dict[str, Any]]]:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""An exporter with the metrics of a test. It simulates programs that the lab cannot install, such as cert-manager."""
+"""An exporter that serves test-defined metrics. It simulates programs the lab cannot install, such as cert-manager."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 
 class Exporter:
-    """Context manager that serves the text of a function at every path on loopback, in the format of Prometheus."""
+    """Context manager that serves a function's result as Prometheus metrics, at every URL path on loopback."""
 
     def __init__(self, text: Callable[[], str]) -> None:
         class Handler(BaseHTTPRequestHandler):

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A proxy for S3 that injects faults of networks and overloaded services into selected requests."""
+"""A proxy for S3 that injects network faults and overload errors into selected requests."""
 
 from __future__ import annotations
 
@@ -62,8 +62,8 @@ class FaultyS3:
 
     Attributes:
         endpoint: URL of the proxy, for the client.
-        seen: received operations in order; those of a part with its number, ``UploadPart 2``.
-        rate: bytes per second of the fault `slow`.
+        seen: received operations, in order. A part upload includes its number, as in ``UploadPart 2``.
+        rate: transfer rate of the `slow` fault, in bytes per second.
     """
 
     def __init__(self, upstream: str) -> None:

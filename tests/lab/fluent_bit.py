@@ -26,13 +26,13 @@ def fluent_bit_binary() -> Path | None:
 
 
 def portable_fluent_bit(directory: Path) -> Path:
-    """Create a directory with `fluent-bit` and its libraries, for hosts with other libraries. Raises LabError."""
+    """Create a directory with `fluent-bit` and its libraries, for hosts that lack those libraries. Raises LabError."""
     binary = fluent_bit_binary()
     if binary is None:
         raise LabError(f"Fluent Bit is not installed. {WHERE_FROM}")
     directory.mkdir(mode=0o755, parents=True, exist_ok=True)
     output = subprocess.run(["ldd", str(binary)], capture_output=True, text=True, check=False).stdout
-    # ldd prints the path of the loader alone, and that of each library after an arrow.
+    # ldd prints each library path after an arrow, but prints the loader path without an arrow.
     for library in re.findall(r"^\s*(?:\S+ => )?(/\S+)", output, re.MULTILINE):
         shutil.copy2(library, directory / Path(library).name)
     shutil.copy2(binary, directory / "fluent-bit.bin")
@@ -45,7 +45,7 @@ def portable_fluent_bit(directory: Path) -> Path:
 
 
 class FluentBit(Server):
-    """One Fluent Bit. It is ready when its metrics answer.
+    """One Fluent Bit. It is ready when its metrics endpoint responds.
 
     Args:
         binary: path from fluent_bit_binary().
@@ -78,7 +78,7 @@ class FluentBit(Server):
         return sum(float(value[1]) for value in values)
 
     def ready(self) -> bool:
-        """Return whether the metrics answer 200."""
+        """Return whether the metrics endpoint responds with 200."""
         with requests.Session() as session:
             session.trust_env = False
             try:

@@ -79,7 +79,7 @@ default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
 
 @dataclass(frozen=True)
 class Host:
-    """One host. Other hosts use its name, the controller uses its address."""
+    """One host. Other hosts reach it by name, and the controller reaches it by address."""
 
     name: str
     container: str
@@ -89,12 +89,12 @@ class Host:
 class Hosts:
     """Context manager that creates a network with hosts, and removes them when it ends.
 
-    If a process was killed, the next one removes its hosts. Each run uses its own names of containers.
+    If a run is killed, the next run removes the leftover hosts. Each run uses unique container names.
 
     Args:
         directory: directory for the ssh key.
         names: names of the hosts.
-        mounts: directories or files of the controller, and their paths on every host, read-only.
+        mounts: maps directories or files on the controller to their read-only mount points on every host.
     """
 
     def __init__(self, directory: Path, names: Sequence[str], mounts: Mapping[Path, str] | None = None) -> None:
@@ -184,7 +184,7 @@ def podman(*arguments: str) -> str:
 
 
 def wheels(*requirements: str) -> Path:
-    """Return a directory of wheels for the Python of the hosts, which have no package index. Download them on first use.
+    """Return a directory of wheels for the hosts, which have no package index. Download the wheels on first use.
 
     Raises LabError.
     """
@@ -290,7 +290,7 @@ def _is_alive(owner: str) -> bool:
 
 
 def _started(pid: int) -> str:
-    """Return the start time of a process in ticks since boot, or "". With the process ID, it is unique."""
+    """Return the start time of a process in ticks since boot, or "". Start time and PID together are unique."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[19]
     except OSError:

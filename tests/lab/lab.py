@@ -27,8 +27,8 @@ class Lab:
 
     If root runs the lab, the data of PostgreSQL is in another directory.
 
-    The lab removes its directory when it ends. The directory is kept if `keep` is set, or if an exception ends the lab while
-    LAB_KEEP is set in the environment. Servers that other hosts have to reach listen at `address`.
+    The lab removes its directory when it ends. It keeps the directory if `keep` is set, or if an exception ends the lab
+    while LAB_KEEP is set in the environment. Servers that other hosts have to reach listen at `address`.
     """
 
     def __init__(self, *, keep: bool = False, address: str = "127.0.0.1") -> None:
@@ -139,7 +139,7 @@ class Lab:
         return file
 
     def logs(self, command: str) -> str:
-        """Return where the logs of the servers are, or how to keep them, for the error message of `command`."""
+        """Return a hint for the error message of `command`: where the server logs are, or how to keep them."""
         if self.keep or os.environ.get("LAB_KEEP"):
             return f"The servers' logs are in {self.directory}."
         return f"The servers' logs were removed. To keep those of another run: LAB_KEEP=1 {command}"

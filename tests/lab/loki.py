@@ -24,7 +24,7 @@ class Loki(Server):
     Args:
         directory: directory for its data, configuration and log.
         address: the listen address.
-        authority: issues its certificate; without one, it serves plain HTTP.
+        authority: the CA that issues Loki's certificate. If it is not set, Loki serves plain HTTP.
     """
 
     def __init__(self, directory: Path, address: str = "127.0.0.1", authority: Authority | None = None) -> None:
@@ -57,7 +57,7 @@ class Loki(Server):
                 return False
 
     def become(self, state: str) -> None:
-        """Start it, make it hang (it accepts connections and does not answer), or kill it. Raises LabError."""
+        """Start Loki, make it hang (accept connections but never respond), or kill it. Raises LabError."""
         if state not in STATES:
             raise LabError(f"Unknown state {state}. Valid states: {', '.join(STATES)}")
         if state == "up":

@@ -90,7 +90,7 @@ def vault_inventory(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
 
 
 def _detection(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:
-    """Return an inventory with the hosts in the group `fleet`. Start Loki and a webhook receiver that controls it."""
+    """Return an inventory with the hosts in the group `fleet`. Start Loki and a receiver that controls Loki."""
     lab.receiver.switches["loki"] = lab.loki.become
     servers = {
         "lab_directory": str(directory),
@@ -252,7 +252,7 @@ def _down(name: str) -> None:
 
 
 def _is_holder(pid: int) -> bool:
-    """Return whether this process holds hosts. Process IDs are reused, and a zombie has no command line."""
+    """Return whether the PID belongs to a running `_hold` process, and not to a zombie or a reused PID."""
     try:
         return b"lab.molecule\0hold" in Path(f"/proc/{pid}/cmdline").read_bytes()
     except OSError:

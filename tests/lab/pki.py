@@ -44,7 +44,8 @@ class Authority:
     ) -> tuple[Path, Path]:
         """Write a certificate for `hosts` (names or addresses) and its key (mode 0600). Return both paths.
 
-        It is valid since yesterday and expires in `days` days. With `expired`, it expired an hour ago.
+        The certificate is valid from yesterday and expires in `days` days. If `expired` is true, it expired an hour
+        ago.
         """
         now = dt.datetime.now(dt.timezone.utc)
         end = now - dt.timedelta(hours=1) if expired else now + dt.timedelta(days=days)

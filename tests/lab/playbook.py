@@ -98,7 +98,7 @@ class Run:
         return self.log_file.read_text(errors="replace")
 
     def wait_for_task(self, name: str, timeout: float = 120.0) -> None:
-        """Wait until the task with this name begins. Raises LabError if the run ends before."""
+        """Wait until the task with this name begins. Raises LabError if the run ends first."""
 
         def has_started() -> bool:
             if f": {name}] *" in self.output:
@@ -208,7 +208,7 @@ class Playbook:
 
 @dataclass(frozen=True)
 class Origin:
-    """The state of a cluster before its loss: the data to recover, and the inputs that the recovery needs.
+    """The source cluster before its loss: the data to recover, and the inputs that the recovery needs.
 
     Attributes:
         cluster: the nodes that the recovery reuses. Their data may have changed since.
@@ -263,9 +263,9 @@ def make_origin(
 ) -> Origin:
     """Start a cluster, seed it and take its snapshot. The caller stops it.
 
-    Without `database`, the cluster needs neither PostgreSQL nor the database engine. Autopilot promotes a node to voter
-    after `stabilization` (Vault's default is 10 s). The restored cluster inherits this setting. `seal` replaces the
-    seal stanza.
+    If `database` is false, the cluster needs neither PostgreSQL nor the database engine. Autopilot promotes a node to
+    voter after `stabilization` (Vault's default is 10 s). The restored cluster inherits this setting. `seal` replaces
+    the seal stanza.
     """
     cluster = lab.cluster(name, nodes=nodes, awskms=awskms and not seal)
     if seal:

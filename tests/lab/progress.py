@@ -22,14 +22,14 @@ from .processes import LabError
 
 _CALLBACKS = Path(__file__).with_name("callback_plugins")
 _WIDTH = 79
-"""Columns of a line before the duration."""
+"""Width of the text before the duration, in columns."""
 
 
 class Progress:
     """The output of a demonstration with a known number of parts.
 
     Args:
-        parts: their number.
+        parts: the number of parts.
         verbose: show all of Ansible's output instead of one line for each step of a playbook.
     """
 
@@ -103,7 +103,7 @@ class _Steps:
         progress: shows the steps; None if the run shows all of Ansible's output.
 
     Attributes:
-        failure: the last task that failed and its reason, for the end of a sentence.
+        failure: the last failed task and the reason, worded to complete a sentence.
     """
 
     def __init__(self, progress: Progress | None) -> None:
@@ -114,7 +114,7 @@ class _Steps:
         self._worked = False
 
     def read(self, descriptor: int) -> None:
-        """Show each event until the other end is closed."""
+        """Show each event until the other end of the pipe is closed."""
         with os.fdopen(descriptor) as events:
             for event in map(json.loads, events):
                 if event["event"] == "begin":
@@ -164,7 +164,7 @@ def _run(playbook: Playbook, variables: Path, output: BinaryIO | None, steps: _S
         ).returncode
     finally:
         os.close(write_fd)
-    # A remaining child process may keep the other end open.
+    # A remaining child process may keep the other end of the pipe open.
     reader.join(5)
     return status
 

@@ -50,7 +50,7 @@ class Prometheus(Server):
         """Set the configuration for the next start or reload.
 
         Args:
-            jobs: by name, the addresses of the targets, or a whole scrape_config without job_name.
+            jobs: maps each job name to its target addresses, or to a whole scrape_config without job_name.
             rules: paths of rule files.
             alertmanagers: addresses.
             timing: options for the section "global", such as scrape_interval="5s" and external_labels.

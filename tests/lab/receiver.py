@@ -33,15 +33,15 @@ from urllib.parse import urlsplit
 from .processes import LabError
 
 HANG, CLOSE = "hang", "close"
-"""Used instead of a status. hang: no answer until another one is set, or until `MAX_HANG_SECONDS` is over. close: the
-server reads the request, and closes the connection without an answer."""
+"""Used instead of a status code. hang: the server does not respond until the test sets another answer or
+`MAX_HANG_SECONDS` have passed. close: the server reads the request, then closes the connection without responding."""
 
 MAX_HANG_SECONDS = 60.0
 """Seconds."""
 MAX_BODY_BYTES = 2**20
-"""Bytes. A longer request is answered with 413 and not read."""
+"""The server responds to a longer request with 413 and does not read its body."""
 MAX_ARRIVALS = 2000
-"""Maximum number of recorded requests per path. Beyond that, the oldest ones are forgotten, and counted."""
+"""Maximum number of recorded requests per path. Older requests are discarded and counted."""
 
 _CONTROL_TIMEOUT = 300.0
 """Seconds."""
@@ -53,7 +53,7 @@ Switch = Callable[[str], None]
 
 @dataclass(frozen=True)
 class Answer:
-    """The answer of a path: status, HANG or CLOSE; seconds for Retry-After; number of times; JSON body."""
+    """The configured response of a webhook. `Receiver.answer` describes the fields."""
 
     status: int | str = 200
     retry_after: float | None = None
@@ -63,13 +63,13 @@ class Answer:
 
 @dataclass
 class Arrival:
-    """One request, without its secrets: it has only the hash of the header Authorization.
+    """One request, without its secrets. Only a hash of the Authorization header is stored.
 
     Attributes:
         path: the path without the query.
         body: the JSON body, or None.
         time: seconds since 1970.
-        status: the status of the answer, or None without one.
+        status: the response status, or None if no response was sent.
     """
 
     path: str
@@ -97,7 +97,7 @@ class _Hook:
 
 
 class Receiver:
-    """Context manager: a set of webhooks on a port for HTTP and, with a certificate, on another one for HTTPS.
+    """Context manager that serves webhooks over HTTP. If a certificate is given, it also serves them over HTTPS.
 
     Args:
         address: the listen address.
@@ -191,17 +191,17 @@ class Receiver:
     def wait(
         self, name: str, patterns: Sequence[Any], since: float = 0.0, seconds: float = 60.0
     ) -> tuple[list[Any], float]:
-        """Wait until the requests that ``/NAME`` answered with 2xx contain all of these.
+        """Wait until the requests that ``/NAME`` answered with 2xx match all of the patterns.
 
         Args:
             name: name of the webhook.
-            patterns: mappings, each contained in an object of some body, or texts, each contained in a string of some
-            body.
+            patterns: mappings or strings. A mapping must be a subset of a JSON object in a request body. A string must
+                be a substring of a JSON string in a request body.
             since: seconds since 1970; earlier requests are ignored.
             seconds: maximum time to wait.
 
         Returns:
-            The missing ones, and the time of the request that completed the others, or 0.
+            The unmatched patterns, and the time by which all other patterns had matched (0 if none matched).
         """
         deadline = time.monotonic() + seconds
         with self._guard:
@@ -274,7 +274,7 @@ class Receiver:
             response = hook.answer
             if response.times is not None and hook.served >= response.times:
                 response = Answer()
-            # Set before the client has the answer, so that a test that waits for the client finds it here.
+            # Set this before responding, so that a test can read it as soon as the client has finished.
             if isinstance(response.status, int):
                 arrival.status = response.status
             hook.arrived.append(arrival)
@@ -329,7 +329,7 @@ def control(base: str, method: str, name: str, body: Any = None) -> Any:
 
 
 def _contains(body: Any, expected: Any) -> bool:
-    """Return whether an object in the body contains the mapping, or a string in it the text."""
+    """Return whether the body matches the pattern, as described in `Receiver.wait`."""
     if isinstance(expected, str) and isinstance(body, str):
         return expected in body
     if isinstance(expected, Mapping) and isinstance(body, Mapping) and _includes(body, expected):

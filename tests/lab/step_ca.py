@@ -75,7 +75,7 @@ class StepCaServer(Server):
 
 
 def provisioner_key(password: str, content: str = "A256GCM", iterations: int = 2000) -> tuple[dict[str, str], str]:
-    """Return a new public JWK and its private key, encrypted like step (RFC 7518, 4.8) with fewer PBKDF2 iterations."""
+    """Return a new public JWK and its private key, encrypted as in RFC 7518, 4.8, with few PBKDF2 iterations."""
     key = ec.generate_private_key(ec.SECP256R1())
     point = key.public_key().public_numbers()
     public = {"kty": "EC", "crv": "P-256", "alg": "ES256", "use": "sig", "kid": secrets.token_hex(8)}

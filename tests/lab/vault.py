@@ -69,10 +69,10 @@ class VaultNode(Server):
 
 
 class VaultCluster:
-    """A cluster of Vault nodes. With `kms` they unseal automatically, without it by `unseal_all`.
+    """A cluster of Vault nodes. If `kms` is set, they unseal automatically. Otherwise, call `unseal_all`.
 
-    Clusters with the same Moto share its key, like the old and the new cluster of a recovery, unless `key_id` is set. A
-    server without the seal `awskms` uses the seal `static`, with a key that has the same ID.
+    Clusters with the same Moto share its key, like the old and the new cluster of a recovery, unless `key_id` is set.
+    If the server does not support the `awskms` seal, it uses the `static` seal with the same key ID.
     """
 
     def __init__(
@@ -162,7 +162,7 @@ class VaultCluster:
         return pipe
 
     def _take_orders(self, pipe: int) -> None:
-        """Handle the requests from `command`. Only this process can start and stop the nodes, its children."""
+        """Handle the requests from `command`. Only this process can start and stop the nodes: it is their parent."""
         while os.read(pipe, 64):
             for node in self.nodes:
                 for verb, action in (("stop", node.stop), ("start", node.launch)):
@@ -178,8 +178,8 @@ class VaultCluster:
     def initialize(self, *, shares: int = 3, threshold: int = 2, wait_voters: bool = True) -> None:
         """Initialize the first node, unseal all nodes, and store the root token and the unseal or recovery keys.
 
-        With `wait_voters`, wait until every node is a raft voter, which takes about 10 s for a new node. Before that,
-        the cluster does not tolerate the loss of a node.
+        If `wait_voters` is true, wait until every node is a raft voter, which takes about 10 s for a new node. Before
+        that, the cluster does not tolerate the loss of a node.
         """
         kind = "recovery" if self.auto_unseal else "secret"
         response = self.nodes[0].client().sys.initialize(**{f"{kind}_shares": shares, f"{kind}_threshold": threshold})

@@ -24,7 +24,7 @@ _MAX_WATCH_SECONDS = 900.0
 
 
 def _can_read(session: requests.Session, node: str, secret: str) -> bool:
-    """Return whether a node returns the secret, itself or through its leader."""
+    """Return whether a node returns the secret, either directly or through its leader."""
     try:
         return session.get(f"{node}/v1/{secret}", timeout=3).status_code == 200
     except requests.RequestException:
@@ -46,7 +46,7 @@ def _is_down(session: requests.Session, node: str) -> bool:
 def watch(nodes: list[str], ca_file: str, token: str, secret: str, stop_file: Path) -> dict[str, Any]:
     """Watch the nodes until `stop_file` exists.
 
-    Returns the number of rounds, the longest time in seconds without a node that returned the secret, the maximum
+    Returns the number of rounds, the longest time in seconds during which no node returned the secret, the maximum
     number of nodes that were down simultaneously, and the nodes in the order in which they first went down.
     """
     session = requests.Session()

@@ -6,7 +6,7 @@
 The artefact has to contain all code and no file that git ignores. galaxy-importer has to accept it without a warning,
 and antsibull-docs has to find no error in its documentation. Three parts of the importer are disabled: ansible-lint,
 which `make lint` runs with a stricter profile; ansible-doc, whose output antsibull-docs reads; and ansible-test, which
-needs an image from a registry and is the layer `sanity` here. The rest of the importer needs no network.
+needs an image from a registry and already runs in the `sanity` test layer. The rest of the importer needs no network.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from tools.checkout import ROOT, files
 
 GENERATED_FILES = {"MANIFEST.json", "FILES.json"}
 SHIPPED = {"LICENSE", "README.md", "docs", "meta", "playbooks", "plugins", "roles"}
-"""Top-level files and directories that have to be completely in the artefact."""
+"""Top-level files and directories that the artefact must contain in full."""
 
 IMPORTER = {"GALAXY_IMPORTER_RUN_ANSIBLE_DOC": "false", "GALAXY_IMPORTER_RUN_ANSIBLE_LINT": "false"}
 # `make docs` reads the generated pages, which takes most of the time.

@@ -27,8 +27,8 @@ def main(descriptor: int, command: list[str]) -> int:
     """Run the command. Return its exit status, 127 if it cannot be started, or 128 plus the number of a signal."""
     ctypes.CDLL(None).prctl(_PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
     try:
-        # The reference is kept, because the destructor of Popen reaps the child. The child does not inherit the
-        # descriptor, so that its reader gets the end of file when this process ends.
+        # Keep the reference, because Popen's destructor would reap the child. The child does not inherit the
+        # descriptor, so the reader of the descriptor sees end of file when this process ends.
         child = subprocess.Popen(command)
     except OSError as error:
         sys.stderr.write(f"cannot start {command[0]}: {error}\n")

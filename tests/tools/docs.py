@@ -47,7 +47,7 @@ def install() -> None:
 
 
 def environment(collections: Path) -> dict[str, str]:
-    """Return the environment variables for the tools, with the collections of one directory only."""
+    """Return environment variables that make the tools load collections from only one directory."""
     return {
         **{name: value for name, value in os.environ.items() if name != "PYTHONPATH"},
         "PATH": f"{VENV / 'bin'}{os.pathsep}{os.environ.get('PATH', os.defpath)}",
@@ -74,7 +74,7 @@ def main() -> None:
         title = "Ansible's own documentation"
         Path(pages, "ansible.rst").write_text("\n".join([":orphan:", "", title, "=" * len(title), "", *links]))
         shutil.rmtree(OUTPUT, ignore_errors=True)
-        # No conf.py, because that of antsibull-docs downloads link inventories from other sites.
+        # Do not use the conf.py from antsibull-docs, because it downloads link inventories from other sites.
         settings = {
             "extensions": "sphinx_antsibull_ext",
             "html_theme": "sphinx_ansible_theme",

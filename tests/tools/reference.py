@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Generate the tables of role options, modules, roles and rules of host detection in the documentation.
+"""Generate the documentation tables of role options, modules, roles and host detection rules.
 
 python -m tools.reference           # write them
 python -m tools.reference --check   # list outdated files, and fail if there are any
@@ -45,7 +45,7 @@ def _default(option: Mapping[str, Any]) -> str:
 
 
 def options(role: str) -> str:
-    """Return the table of the options of all entry points of a role."""
+    """Return the table of a role's options, covering all of its entry points."""
     specs = yaml.safe_load((ROOT / "roles" / role / "meta" / "argument_specs.yml").read_text())["argument_specs"]
     all_options = {name: option for spec in specs.values() for name, option in (spec.get("options") or {}).items()}
     rows = ["| option | type | default | description |", "| --- | --- | --- | --- |"]
@@ -79,7 +79,7 @@ def roles() -> str:
 
 
 def rules() -> str:
-    """Return the table of the rules of host detection."""
+    """Return the table of host detection rules."""
     rows = ["| rule | severity | technique | detects | known false positives |", "| --- | --- | --- | --- | --- |"]
     rows += [
         f"| `{name}` | {rule.severity} | {rule.technique} | {rule.detects} | {rule.false_positives} |"

@@ -105,7 +105,7 @@ def main(arguments: list[str]) -> int:
         checkout_id = hashlib.sha256(str(ROOT).encode()).hexdigest()[:8]
         target = base / checkout_id / "ansible_collections" / "custodes" / "security_dr"
         copy_checkout(target)
-        # With XDG_CONFIG_HOME, pip would ignore those settings. PYTHONPATH would affect the import checks.
+        # If XDG_CONFIG_HOME were set, pip would ignore those settings. PYTHONPATH would affect the import checks.
         environment = {
             name: value for name, value in os.environ.items() if name not in ("XDG_CONFIG_HOME", "PYTHONPATH")
         }

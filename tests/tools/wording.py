@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fail if a file contains a word or a task name that has confused readers. The message has the usual term."""
+"""Fail if a file contains a word or a task name that has confused readers. The message suggests the usual term."""
 
 from __future__ import annotations
 

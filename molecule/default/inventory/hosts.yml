@@ -34,6 +34,7 @@ vault:
         required: false
     vault_snapshot_credentials:
       s3: "{{ lab_aws.AWS_SECRET_ACCESS_KEY }}"
-    # The timer takes the first snapshot, within seconds. Otherwise the role would take one to verify its change.
+    # The timer takes the first snapshot within seconds. Verification is disabled so that the role does not take a
+    # snapshot first.
     vault_snapshot_on_calendar: "*:*:0/5"
     vault_snapshot_verify: false

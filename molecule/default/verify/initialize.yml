@@ -47,7 +47,7 @@
       ansible.builtin.uri:
         url: "{{ api }}/sys/mounts/secret"
         method: POST
-        # 400: the mount exists, because verify has run before.
+        # Status 400 means that the mount already exists from an earlier verify run.
         status_code: [204, 400]
         body:
           type: kv

@@ -9,7 +9,7 @@
       ansible.builtin.raw: systemctl stop vault
       changed_when: true
 
-- name: Change the configuration of another node, which would lose the quorum
+- name: Change the configuration of another node, whose restart would break the quorum
   hosts: vault[0]
   gather_facts: false
   any_errors_fatal: true

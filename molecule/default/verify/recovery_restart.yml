@@ -49,7 +49,7 @@
   gather_facts: false
   any_errors_fatal: true
   tasks:
-    - name: Check that Vault started after the first reading
+    - name: Check that the start time of Vault is later than before the restart
       ansible.builtin.raw: stat --format=%.9Y /run/vault.started
       changed_when: false
       register: after

@@ -5,7 +5,7 @@
   any_errors_fatal: true
   become: true
   tasks:
-    - name: Read the change times before the refused changes
+    - name: Read the file timestamps before the refused changes
       ansible.builtin.raw: &state stat --format='%n %.9Z' /etc/vault.d/vault.hcl /run/vault.started
       changed_when: false
       register: before
@@ -31,7 +31,7 @@
               - "'NotFoundException' in ansible_failed_result.msg"
               - "'was not touched' in ansible_failed_result.msg"
 
-    - name: Verify that the role refuses a node ID that differs from the data
+    - name: Verify that the role refuses a node ID that differs from the ID in the Raft data
       vars:
         vault_server_node_id: another-node
       block:
@@ -43,12 +43,12 @@
           ansible.builtin.set_fact:
             accepted: node_id
       rescue:
-        - name: Check that the error names the node ID of the data
+        - name: Check that the error names the node ID in the Raft data
           ansible.builtin.assert:
             that: >-
-              ("as node '" ~ inventory_hostname ~ "'") in ansible_failed_result.msg
+              (".hcl is '" ~ inventory_hostname ~ "'") in ansible_failed_result.msg
 
-    - name: Read the change times after the refused changes
+    - name: Read the file timestamps after the refused changes
       ansible.builtin.raw: *state
       changed_when: false
       register: after

@@ -78,7 +78,7 @@
   any_errors_fatal: true
   become: true
   tasks:
-    - name: Check that Vault logs at the level debug
+    - name: Check that Vault logs at debug level
       ansible.builtin.raw: journalctl --unit vault --no-pager --output cat
       changed_when: false
       register: journal

@@ -21,7 +21,7 @@ from pathlib import Path
 STATE_FILE = Path("/root/intruder.json")
 SLEEP = shutil.which("sleep") or "/bin/sleep"
 HOSTILE_NAME = "evil\n\x1b[31mred\x1b[0m\u202e"
-"""Used in names. If it is not escaped, it injects a log line and changes the terminal color."""
+"""Hostile text for names. If it is not escaped, it injects a log line and changes the terminal color."""
 ESCAPED_NAME = "evil\\x0a\\x1b[31mred"
 PORT = 4545
 

@@ -32,7 +32,7 @@ def main(port: int, *, start: bool) -> int:
             sys.stderr.write(f"nothing was sent to port {port} in {TIMEOUT_SECONDS} s\n")
             return 1
         time.sleep(0.02)
-    # By then it has sent the request and waits for the answer.
+    # By then, the service has sent the request and is waiting for the response.
     time.sleep(0.5)
     subprocess.run(["systemctl", "kill", "--signal=SIGKILL", SERVICE], check=True)
     return 0

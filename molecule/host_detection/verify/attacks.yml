@@ -18,7 +18,7 @@
     - name: Verify that every change is found and sent once
       lab_check_events:
         expected: "{{ planted.stdout | from_json }}"
-        # The service of the planted timer, and the unavailable log store.
+        # Allow findings about the planted timer's service and about the unavailable log store.
         allowed_rules: [persistence.unit, schedule.timer, infrastructure.*]
 
     - name: Print the last report as text

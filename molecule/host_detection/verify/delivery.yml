@@ -35,7 +35,7 @@
         switch/loki: {state: up}
       run_once: true
 
-    - name: Verify that the recovery is reported to the webhook that received the outage
+    - name: Verify that the recovery is reported to the webhook that received the outage alert
       lab_check_events:
 
     - name: Add a cron job while the log store is ready
@@ -174,7 +174,7 @@
 
     - name: Let the first webhook answer 429 with a Retry-After of one second
       lab_control:
-        # Once for each host.
+        # Two responses, one for each host.
         first: {status: 429, retry_after: 1, times: 2}
       run_once: true
 

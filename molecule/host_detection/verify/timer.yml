@@ -53,7 +53,7 @@
         name: custodes-detection.timer
         state: stopped
 
-    # The timer of another host may have started a scan in the meantime. "systemctl start" waits for its end.
+    # The timer of another host may have started a scan in the meantime. "systemctl start" waits until that scan ends.
     - name: Run scans until every alert is delivered
       ansible.builtin.raw: systemctl start custodes-detection.service; custodes detect --last --json
       register: last
@@ -88,7 +88,7 @@
           - rule: baseline.damaged
             technique: T1565.001
             mentions: baseline.json
-        # It is resolved when the third webhook accepts an event again.
+        # The delivery.rejected finding is resolved when the third webhook accepts an event again.
         allowed_rules: [infrastructure.*, delivery.rejected]
 
     - name: Write a new baseline after the modification

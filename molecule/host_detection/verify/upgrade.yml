@@ -42,7 +42,7 @@
 
     - name: Verify that the queued events were kept and are delivered now
       lab_check_events:
-        # Findings about the changed units, if any.
+        # Allow findings about the systemd units that the upgrade changed.
         allowed_rules: [infrastructure.*, delivery.rejected, persistence.unit, schedule.timer]
 
     - name: Read the baseline again

@@ -19,7 +19,7 @@ from collections import Counter
 
 
 def count_lines(run_name: str, host: str) -> Counter[int]:
-    """Return the numbers of the lines in Loki, with the number of copies."""
+    """Return how many copies of each line Loki has, by line number."""
     found: Counter[int] = Counter()
     start = time.time_ns() - 1800 * 10**9
     while True:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Write fifty numbered lines per second until SIGTERM, then write their number to /run/writer-RUN.
+"""Write fifty numbered lines per second until SIGTERM, then write the line count to /run/writer-RUN.
 
 python3 writer.py RUN
 """

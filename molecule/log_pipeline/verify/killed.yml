@@ -4,7 +4,7 @@
   gather_facts: false
   become: true
   tasks:
-    - name: Start to log before the outage of both log stores
+    - name: Start logging before the outage of both log stores
       ansible.builtin.include_tasks: ../tasks/start_writer.yml
       vars:
         log_run_name: both-down
@@ -33,7 +33,7 @@
       vars:
         log_run_name: both-down
 
-    - name: Start to log before Fluent Bit is killed
+    - name: Start logging before Fluent Bit is killed
       ansible.builtin.include_tasks: ../tasks/start_writer.yml
       vars:
         log_run_name: killed

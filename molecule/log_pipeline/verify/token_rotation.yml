@@ -5,7 +5,7 @@
   any_errors_fatal: true
   become: true
   tasks:
-    - name: Start to log before the rotation
+    - name: Start logging before the rotation
       ansible.builtin.include_tasks: ../tasks/start_writer.yml
       vars:
         log_run_name: token

@@ -11,7 +11,7 @@
       run_once: true
       changed_when: true
 
-    - name: Start to log before the removal
+    - name: Start logging before the removal
       ansible.builtin.include_tasks: ../tasks/start_writer.yml
       vars:
         log_run_name: removed
@@ -74,7 +74,7 @@
           PRIMARY_TOKEN: "{{ lab_tokens.second }}"
           SECONDARY_TOKEN: "{{ lab_tokens.second }}"
 
-    - name: Verify that all lines arrive, including those written without Fluent Bit
+    - name: Verify that all lines arrive, including those written while Fluent Bit was stopped
       ansible.builtin.include_tasks: ../tasks/verify_delivery.yml
       vars:
         log_run_name: removed

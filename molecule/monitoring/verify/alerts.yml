@@ -1,5 +1,5 @@
 ---
-- name: Check the alerts on the failed host
+- name: Check the alerts about the failed host
   hosts: mon-1
   gather_facts: false
   tasks:

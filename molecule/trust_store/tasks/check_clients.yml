@@ -1,6 +1,6 @@
 ---
 # trusted_by_port: {8443: true, 8444: false} - whether the clients on this host have to accept the certificate at each port.
-- name: Connect with curl and openssl, with the system trust store and with the file of the application
+- name: Connect with curl and openssl, using the system trust store and the application's CA bundle
   ansible.builtin.raw: |
     for port in {{ trusted_by_port.keys() | join(' ') }}; do
       curl --silent --output /dev/null "https://app-2:$port"; echo "$port curl $?"
@@ -10,7 +10,7 @@
   changed_when: false
   register: __clients
 
-# 60: curl does not trust the certificate.
+# Exit code 60 means that curl does not trust the certificate.
 - name: Check that every client trusts the expected servers and no other
   ansible.builtin.assert:
     that:

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The agent's command-line interface, ``custodes COMMAND``. Each command is a class with an entry in COMMANDS.
 
-Exit codes: 0 success; 1 the command ran and failed; 2 it could not start (wrong usage, invalid configuration).
+The exit code is 0 on success, 1 if the command ran and failed, and 2 if the usage or the configuration is invalid.
 """
 
 from __future__ import annotations

@@ -41,7 +41,7 @@ def read_config(path: str, environ: Mapping[str, str]) -> dict[str, Any]:
     if inline and world_readable:
         raise ConfigError(
             f"{path} contains secrets ({', '.join(inline)}) and is world-readable. "
-            f"Use {inline[0]}{CREDENTIAL_SUFFIX} with the name of a credential instead, or run: chmod o-r {path}. "
+            f"Move the secret to a credential and set {inline[0]}{CREDENTIAL_SUFFIX}, or run: chmod o-r {path}. "
             "Then rotate the exposed secret."
         )
     directory = environ.get("CREDENTIALS_DIRECTORY") or os.path.join(os.path.dirname(path), "credentials")
@@ -80,8 +80,8 @@ def _read_credential(directory: str, option: str, name: Any) -> str:
     except (OSError, UnicodeDecodeError) as error:
         reason = explain(error) if isinstance(error, OSError) else "it is not text"
         raise ConfigError(
-            f"Cannot read {path} (set by {option}): {reason}. The service loads it with LoadCredential= in its unit. "
-            "Manual runs require root."
+            f"Cannot read {path} (set by {option}): {reason}. The service needs a LoadCredential= line for this "
+            "file in its unit. Manual runs require root."
         ) from error
     if not value:
         raise ConfigError(f"{path} (set by {option}) is empty. Write the secret to this file.")
@@ -89,7 +89,9 @@ def _read_credential(directory: str, option: str, name: Any) -> str:
 
 
 def switch_to_directory_owner(directory: Optional[str]) -> None:
-    """As root, switch to the owner of the directory, so that a manual run creates no files that the service cannot write.
+    """If running as root, switch to the user that owns the directory.
+
+    Otherwise a manual run would create files that the service cannot write.
 
     Raises ConfigError if the owner's user ID has no name on this host.
     """

@@ -64,7 +64,7 @@ class DesiredState(NamedTuple):
                 raise ServiceError(f"{name!r:.100} is not a valid name. Use letters, digits, '_', '.' and '-'.")
         kinds = sorted(name.rpartition(".")[2] for name in self.units)
         if kinds != ["service", "timer"]:
-            raise ServiceError("units must contain exactly one service and one timer.")
+            raise ServiceError("The 'units' option must contain exactly one service and one timer.")
         empty = sorted(name for name, value in self.credentials.items() if not str(value).strip())
         if empty:
             raise ServiceError(f"The credential {empty[0]} is empty. Set its secret.")
@@ -194,7 +194,7 @@ def credential_names(config: Any) -> set[str]:
 
 
 def find_unused_credentials(host: Host, desired: DesiredState, needed_names: set[str]) -> list[str]:
-    """Return the existing credentials of this command that no command needs any more."""
+    """Return this command's installed credentials that are no longer needed by any command."""
     command_credentials = credential_names(host.read_config(desired.config_file)) | set(desired.credentials)
     other_credentials = set().union(
         *(credential_names(host.read_config(path)) for path in host.list_other_configs(desired.command))

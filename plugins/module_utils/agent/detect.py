@@ -31,7 +31,7 @@ FAILING_SEVERITIES = frozenset({"medium", "high", "critical"})
 
 
 class Detect:
-    """Scan this host for signs of an intruder. Without options, print the findings and record nothing."""
+    """Scan this host for signs of an intruder. By default, print the findings without recording them."""
 
     name = "detect"
 
@@ -43,7 +43,7 @@ class Detect:
         mode.add_argument("--last", action="store_true", help="print the report of the last run without a new scan")
         mode.add_argument("--rebaseline", action="store_true", help="accept the current state as the new baseline")
         mode.add_argument("--check-config", action="store_true", help="only validate the configuration")
-        parser.add_argument("--yes", action="store_true", help="with --rebaseline: do not ask for confirmation")
+        parser.add_argument("--yes", action="store_true", help="skip the confirmation prompt of --rebaseline")
         parser.add_argument("--config", default=CONFIG, metavar="FILE", help="default: %(default)s")
         parser.add_argument("--json", action="store_true", help="print the whole report as one JSON object")
 
@@ -60,7 +60,7 @@ class Detect:
         """Run this command. Return the exit code. Raises ConfigError."""
         # The process is short-lived and creates little garbage, so garbage collection costs more than it saves.
         gc.disable()
-        # Sending and validating need the credentials, which only root can read.
+        # Sending alerts and validating the configuration both need the credentials, which only root can read.
         config = read_config(options.config, environ)
         try:
             if options.check_config:
@@ -92,7 +92,7 @@ def _load_last_report(config: Mapping[str, Any]) -> tuple[dict[str, Any], int]:
 
 def _scan(config: Mapping[str, Any], *, record: bool) -> tuple[dict[str, Any], int]:
     now = time.time()
-    # Each child process runs while this process imports the code for the next step.
+    # The imports are spread out so that each child process runs while this process imports the next module.
     from ..detection.scanners import infrastructure  # noqa: PLC0415 - as above
 
     with infrastructure.start(infrastructure.Options.from_config(config.get("infrastructure")), now) as probes:

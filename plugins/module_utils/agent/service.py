@@ -3,9 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Install an agent command as a systemd service with a timer, verify it with a test run, or remove it completely.
 
-All files are validated in a temporary directory before they replace anything. If a run is killed, the next run completes
-its work: it compares the existing files with the expected ones. Removal uses the configuration to find the other files,
-so the configuration is deleted last.
+All files are validated in a temporary directory before they replace anything. Each run compares the existing files
+with the expected files, so it also completes an interrupted installation. During removal, the configuration is deleted
+last, because it is needed to find the other files.
 """
 
 from __future__ import annotations
@@ -146,7 +146,7 @@ class Service:
             directory for directory in map(os.path.dirname, directories) if os.path.basename(directory) == "custodes"
         ]
         for directory in [] if self._check_mode else directories:
-            # A directory with other files is still in use.
+            # rmdir() fails if the directory contains other files, which means that it is still in use.
             with suppress(OSError):
                 self.host.path(directory).rmdir()
         diffs = [
@@ -259,7 +259,7 @@ class Service:
                     stream.write(content)
 
     def _get_staged_content(self, file: File, interpreter: str) -> bytes:
-        """Return the content to validate. Until the agent exists, units point to Python so systemd accepts them."""
+        """Return the content to validate. systemd rejects a missing executable, so Python replaces a missing agent."""
         if file.description.startswith("unit ") and not self._exists(self.desired.path):
             return file.content.replace(f"={self.desired.path} ".encode(), f"={interpreter} ".encode())
         return file.content
@@ -324,14 +324,14 @@ class Service:
     def _verify_service(
         self, units: Units, all_files: Sequence[File], *, changed: bool
     ) -> tuple[Optional[dict[str, Any]], bool]:
-        """Return a run report for the current files, and whether a new run was needed. Raises ServiceError."""
+        """Return the report of a run with the current files, and whether a new run was started. Raises ServiceError."""
         state = units[self.desired.service]
         report = self._read_last_report()
         fresh = report is not None and not report.get("problem") and self._is_report_current(report, all_files)
         if self._check_mode or (not changed and fresh and state.get("Result", "success") == "success"):
             return report, False
         if state.get("ActiveState") == "activating":
-            # This run started before the files were written, so wait for it and start another one.
+            # The active run started before the files were written. Wait for it to finish, then start a new run.
             self._run(["systemctl", "start", self.desired.service], {})
         code, _out, err = self._run(["systemctl", "start", self.desired.service], {})
         report = self._read_last_report()

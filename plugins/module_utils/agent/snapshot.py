@@ -42,7 +42,7 @@ class Snapshot:
         parser.add_argument(
             "--accept-flagged",
             action="store_true",
-            help="accept a snapshot with fewer keys or a lower Raft index than the last one, if that was intended",
+            help="accept a snapshot with fewer keys or a lower Raft index than the last one, if the drop is expected",
         )
 
     @staticmethod
@@ -61,7 +61,7 @@ class Snapshot:
         if HVAC_IMPORT_ERROR is not None:
             raise ConfigError(
                 f"{sys.executable} cannot import the packages that snapshots require: {HVAC_IMPORT_ERROR}. Install "
-                "hvac, boto3 and requests there, or run the vault_snapshot role again."
+                "hvac, boto3 and requests for this interpreter, or run the vault_snapshot role again."
             )
         config = read_config(options.config, environ)
         if not options.once:
@@ -97,7 +97,7 @@ def _write_recovery_kit(directory: str, vault: Mapping[str, Any], destinations: 
         f"Created {directory}. It may contain the credentials of the snapshot store. Next:\n"
         "  1. Move the directory to the Ansible controller, and fill in the lines marked TODO in recovery.yml.\n"
         "  2. Encrypt the file: ansible-vault encrypt recovery.yml\n"
-        "  3. Keep the directory and its password with the key shares, outside of Vault.\n"
+        "  3. Keep the directory and the ansible-vault password with the key shares, outside of Vault.\n"
     )
 
 

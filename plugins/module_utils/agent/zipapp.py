@@ -36,7 +36,7 @@ MAIN = f"from {PACKAGE}.agent.cli import run\n\nrun()\n"
 
 FileReader = Callable[[str], bytes]
 
-# Unchecked hash-based byte code (PEP 552), because Python must not compare the modification times of the files.
+# Compile to unchecked hash-based byte code (PEP 552), so that Python does not compare file modification times.
 _COMPILE = """
 import base64, importlib.util, json, marshal, sys
 compiled = {}
@@ -61,7 +61,7 @@ def read_package_file(path: str) -> bytes:
 
 
 def collect_sources(read: FileReader = read_package_file) -> dict[str, bytes]:
-    """Return the CLI module and its imports from this package, by path. Packages end in ``__init__.py``."""
+    """Return the CLI module and its imports from this package, by path. A package's path is its __init__.py."""
     files: dict[str, bytes] = {}
     pending_modules = {tuple(cli.__name__.split(".")[-2:])}
     while pending_modules:
@@ -77,7 +77,7 @@ def collect_sources(read: FileReader = read_package_file) -> dict[str, bytes]:
                 pending_modules.update(_find_imports(code, package))
                 pending_modules.update(name[:length] for length in range(1, len(name)))
             break
-    # zipimport needs this file to find packages; in the repository most packages have none.
+    # zipimport needs an __init__.py in every package, but most packages in the repository do not have one.
     for path in list(files):
         for directory in _list_parents(path):
             files.setdefault(f"{directory}__init__.py", b"")
@@ -110,7 +110,7 @@ def build(interpreter: str, read: FileReader = read_package_file, *, compiled: b
         read: returns the content of a package file.
         compiled: whether to include byte code. It is omitted if the interpreter is not installed on this host.
 
-    Raises FileError for a path that the kernel would not accept.
+    Raises FileError if the interpreter path is not valid in a shebang line.
     """
     if not interpreter.startswith("/") or len(interpreter.split()) != 1:
         raise FileError(
@@ -118,7 +118,7 @@ def build(interpreter: str, read: FileReader = read_package_file, *, compiled: b
         )
     buffer = io.BytesIO()
     buffer.write(f"#!{interpreter} -IS\n".encode())
-    # Stored without compression, because other versions of zlib would create different bytes.
+    # The files are not compressed, because different zlib versions would produce different bytes.
     files = {"__main__.py": MAIN.encode(), **_package_sources(read)}
     if compiled:
         files.update(compile_bytecode(interpreter, files))
@@ -135,7 +135,7 @@ def _package_sources(read: FileReader) -> dict[str, bytes]:
 
 
 def compile_bytecode(interpreter: str, files: Mapping[str, bytes]) -> dict[str, bytes]:
-    """Compile the sources with `interpreter`. Return ``x.pyc`` for each ``x.py``, or {} if it cannot run.
+    """Compile the sources with `interpreter`. Return ``x.pyc`` for each ``x.py``, or {} if compiling fails.
 
     The result is reproducible: a new process with a fixed hash seed compiles the sources each time.
     """

@@ -21,7 +21,7 @@ NULL_RECEIVER = "null"
 JSM = "https://api.atlassian.com/jsm/ops/integration/"
 """Jira Service Management serves an Opsgenie-compatible API at this base URL."""
 GROUP_BY = {"critical": ["..."], "warning": ["alertname", "cluster", "instance"]}
-"""Critical alerts are not grouped: an alert that joins a group that was already notified waits for group_interval."""
+"""Critical alerts are not grouped, because an alert that joins an existing group has to wait for group_interval."""
 GROUP_WAIT = {"critical": "10s", "warning": "10s"}
 """This delay counts toward the two-minute budget between a fault and its notification."""
 REPEAT_INTERVAL = {"critical": "1h", "warning": "12h"}
@@ -85,8 +85,8 @@ def build_alertmanager_config(options: Mapping[str, Any], secrets: Secrets) -> d
     """Return the whole configuration, ready to serialize as YAML or JSON.
 
     Args:
-        options: `receivers` by name; `default`, `critical` and `watchdog`, lists of receiver names; `smtp`, the global
-            mail options.
+        options: the module options. `receivers` maps names to receivers. `default`, `critical` and `watchdog` are
+            lists of receiver names. `smtp` has the global mail options.
         secrets: the secrets that the receivers use.
 
     Raises AlertingError. The message identifies the receiver and the option.
@@ -105,7 +105,7 @@ def build_alertmanager_config(options: Mapping[str, Any], secrets: Secrets) -> d
             f"The receiver {email_receivers[0]} sends mail, but 'smtp' does not set 'smarthost' and 'from'."
         )
     routes = [_build_heartbeat_route(name, options["receivers"][name]) for name in options["watchdog"]]
-    # Watchdog stops here: the routes below would notify the other receivers as well.
+    # Discard Watchdog here. Otherwise, the routes below would also send it to the other receivers.
     routes.append({"matchers": ['alertname="Watchdog"'], "receiver": NULL_RECEIVER})
     routes += [_build_route(name, 'severity="critical"', _build_timing("critical")) for name in options["critical"]]
     routes += [_build_route(name, 'severity!="critical"', _build_timing("warning")) for name in options["default"]]
@@ -283,4 +283,4 @@ _KINDS: dict[str, _Kind] = {
     "jsm": ("opsgenie_configs", ("key_secret",), ("api_url",), _build_jsm),
     "email": ("email_configs", ("to",), (), _build_email),
 }
-"""By type: Alertmanager's key, the required options, the optional ones, and the function that builds the section."""
+"""For each receiver type: the configuration key, required options, optional options, and builder function."""

@@ -86,7 +86,8 @@ class Receiver:
 
     Args:
         kind: one of RECEIVERS.
-        send: sends a request to the receiver's API; for a webhook, to the URL that returns the received alerts.
+        send: sends a request to the receiver's API. For a webhook, it requests the URL that returns
+            the received alerts.
         url: the address to show in error messages.
     """
 

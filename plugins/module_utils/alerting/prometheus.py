@@ -100,7 +100,7 @@ class ConfigStatus:
     """The state of a running Prometheus.
 
     Attributes:
-        loaded_at: when it last loaded its configuration, in seconds since the epoch; None if unknown.
+        loaded_at: when Prometheus last loaded its configuration, in seconds since the epoch; None if unknown.
         reload_succeeded: whether the last configuration reload succeeded.
         alerts: the names of the alerts in each rule file, by path, in order.
     """

@@ -57,7 +57,7 @@ class Reload:
 
     def is_needed(self) -> bool:
         """Return whether Prometheus is running with outdated or different files. Raises AlertingError."""
-        # Prometheus reports whole seconds.
+        # Prometheus reports its last reload time in whole seconds.
         return self._is_outdated(self._server.get_config_status(), math.floor(self._changed_at))
 
     def trigger_and_wait(

@@ -14,7 +14,8 @@ from .errors import AlertingError
 DEFAULT_COMPONENT = "prometheus"
 """The component whose rules are installed on every Prometheus server."""
 
-# As in Prometheus' model.LabelNameRE. A job name is inserted into PromQL between quotes, without escaping.
+# The label pattern is Prometheus' model.LabelNameRE. The job pattern is strict because job names are inserted into
+# PromQL strings without escaping.
 _LABEL_NAME = re.compile(r"[a-zA-Z_][a-zA-Z0-9_]*\Z")
 _JOB_NAME = re.compile(r"[a-zA-Z0-9_.:/-]+\Z")
 _JOB_MATCHER = re.compile(r'\bjob(=~?)"([^"]*)"')
@@ -23,18 +24,18 @@ _RESERVED = frozenset({"alertname", "severity", "component", "instance", "job", 
 
 
 def components(source: Mapping[str, Any]) -> set[str]:
-    """Return the components that the source has rules for."""
+    """Return the components that have rules in the rule file."""
     return {_get_component(rule) for group in source["groups"] for rule in group["rules"]}
 
 
 def _get_component(rule: Mapping[str, Any]) -> str:
-    # Rules from other roles have no such label: the role installs or omits their whole file.
+    # Rules from other roles have no component label, because each of their files is installed or omitted as a whole.
     component: str = rule["labels"].get("component", DEFAULT_COMPONENT)
     return component
 
 
 def jobs(source: Mapping[str, Any]) -> set[str]:
-    """Return the job names that the source's expressions use."""
+    """Return the job names that the expressions in the rule file use."""
     matchers_per_rule = [_JOB_MATCHER.findall(rule["expr"]) for group in source["groups"] for rule in group["rules"]]
     return {name for matchers in matchers_per_rule for _operator, names in matchers for name in names.split("|")}
 

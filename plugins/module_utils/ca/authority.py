@@ -38,7 +38,7 @@ class RotatingAuthority(CertificateAuthority, Protocol):
         """Create a root that does not sign yet, or find an existing one. Raises CaError.
 
         Returns:
-            The ID of the root (None if `dry_run` and it does not exist), and whether it is new.
+            The ID of the root (None if `dry_run` is set and the root does not exist), and whether the root is new.
         """
 
     def activate(self, reference: str, dry_run: bool = False) -> bool:

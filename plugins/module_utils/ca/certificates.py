@@ -37,7 +37,7 @@ def to_pem(der: bytes, source: str) -> str:
 
 
 def describe_certificate(pem: str, source: str) -> dict[str, Any]:
-    """Return the fields of a certificate that modules return. `source` appears in errors. Raises CaError."""
+    """Return the certificate fields used in module results. `source` appears in errors. Raises CaError."""
     certificate = parse_certificate(pem, source)
     return {
         "certificate": pem.strip() + "\n",
@@ -56,7 +56,7 @@ def total_lifetime(pem: str, source: str) -> float:
 
 
 def subject_key_id(pem: str, source: str) -> str:
-    """Return the subject key identifier in hexadecimal, or empty if the certificate has none. Raises CaError."""
+    """Return the subject key identifier in hexadecimal, or an empty string if there is none. Raises CaError."""
     try:
         extension = parse_certificate(pem, source).extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
     except x509.ExtensionNotFound:

@@ -64,7 +64,8 @@ def _decrypt(encrypted: str, password: str) -> bytes:
         raise CaError(f"The provisioner's key is encrypted with {algorithm} and {cipher}. {_SUPPORTED_HINT}")
     if not 1000 <= iterations <= MAX_ITERATIONS:
         raise CaError(
-            f"The provisioner's key needs {iterations} PBKDF2 iterations. 1000 to {MAX_ITERATIONS} are allowed."
+            f"The provisioner's key needs {iterations} PBKDF2 iterations. "
+            f"The allowed range is 1000 to {MAX_ITERATIONS}."
         )
     salt = algorithm.encode() + b"\0" + base64url_decode(header["p2s"])
     wrapping_key = PBKDF2HMAC(hashes.SHA256(), 16, salt, iterations).derive(password.encode())

@@ -4,7 +4,8 @@
 """Manage the X.509 authorities of SPIRE with ``spire-server`` on the SPIRE server host.
 
 Implemented from the documented output of ``spire-server localauthority x509`` and ``spire-server bundle show`` (SPIRE
-1.12 and newer), not tested on a running SPIRE. Each change is verified, even if the command succeeds.
+1.12 and newer). The code has not been tested against a live server. It verifies each change, even if the command
+succeeds.
 
 Source: SPIRE, doc/spire_server.md, and the JSON in its CLI tests.
 """
@@ -90,7 +91,7 @@ class Spire:
         self._call("localauthority", "x509", "prepare")
         after = self.authorities().get("prepared")
         if not after:
-            raise CaError("SPIRE prepared an authority, but does not show it. Check the SPIRE server log.")
+            raise CaError("SPIRE prepared an authority, but does not list it as prepared. Check the SPIRE server log.")
         return after["authority_id"], True
 
     def activate(self, authority: str, dry_run: bool = False) -> bool:
@@ -119,7 +120,7 @@ class Spire:
         slots = self.authorities()
         for slot in ("active", "prepared"):
             if _is_in_slot(slots, slot, authority):
-                raise CaError(f"SPIRE's authority {authority} is the {slot} one, so it was not revoked.")
+                raise CaError(f"SPIRE's authority {authority} was not revoked because it is the {slot} authority.")
         upstream = slots.get("old", {}).get("upstream_authority_subject_key_id")
         if upstream and _is_in_slot(slots, "old", authority):
             raise CaError(

@@ -37,7 +37,7 @@ class StepCa:
 
     Args:
         url: URL with scheme, host and port.
-        ca_cert: PEM file of the root to verify step-ca with; None uses the system trust store.
+        ca_cert: PEM file of the root that verifies step-ca's certificate. If None, the system trust store is used.
         timeout: request timeout in seconds.
         session: `requests` session.
         clock: function that returns the current Unix time.
@@ -87,7 +87,7 @@ class StepCa:
         return self._fetch_certificates("roots")
 
     def intermediates(self) -> list[str]:
-        """Return the signing intermediates in PEM, or empty for step-ca before 0.26. Raises CaError."""
+        """Return the signing intermediates in PEM, or an empty list for step-ca before 0.26. Raises CaError."""
         try:
             return self._fetch_certificates("intermediates")
         except CaNotFoundError:
@@ -145,7 +145,7 @@ class StepCa:
         if not encrypted:
             raise CaError(
                 f"The provisioner '{provisioner}' of {self.url} does not publish its encrypted key. Set provisioner to "
-                "one that does."
+                "a JWK provisioner that publishes its key."
             )
         return {**decrypt_key(str(encrypted), password), "kid": (matches[0].get("key") or {}).get("kid", "")}
 

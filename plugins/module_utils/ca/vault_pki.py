@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Rotate the root CA of a Vault PKI mount.
 
-The mount holds several issuers. A new root is created, becomes the default issuer, and then the old root is revoked.
+The mount holds several issuers. A rotation creates a new root, makes it the default issuer, and revokes the old root.
 The caller must verify that every host trusts the new root before it signs. This module never deletes an issuer or its
 key.
 
@@ -37,7 +37,7 @@ class Issuer:
         id: ID of the issuer in Vault.
         name: name of the issuer, or empty if it has none.
         certificate: certificate in PEM.
-        key_id: ID of the key, or empty if the mount does not have the key and the issuer cannot sign.
+        key_id: ID of the key, or empty if the mount does not have the key. In that case, the issuer cannot sign.
         revoked: whether the issuer is revoked.
     """
 
@@ -106,9 +106,9 @@ class VaultPki:
         """See RotatingAuthority. The root's key never leaves Vault.
 
         A repeated call finds the root by name, so an interrupted rotation can continue. The default issuer does not
-        change, even with default_follows_latest_issuer, because no host trusts the new root yet.
+        change, even if default_follows_latest_issuer is set, because no host trusts the new root yet.
 
-        Raises CaError if the root with this name is valid for less than `ttl`.
+        Raises CaError if the lifetime of the root with this name is shorter than `ttl`.
         """
         requested_seconds = parse_duration(root.ttl)
         root_issuer, created = next((issuer for issuer in self.issuers() if issuer.name == root.name), None), False
@@ -120,9 +120,9 @@ class VaultPki:
         if lifetime < requested_seconds:
             raise CaError(
                 f"The root {root.name} of {self.mount} is valid for {lifetime / 86400:.0f} days, not for {root.ttl}: "
-                "Vault limits it to the mount's max_lease_ttl without a warning. This root is not used for signing. "
-                f"Raise the maximum (vault secrets tune -max-lease-ttl={root.ttl} {self.mount}), and use another name "
-                "or a shorter ttl."
+                "Vault silently caps the lifetime at the mount's max_lease_ttl. This root is not used for signing. "
+                f"Either raise the maximum (vault secrets tune -max-lease-ttl={root.ttl} {self.mount}) and use another "
+                "name, or set a shorter ttl."
             )
         return root_issuer.id, created
 
@@ -155,8 +155,8 @@ class VaultPki:
         self._call("POST", "config/issuers", _build_default_config(issuer.id))
         if self.default_issuer_id() != issuer.id:
             raise CaError(
-                f"{self.mount}/config/issuers accepted {issuer.id} as the default, but does not return it. Check "
-                "whether another program is changing this mount, then run the module again."
+                f"{self.mount}/config/issuers accepted {issuer.id} as the default, but reports a different default. "
+                "Check whether another program is changing this mount, then run the module again."
             )
         return True
 
@@ -177,8 +177,9 @@ class VaultPki:
         bound_roles = self._find_roles_using(issuer)
         if bound_roles:
             raise CaError(
-                f"These roles of {self.mount} issue from {reference}, so it was not revoked: {', '.join(bound_roles)}. "
-                f"Run for each role: vault patch {self.mount}/roles/{bound_roles[0]} issuer_ref=default"
+                f"Issuer {reference} was not revoked because these roles in {self.mount} still use it: "
+                f"{', '.join(bound_roles)}. "
+                f"Run this command for each role: vault patch {self.mount}/roles/{bound_roles[0]} issuer_ref=default"
             )
         if dry_run:
             return True
@@ -205,7 +206,7 @@ class VaultPki:
         return [certificate, *(str(pem) for pem in ca_chain)]
 
     def _find_roles_using(self, issuer: Issuer) -> list[str]:
-        """Return the roles that refer to the issuer by ID or name. Roles that this login cannot read are skipped."""
+        """Return the roles that refer to the issuer by ID or name. Roles that the token cannot read are skipped."""
         role_names = []
         for name in self._read_if_permitted("LIST", "roles").get("keys") or []:
             role = self._read_if_permitted("GET", f"roles/{name}")
@@ -214,7 +215,7 @@ class VaultPki:
         return role_names
 
     def _read_if_permitted(self, method: str, path: str) -> Mapping[str, Any]:
-        """Return the data of a path, or empty if it does not exist or this login has no permission to read it."""
+        """Return the data of a path, or an empty mapping if the path does not exist or access is denied."""
         try:
             return self._call(method, path)
         except VaultApiError as error:
@@ -242,7 +243,8 @@ class VaultPki:
 
 
 def _build_default_config(issuer: str) -> dict[str, Any]:
-    # Without this, Vault makes the next root, or an imported cross-signed certificate, the default automatically.
+    # If default_follows_latest_issuer stayed enabled, the next new root or imported cross-signed certificate would
+    # automatically become the default.
     return {"default": issuer, "default_follows_latest_issuer": False}
 
 

@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Write the logs on the host: alerts.log with one JSON event per line (jsonlines.org), and a text log of the runs.
 
-A log is only ever appended to and renamed, never truncated or rewritten, so that programs that follow it by its inode
-miss no line. The newest rotated file is ``alerts.log.1``.
+Logs are appended to and renamed, but never truncated or rewritten. Programs that follow a log by its inode therefore
+do not miss any lines. The newest rotated file is ``alerts.log.1``.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ _READ = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 
 
 def append(path: str, events: Sequence[Mapping[str, Any]], max_bytes: int, keep: int) -> dict[str, Any]:
-    """Append the events that the log does not contain yet, and sync it. Create the log if it does not exist.
+    """Append the events that the log does not contain yet, and sync the file. Create the log if it does not exist.
 
     Args:
         path: path to the log. Its directory is created with mode 0700; the parent directory must exist.
@@ -125,8 +125,9 @@ def _open_directory(path: str) -> Iterator[int]:
         info = os.fstat(handle)
         if info.st_uid != os.geteuid() or info.st_mode & 0o022:
             raise DetectionError(
-                f"{directory} belongs to user ID {info.st_uid} and has mode {stat.S_IMODE(info.st_mode):04o}: others "
-                f"could replace the log. Set the directory's owner to user ID {os.geteuid()} and its mode to 0700."
+                f"{directory} belongs to user ID {info.st_uid} and has mode {stat.S_IMODE(info.st_mode):04o}, so "
+                f"others could replace the log. Set the directory's owner to user ID {os.geteuid()} and its mode "
+                "to 0700."
             )
         yield handle
     finally:
@@ -184,7 +185,7 @@ def _terminate_line(handle: int, size: int) -> None:
 
 
 def _rotate(directory: int, name: str, keep: int) -> None:
-    """Rename the log and the rotated files. If an interrupted rotation left a gap, fill only this gap."""
+    """Rename the log and the rotated files. If an interrupted rotation left a gap in the numbers, stop at the gap."""
     numbers = range(1, keep + 1)
     gap = next((number for number in numbers if not _exists(directory, f"{name}.{number}")), keep)
     for number in range(gap, 0, -1):

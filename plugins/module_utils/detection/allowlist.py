@@ -29,8 +29,8 @@ def read(
     Args:
         entries: the list from the configuration; None means an empty list.
         option_path: name of the list for messages, such as "listeners.allowed".
-        spec: fields of an entry, in addition to `reason`, which is required, and `expires`, the last day on which the
-            entry applies (YYYY-MM-DD).
+        spec: the fields that are specific to this list. Every entry also has `reason` (required) and `expires` (the
+            last day on which the entry applies, YYYY-MM-DD).
         today: YYYY-MM-DD, in UTC.
 
     Returns the entries that apply today, and a finding for each expired entry. Raises ConfigError.

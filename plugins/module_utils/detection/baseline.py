@@ -24,7 +24,7 @@ from .scanners import accounts
 
 VERSION = 1
 MAX_BASELINE_BYTES = 64 * 2**20
-"""Maximum bytes of a baseline to read. A baseline of 400 items takes 60 kB."""
+"""Maximum number of bytes to read from a baseline file. A baseline of 400 items takes 60 kB."""
 
 _FILE = re.compile(rb'\{"sha256":"([0-9a-f]{64})","baseline":(\{.*\})\}\n\Z', re.DOTALL)
 _FIELD_TYPES = (str, str, str, int, int, int, str)
@@ -81,7 +81,7 @@ def load(path: Name) -> Baseline:
     try:
         text = _read(path)
     except FileNotFoundError as error:
-        raise BaselineMissing(f"There is no baseline at {path}. If there was one, find out who removed it.") from error
+        raise BaselineMissing(f"There is no baseline at {path}. If it existed, find out who removed it.") from error
     except OSError as error:
         raise BaselineDamaged(f"{path} cannot be read: {explain(error)}. {_NEXT_STEP}") from error
     parts = _FILE.match(text)
@@ -127,8 +127,8 @@ def build_items(old: Optional[Baseline], inventory: Inventory) -> dict[str, Item
 def list_reportable_changes(old: Baseline, inventory: Inventory) -> list[Change]:
     """Return the changes to report.
 
-    A missing at job or a missing file in /run is not reported: at jobs end on their own, and /run is empty after a
-    restart. A directory is reported only if its owner or mode changed.
+    A missing at(1) job is not reported, because these jobs are deleted after they run. A missing file in /run is not
+    reported, because a reboot empties /run. A directory is reported only if its owner or mode changed.
     """
     return [change for change in diff_items(old.items, inventory.items) if _is_reportable(change, inventory)]
 
@@ -145,10 +145,10 @@ def _is_reportable(change: Change, inventory: Inventory) -> bool:
 def compare(
     old: Optional[Baseline], inventory: Inventory, reader: Reader, *, accept_package_changes: bool = True
 ) -> list[Finding]:
-    """Return findings for all changes, and for preloaded libraries and additional accounts with the user ID 0.
+    """Return findings for all changes. Always report preloaded libraries and non-root accounts with user ID 0.
 
-    A change made by a package is reported as package.changed until the next baseline, because each run
-    compares the file with the package's checksum. The baseline is never updated automatically.
+    A change made by a package is reported as package.changed in every run until a new baseline is written.
+    Each run compares the file with the package's checksum. The baseline is never updated automatically.
 
     Args:
         old: None if there is no baseline yet.

@@ -14,7 +14,7 @@ from contextlib import suppress
 from typing import Any, NoReturn, Optional
 
 MAX_RESULT_BYTES = 4 * 1024 * 1024
-"""Maximum bytes of the result as JSON."""
+"""Maximum size of the JSON-encoded result in bytes."""
 
 
 class Child:
@@ -27,7 +27,7 @@ class Child:
         work: returns a JSON value. Its exceptions are printed to standard error.
         timeout: maximum duration in seconds.
 
-    Raises OSError if no process can be started. Create it while this process has only one thread.
+    Raises OSError if no process can be started. Create a Child only while this process has a single thread.
     """
 
     def __init__(self, work: Callable[[], Any], timeout: float) -> None:

@@ -15,7 +15,7 @@ MAX_READ_BYTES = 2 * 1024 * 1024
 MAX_ARGUMENTS = 10_000
 """Maximum number of arguments to scan. This limits the time spent on a malicious command line."""
 MAX_DISPLAY_BYTES = 4096
-"""Maximum bytes of a command line to show; the number of remaining bytes is appended."""
+"""Maximum number of bytes to show from a command line. The number of omitted bytes is appended."""
 
 _CONFIDENTIAL = (
     r"(?:pass(?!ive|enger|through|-through)|pwd|secret|token|credential|api[_-]?key|access[_-]?key|"
@@ -23,11 +23,11 @@ _CONFIDENTIAL = (
 )
 _VALUE = r"""["']?(?:(?:bearer|basic|token)\s{1,3})?[^\s&;"',]+"""
 # Every repetition has a limit, so that malicious input cannot make the search slow.
-# Compiled on demand: most hosts never need them.
+# The patterns are compiled on demand, because most hosts never need them.
 _OPTION = rf"(?i)-{{1,2}}(?:[\w.-]{{0,40}}{_CONFIDENTIAL}[\w.-]{{0,40}}|(?:[\w-]{{0,40}}-)?(?:pass|auth|key)|p)"
 _SECRET_ASSIGNMENT = rf"""(?i)({_CONFIDENTIAL}[\w.-]{{0,40}}["']?\s{{0,3}}[=:]\s{{0,3}}){_VALUE}"""
 _SECRET_AFTER_OPTION = rf"(?i)(-{_CONFIDENTIAL}[\w.-]{{0,40}}\s{{1,3}}|(?<!\S)--?pass[=:\s]){_VALUE}"
-# curl -u and similar options. Two numbers are a user ID and a group ID, not a password.
+# Matches USER:PASSWORD after "curl -u" and similar options. A value such as 1000:1000 is UID:GID and is not masked.
 _USER = r"((?<!\S)(?:-u|-U|--user|--proxy-user)[\s=]?[^\s:=@/]{1,100}[:%])(?!\d+(?:\s|$))[^\s\"']+"
 _USER_OPTIONS = ("-u", "-U", "--user", "--proxy-user")
 _ATTACHED_VALUE = r"((?<!\S)-p)(?!(?:ools?|orts?|id|idfile|ath|refix|rofile|ass)\b)[^\s=/-][^\s]*"

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Select the lines of a changed file that help to assess the change and cannot contain a secret."""
+"""Select lines from a changed file that help to assess the change. Leave out lines that may contain a secret."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def extract_lines(rule: str, text: str) -> list[str]:
 
 
 def _extract_plain(text: str) -> list[str]:
-    """Return lines without comments. For assignments, show only the name: cron's environment may contain a password."""
+    """Return the lines that are not comments. Hide the values of variables, because they may be passwords."""
     stripped = (line.strip() for line in text.split("\n"))
     selected_lines = [
         line for line in stripped if line and (not line.startswith("#") or line.startswith(("#!", "#include")))
@@ -55,7 +55,7 @@ def _extract_at_job(text: str) -> list[str]:
 
 
 def _extract_keys(text: str) -> list[str]:
-    """Return type, fingerprint (as in `ssh-keygen -l`) and comment of each key. Skip its options: they may be secret.
+    """Return each key's type, fingerprint (as in `ssh-keygen -l`) and comment. Omit key options, which may be secret.
 
     For sshd_config, return the settings that specify key files.
     """
@@ -92,4 +92,4 @@ _EXTRACTORS = {
     "persistence.sudoers": _extract_sudoers,
 }
 _COMMAND_RULES = ("schedule.cron", "schedule.at", "schedule.timer", "persistence.unit")
-"""Rules whose lines are command lines, which may contain passwords."""
+"""Rules whose excerpts show command lines, which may contain passwords."""

@@ -24,7 +24,7 @@ from .findings import one_line
 MAX_FILE_BYTES = 4 * 2**20
 """Maximum bytes of a file to hash. For a longer file the size is recorded as well."""
 MAX_HASHED_BYTES = 256 * 2**20
-"""Maximum bytes to hash in one run: a user can create thousands of links to a big file. Root has its own limit."""
+"""Maximum bytes to hash per run, because a user can create many links to a big file. Root's files count separately."""
 MAX_ENTRIES = 20_000
 """Maximum number of entries to read from one directory."""
 MAX_ENTRIES_PER_RUN = 100_000
@@ -49,7 +49,7 @@ _NETWORK_FILE_SYSTEMS = frozenset(
     ("9p", "afs", "autofs", "beegfs", "ceph", "cifs", "coda", "glusterfs", "gpfs", "lustre", "ncpfs")
 )
 _NETWORK_FILE_SYSTEMS |= {"nfs", "nfs4", "orangefs", "smb3", "smbfs"}
-"""File systems whose server may be unavailable. FUSE (fuse, fuse.sshfs …) counts too: a user may run the server."""
+"""File systems whose server may be unavailable. FUSE is treated the same way, because any user may run the server."""
 
 Result = TypeVar("Result")
 
@@ -59,7 +59,7 @@ class Item(NamedTuple):
 
     Attributes:
         rule: the rule that reports its addition, change or deletion, a key of RULES.
-        kind: file, link, directory, fifo, socket, device or account.
+        kind: file, link, folder (a directory), fifo, socket, device or account.
         sha256: hash of the content (for a link, the target's content), or "" if the content is not read.
         uid, gid, mode: for a link, these describe the target if its content is read. The mode has twelve bits.
         note: target of a link, or size of a file that is too long to hash completely.
@@ -78,7 +78,7 @@ class Inventory(NamedTuple):
     """Result of scanning files.
 
     Attributes:
-        items: by path, or by path and name for files with several items ("/etc/passwd:toor").
+        items: keyed by path, or by path and name if a file has several items ("/etc/passwd:toor").
         blind_spots: a message for each location that could not be read.
         unscanned_paths: paths that could not be read. Baseline items at or below them do not count as deleted.
     """
@@ -88,7 +88,7 @@ class Inventory(NamedTuple):
     unscanned_paths: set[str]
 
     def add_blind_spot(self, path: str, message: str) -> None:
-        """Record that a path could not be read, and the reason, once."""
+        """Record that a path could not be read, and why. Duplicate messages are ignored."""
         self.unscanned_paths.add(path)
         message = one_line(message)
         if message not in self.blind_spots:
@@ -250,7 +250,7 @@ class Reader:
     def list_directory(
         self, inventory: Inventory, path: str, visited: Optional[set[str]] = None
     ) -> tuple[str, list[os.DirEntry[str]]]:
-        """Return the resolved path of a directory, "" if it does not exist, and at most MAX_ENTRIES entries, unsorted.
+        """Return the resolved path of a directory ("" if it does not exist) and up to MAX_ENTRIES unsorted entries.
 
         Args:
             visited: resolved paths of directories to skip; this directory is added.
@@ -316,7 +316,7 @@ class Reader:
             inventory.add_blind_spot(path, f"{path} cannot be read: {error.strerror or error}.")
 
     def _read_item(self, path: str, rule: str, *, follow: bool, link_owner_uid: Optional[int] = None) -> Item:
-        """Return the item at a path whose directory is resolved. Raises OSError."""
+        """Return the item at a path. The parent directory must already be resolved. Raises OSError."""
         mount_type = self._skipped_directories.get(path)
         if mount_type is not None:
             raise _SkippedError(path, mount_type)

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Run one scan of this host: scan, compare with the baseline, record the findings, log, send, write metrics."""
+"""Scan this host, compare it with the baseline, record and log the findings, send alerts, and write metrics."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class ScanResult(NamedTuple):
 
     Attributes:
         scans: results by scanner name.
-        inventory: content for a baseline.
+        inventory: the scanned items, from which a baseline can be written.
         reader: the reader used for this scan.
         log_store: one of infrastructure.STATES.
         baseline: the baseline's state, timestamp and item count, for the report.
@@ -63,7 +63,7 @@ def scan_host(
     root: str = "/",
     background: Optional[Background] = None,
 ) -> ScanResult:
-    """Run all scanners. Change nothing, except that `record` writes a baseline if the host has none.
+    """Run all scanners. If `record` is set and the host has no baseline, write one. Change nothing else.
 
     Start the child processes unless `background` is given. Raises FileError if the baseline cannot be written.
     """
@@ -114,7 +114,7 @@ def _load_baseline(
     except BaselineDamaged as error:
         return None, [create_finding("baseline.damaged", path, str(error), {}, [])], {"state": "damaged"}
     except BaselineMissing as error:
-        # If the recorded findings were damaged, there may have been a baseline.
+        # A damaged state file means that scans have run before, so a baseline may have existed.
         if scan_state.scan_count or scan_state.load_error:
             return None, [create_finding("baseline.missing", path, str(error), {}, [])], {"state": "missing"}
         if not record:
@@ -160,10 +160,10 @@ def run(
     root: str = "/",
     background: Optional[Background] = None,
 ) -> dict[str, Any]:
-    """Scan, record the findings, send the alerts and return the report. Its `problem` is None if everything succeeded.
+    """Scan, record the findings, send the alerts and return the report. On success, `problem` is None.
 
-    If the findings cannot be saved, each run sends them again: a full disk must not suppress alerts. They are logged
-    only after they have been saved, because otherwise each run would log them again.
+    If the findings cannot be saved, each run sends them again, because a full disk must not suppress alerts. Findings
+    are logged only after they have been saved. Otherwise each run would log them again.
 
     Args:
         background: see scan_host().
@@ -200,7 +200,7 @@ def _run(
             )
         scan_state.update(result.scans, now, os.uname().nodename, settings.reminder_seconds)
         report = _build_report(result, scan_state, version, now)
-        # Without events, one save at the end is sufficient, and the scan does not wait for the disk.
+        # If there are no events, the state is saved only once, at the end, and without waiting for the disk.
         has_events = bool(scan_state.pending or scan_state.delivery.get("queue"))
 
         def save() -> None:
@@ -238,13 +238,13 @@ def _notify(
     problems: list[str],
     save: Callable[[], None],
 ) -> None:
-    """Write the events to the log, if any, then send them to the webhooks, even if the log cannot be written."""
+    """Write the events to the log if `log` is set. Then send them to the webhooks, even if writing the log failed."""
     events = scan_state.pending
     if events and log:
         try:
             scan_state.log_checkpoint = alerts.append(log, events, settings.log_max_bytes, settings.log_keep)
-            # Save this only after the events are in the spool. After a crash, the log and the spool
-            # receive the events again with the same IDs.
+            # The empty list must be saved only after the events are in the spool. If the process crashes before that,
+            # the log and the spool receive the events again with the same IDs.
             scan_state.pending = []
         except DetectionError as error:
             problems.append(str(error))
@@ -280,8 +280,8 @@ def _format_log_line(report: dict[str, Any], problems: list[str]) -> str:
 
 def _build_report(result: ScanResult, scan_state: ScanState, version: str, now: float) -> dict[str, Any]:
     counts = dict.fromkeys(reversed(SEVERITIES), 0)
-    for episode in scan_state.episodes.values():
-        counts[episode.finding.severity] += 1
+    for entry in scan_state.open_findings.values():
+        counts[entry.finding.severity] += 1
     return {
         "version": version,
         "host": os.uname().nodename,
@@ -308,7 +308,7 @@ def _write_metrics(settings: Settings, report: dict[str, Any], ended: float) -> 
 def rebaseline(
     settings: Settings, now: float, confirm: Callable[[list[str]], bool], root: str = "/"
 ) -> Optional[Baseline]:
-    """Write a new baseline if `confirm`, which receives one line per change, returns true; else return None.
+    """Call `confirm` with one line per change. If it returns true, write and return a new baseline, else None.
 
     Raises FileError, BusyError, DetectionError.
     """

@@ -1,16 +1,18 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check whether a changed file matches an installed package (Debian family only), so updates cause no findings.
+"""Check whether a changed file matches an installed package (Debian family only), to recognize package updates.
 
 The check reads dpkg's own files and starts no program: /var/lib/dpkg/info/*.md5sums, the Conffiles section of
 /var/lib/dpkg/status, /var/lib/ucf/hashfile, and the links that deb-systemd-helper records. RPM is not supported,
-because its database format cannot be read this way: operators write a new baseline after updates.
+because its database cannot be read this way. On RPM hosts, operators must write a new baseline after updates.
 
-This check only reduces the number of findings after updates. Root can forge these lists; accept_package_changes: false
-disables the check. Changes of owner or mode, new setuid files and deletions are never accepted: the checksums do not
-cover owner and mode, and no list names the package of a deleted file. A link is accepted if a package contains it, or
-if a package's script created the link to enable a unit, even if an administrator has since disabled that unit.
+The check only reduces noise after updates, because root can forge these lists. To disable the check, set
+accept_package_changes to false.
+
+Changes of owner or mode and new setuid files are never accepted, because the checksums do not cover owner and mode.
+Deletions are never accepted, because no list names the package of a deleted file. A link is accepted if a package
+contains it, or if a package script created it to enable a unit, even if an administrator has since disabled the unit.
 """
 
 from __future__ import annotations
@@ -50,7 +52,7 @@ class _Candidate(NamedTuple):
 
 
 _Lookups = dict[str, list[tuple[str, _Candidate]]]
-"""Maps each file name to the changed path and the file to find."""
+"""Maps a path as dpkg lists it to pairs of the changed path and the candidate file."""
 
 
 def find_owning_packages(reader: Reader, changes: Sequence[Change]) -> dict[str, str]:
@@ -89,7 +91,7 @@ def _find_candidate(reader: Reader, change: Change) -> Optional[_Candidate]:
 
 
 def _hash_candidate(reader: Reader, path: str, item: Optional[Item]) -> Optional[_Candidate]:
-    """Return the file's MD5 for dpkg's lists. With an item, return it only if the content still matches the item."""
+    """Return the file with its MD5, for a lookup in dpkg's lists. Return None if it no longer matches `item`."""
     try:
         real_path = reader.resolve_path(path)
         content = reader.read_bytes(real_path, MAX_FILE_BYTES)
@@ -144,7 +146,7 @@ def _search_checksums(reader: Reader, lookups: _Lookups, package_by_path: dict[s
 
 
 def _list_packages_newest_first(reader: Reader) -> list[str]:
-    """Return package names as in the file names, newest first, because a recent update is the likely cause."""
+    """Return the package names, most recently updated first, because a recent update probably caused the change."""
     packages: list[tuple[int, str]] = []
     with suppress(OSError), os.scandir(f"{reader.root}{INFO}") as entries:
         checksum_files = [entry for entry in entries if entry.name.endswith(".md5sums")]

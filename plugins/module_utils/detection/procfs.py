@@ -4,7 +4,7 @@
 """Read /proc: processes, their programs, open sockets and the processes that own them.
 
 Format references: proc(5), and the kernel's Documentation/filesystems/proc.rst and
-Documentation/networking/proc_net_tcp.rst. A process may end during the scan: every method may then raise
+Documentation/networking/proc_net_tcp.rst. If a process exits during the scan, any method may raise
 FileNotFoundError or ProcessLookupError, which is normal. PermissionError means that the process could not be read.
 """
 
@@ -38,7 +38,7 @@ class Owners(NamedTuple):
     """Processes that own sockets.
 
     Attributes:
-        pid_by_inode: inode → lowest ID among the processes that have the socket open.
+        pid_by_inode: for each socket inode, the lowest ID among the processes that have the socket open.
         permission_denied: the open files of some processes cannot be listed.
         truncated: more than MAX_OPEN_FILES files were open; the rest was not checked.
     """
@@ -51,8 +51,8 @@ class Owners(NamedTuple):
 class Proc:
     """A view of /proc for a single scan. It reads each table once and caches it.
 
-    Process IDs are strings. All methods also accept a thread ("ID/task/THREAD"). If the first thread
-    of a process has ended, only its other threads show the program.
+    Process IDs are strings. All methods also accept a thread ("ID/task/THREAD"). If the main thread
+    of a process has exited, only its other threads show the executable.
     """
 
     def __init__(self, root: str = "/proc", users: str = "/etc/passwd") -> None:
@@ -104,7 +104,7 @@ class Proc:
         return bool(int(self.read_stat(pid)[6]) & _KERNEL_THREAD)
 
     def find_live_thread(self, pid: str) -> str | None:
-        """Return a thread that still runs a program in a process whose first thread has ended, or None."""
+        """Return a running thread of a process whose main thread has exited, or None."""
         task = f"{self.root}/{pid}/task"
         # The directory has one link per thread plus 2. This check is cheap, and there are hundreds of kernel threads.
         if os.stat(task).st_nlink < 4:
@@ -142,7 +142,7 @@ class Proc:
         return int(self._read_status(pid)[b"Uid"].split()[1])
 
     def find_container(self, pid: str) -> str:
-        """Return a process's container, such as "docker 0123456789ab"; "" on the host or in the scan's container."""
+        """Return a process's container, such as "docker 0123456789ab", or "" for the host and the scan's container."""
         if self._scanner_container is None:
             try:
                 self._scanner_container = parse_container(os.fsdecode(self.read("self/cgroup")))
@@ -212,7 +212,7 @@ class Proc:
         return {name: value for name, colon, value in (line.partition(b":") for line in lines) if colon}
 
     def list_pid_mounts(self) -> list[tuple[str, str]]:
-        """Return the mounts over processes' directories: mount point, and the mounted path within its file system."""
+        """Return the mount point and the source path of each mount that covers a /proc/PID directory."""
         pattern = re.compile(rb"^\S+ \S+ \S+ (\S+) (/proc/\d+)(?:/\S*)? ", re.MULTILINE)
         mountinfo = b"".join(_read_chunks(f"{self.root}/self/mountinfo"))
         return [(os.fsdecode(point), os.fsdecode(source)) for source, point in pattern.findall(mountinfo)]
@@ -240,8 +240,8 @@ class Proc:
     def list_connections(self, ports: frozenset[int], directory: str = "net") -> tuple[list[Socket], list[str]]:
         """Return established or pending TCP connections to the remote `ports`, and any read errors.
 
-        `directory` is "net" for this network namespace, whose listeners are then cached, or "ID/net" for that of a
-        process.
+        `directory` is "net" for this network namespace, or "PID/net" for the namespace of another process. Reading
+        "net" also caches the listeners.
         """
         sockets, problems = [], []
         for protocol in ("tcp", "tcp6"):

@@ -43,8 +43,8 @@ class BackgroundScan:
     def finish(self) -> dict[str, Scan]:
         """Return the scans by name. If the child process failed, run them in this process. Call this once.
 
-        If the child process timed out, do not repeat the scan: this process would hang as well. Reading a command line
-        blocks forever if the process's memory is on a file system that does not respond.
+        If the child process timed out, the scan is not repeated, because this process would hang as well. Reading a
+        command line blocks forever if the process's memory is on a file system that does not respond.
         """
         result = None if self._child is None else self._child.result()
         if result is not None:

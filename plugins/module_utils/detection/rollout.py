@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Summarize a host detection rollout after each batch: a table, a JSON file, and the unfinished hosts."""
+"""Summarize a host detection rollout after each batch in a table, a JSON file and a list of unfinished hosts."""
 
 from __future__ import annotations
 
@@ -26,7 +26,13 @@ Hosts = dict[str, dict[str, Any]]
 
 
 class Batch(NamedTuple):
-    """Attributes: hosts (in this batch), all_hosts (in play order), results (for this batch, by host)."""
+    """One batch of a rollout.
+
+    Attributes:
+        hosts: the hosts in this batch.
+        all_hosts: all hosts of the rollout, in play order.
+        results: the results of this batch, by host.
+    """
 
     hosts: Sequence[str]
     all_hosts: Sequence[str]
@@ -39,7 +45,7 @@ class Batch(NamedTuple):
 
 
 def summarize_host(result: Optional[Mapping[str, Any]]) -> dict[str, Any]:
-    """Return the summary of a host: `state` is changed, unchanged, or failed or unreachable with a `reason`."""
+    """Return a host's summary. `state` is changed, unchanged, failed or unreachable. The last two have a `reason`."""
     if result is None:
         return {"state": "failed", "reason": "The task did not run."}
     if result.get("unreachable"):

@@ -52,7 +52,7 @@ RULES = {
     "process.miner_name": Rule(
         severity="critical",
         technique="T1496",
-        detects="a program that has, or was started with, the name of a cryptocurrency miner",
+        detects="a process whose name, executable or command has the name of a cryptocurrency miner",
         false_positives="a program of your own with such a name",
         advice=_PROCESS_ADVICE,
     ),
@@ -75,7 +75,7 @@ RULES = {
         technique="T1070.004",
         detects="the executable of a running process was deleted",
         false_positives="a service that was not restarted after its update",
-        advice="If the program was updated, restart it. Otherwise: " + _PROCESS_ADVICE,
+        advice="If the program was updated, restart it. If not, investigate. " + _PROCESS_ADVICE,
     ),
     "process.memfd_executable": Rule(
         severity="critical",
@@ -101,7 +101,7 @@ RULES = {
     "process.hidden": Rule(
         severity="critical",
         technique="T1564.013",
-        detects="a mount over the directory of a process in `/proc`",
+        detects="a mount that hides a process by covering its directory in `/proc`",
         false_positives="",
         advice="Remove the mount, then inspect the process that it was hiding. " + _PROCESS_ADVICE,
     ),
@@ -131,7 +131,7 @@ RULES = {
     "schedule.at": Rule(
         severity="high",
         technique="T1053.002",
-        detects="an `at` job, or the list of users who may create one",
+        detects="a change to an `at` job, or to the list of users who may create `at` jobs",
         false_positives="an administrator who uses `at`",
         advice=_CHANGE_ADVICE,
         noun="An at job",
@@ -140,7 +140,7 @@ RULES = {
     "schedule.timer": Rule(
         severity="high",
         technique="T1053.006",
-        detects="a system or user systemd timer, or the service that it starts",
+        detects="a change to a systemd timer (system or user), or to the service that it starts",
         false_positives="software that was installed without a package",
         advice=_CHANGE_ADVICE,
         noun="A timer or the service that it starts",
@@ -149,7 +149,7 @@ RULES = {
     "persistence.authorized_keys": Rule(
         severity="high",
         technique="T1098.004",
-        detects="SSH keys, and the sshd settings that specify the key files",
+        detects="a change to authorized SSH keys, or to the sshd settings that specify the key files",
         false_positives="keys added for new team members",
         advice=_CHANGE_ADVICE,
         noun="An SSH key or configuration file",
@@ -158,7 +158,7 @@ RULES = {
     "persistence.ld_preload": Rule(
         severity="critical",
         technique="T1574.006",
-        detects="`/etc/ld.so.preload`",
+        detects="`/etc/ld.so.preload` is not empty or has changed",
         false_positives="memory allocators and profilers that are preloaded for every program",
         advice=_CHANGE_ADVICE,
         noun="The list of preloaded libraries",
@@ -167,7 +167,7 @@ RULES = {
     "persistence.sudoers": Rule(
         severity="high",
         technique="T1548.003",
-        detects="`/etc/sudoers` and `/etc/sudoers.d`",
+        detects="a change to `/etc/sudoers` or `/etc/sudoers.d`",
         false_positives="configuration management that changes sudo rules",
         advice=_CHANGE_ADVICE,
         noun="A sudoers file",
@@ -176,7 +176,7 @@ RULES = {
     "persistence.setuid": Rule(
         severity="high",
         technique="T1548.001",
-        detects="a setuid or setgid file in the scanned directories",
+        detects="a new, changed or deleted setuid or setgid file in the scanned directories",
         false_positives="software that was installed without a package",
         advice=_CHANGE_ADVICE,
         noun="A setuid or setgid file",
@@ -185,7 +185,7 @@ RULES = {
     "persistence.unit": Rule(
         severity="medium",
         technique="T1543.002",
-        detects="a systemd unit, `rc.local` or an init script",
+        detects="a change to a systemd unit, `rc.local` or an init script",
         false_positives="software that was installed without a package; snapd mounts",
         advice=_CHANGE_ADVICE,
         noun="A systemd unit or init script",
@@ -194,7 +194,7 @@ RULES = {
     "persistence.profile": Rule(
         severity="medium",
         technique="T1546.004",
-        detects="a system-wide or per-user startup file for sh, bash, zsh, ksh or csh",
+        detects="a change to a system-wide or per-user startup file for sh, bash, zsh, ksh or csh",
         false_positives="users who customize their shell",
         advice=_CHANGE_ADVICE,
         noun="A shell startup file",
@@ -212,9 +212,9 @@ RULES = {
     "package.changed": Rule(
         severity="info",
         technique="",
-        detects="a change under a `schedule` or `persistence` rule that matches an installed Debian package",
+        detects="a file covered by a `schedule` or `persistence` rule changed, but matches its Debian package",
         false_positives="",
-        advice="None: the file matches the checksum in its package.",
+        advice="No action is needed. The file matches the checksum in its package.",
     ),
     "infrastructure.unreachable": Rule(
         severity="high",
@@ -240,7 +240,7 @@ RULES = {
     "heartbeat.missing": Rule(
         severity="critical",
         technique="",
-        detects="Prometheus, Alertmanager or the `Watchdog` alert is missing; the watchdog reports it, not a scan",
+        detects="Prometheus or Alertmanager is down, or the `Watchdog` alert is missing (reported by the watchdog)",
         false_positives="",
         advice="Alerts may not reach on-call now. Check Prometheus and Alertmanager, then the network between them.",
     ),
@@ -249,7 +249,7 @@ RULES = {
         technique="",
         detects="a baseline was created on a host that had none",
         false_positives="",
-        advice="None, if you expected a new baseline. Host detection now treats everything on the host as legitimate.",
+        advice="If you expected a new baseline, no action is needed. Everything on the host now counts as legitimate.",
     ),
     "baseline.missing": Rule(
         severity="high",
@@ -298,13 +298,13 @@ RULES = {
         technique="T1565.001",
         detects="the record of earlier scans was damaged",
         false_positives="",
-        advice="Known findings are reported again. Find out what damaged the file.",
+        advice="Find out what damaged the file. Expect known findings to be reported again as new.",
         is_past_event=True,
     ),
     "state.full": Rule(
         severity="high",
         technique="T1562.006",
-        detects="more findings than the scan can record: an intruder may hide one among many",
+        detects="there are more findings than the scan can record, possibly to hide a real attack",
         false_positives="",
         advice="Log in to the host and inspect it manually.",
     ),

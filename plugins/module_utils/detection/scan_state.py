@@ -3,10 +3,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Record findings from one scan to the next, and create the events about them.
 
-An episode of a finding starts when a scan first finds it. It ends when its scanner has read everything and does not
-find it again. There is one event for the start, one for the end, and reminders in between. Two kinds of findings have
-only a start event: those of severity info, and those whose rule reports a past event (Rule.is_past_event). They are
-removed without an event if they were not found for the reminder interval.
+A finding is opened when a scan first detects it. The finding is resolved when its scanner completes a scan without
+blind spots and no longer detects it. Each finding creates a "new" event, then reminders, and then a "resolved" event.
+
+One-shot findings create only the "new" event. A finding is one-shot if its severity is info, or if its rule reports a
+past event (Rule.is_past_event). It is removed silently after it has not been detected for one reminder interval.
 
 The following sequence logs every event exactly once, no matter when a run is killed::
 
@@ -32,7 +33,7 @@ from .findings import Finding, Scan, create_finding
 from .rules import RULES, SEVERITIES
 
 FORMAT_VERSION = 1
-MAX_EPISODES = 500
+MAX_OPEN_FINDINGS = 500
 """Maximum recorded findings per severity, so that many minor findings cannot displace a critical one."""
 MAX_PENDING = 10_000
 """Maximum number of events queued while the log is unwritable. At this limit, new findings are deferred."""
@@ -45,14 +46,15 @@ _TAIL = b',"sha256":"%s"}\n'
 Event = dict[str, Any]
 
 
-class Episode(NamedTuple):
-    """An episode of a finding. Times are whole seconds since the epoch by the host's clock.
+class OpenFinding(NamedTuple):
+    """A finding that is not resolved yet. Times are whole seconds since the epoch, by the host's clock.
 
     Attributes:
-        scanner: the last scanner that found it.
-        episode_id: start time and number of the scan. The number keeps it unique if the clock was set back.
+        scanner: the scanner that last detected the finding.
+        episode_id: time and number of the scan that first detected the finding. The number keeps the ID unique if the
+            clock was set back.
         reminder_count: number of reminders so far.
-        is_one_shot: whether the episode has only a start event.
+        is_one_shot: whether the finding creates only a "new" event.
         state: the state after the last scan (new, ongoing or reminded).
     """
 
@@ -71,17 +73,17 @@ class ScanState:
     """The state that a host keeps between runs.
 
     Attributes:
-        episodes: current episodes, by fingerprint.
+        open_findings: the findings that are not resolved yet, by fingerprint.
         pending: events that may not be in the log yet.
         delivery: webhook delivery state.
         last_run: report of the last run.
         log_checkpoint: result of alert_log.append, for alert_log.detect_tampering.
         scan_count: number of scans so far.
-        load_error: why the file was invalid, or "". The next update reports it; the next save keeps a copy of the file.
+        load_error: why the state file was invalid, or "". If set, update() reports it and save() backs up the file.
     """
 
     def __init__(self, load_error: str = "") -> None:
-        self.episodes: dict[str, Episode] = {}
+        self.open_findings: dict[str, OpenFinding] = {}
         self.pending: list[Event] = []
         self.delivery: dict[str, Any] = {}
         self.last_run: dict[str, Any] = {}
@@ -119,16 +121,16 @@ class ScanState:
         if content["format"] != FORMAT_VERSION:
             raise ValueError(f"format {content['format']}, this version needs {FORMAT_VERSION}")
         scan_state = cls()
-        scan_state.episodes = {name: _parse_episode(row) for name, row in content["episodes"].items()}
+        scan_state.open_findings = {name: _parse_open_finding(row) for name, row in content["episodes"].items()}
         scan_state.scan_count = content["scans"]
         scan_state.pending, scan_state.log_checkpoint = content["pending"], content["log"]
         scan_state.delivery, scan_state.last_run = content["delivery"], content["last_run"]
         return scan_state
 
     def save(self, path: Name, *, sync: bool = True) -> None:
-        """Replace the file, mode 0600. Keep a copy of a damaged one. Raises FileError.
+        """Replace the state file (mode 0600). If the old file was damaged, keep a copy. Raises FileError.
 
-        Without `sync` it does not wait for the disk. This is sufficient if there is nothing new to store.
+        If `sync` is false, do not wait for the disk. This is sufficient if there is nothing new to store.
         """
         if self.load_error:
             _back_up_damaged_file(os.fspath(path))
@@ -145,7 +147,8 @@ class ScanState:
         """Record the results of the scanners. Return the resulting events and add them to `pending`.
 
         Args:
-            scans: results by scanner name. Findings from a missing scanner stay open. "scan_state" is reserved.
+            scans: results by scanner name. If a scanner is missing, its findings stay open. The name "scan_state" is
+                reserved.
             now: seconds since the epoch. May be earlier than in the last scan.
             host: this host's name, for the receivers of the events.
             reminder_seconds: interval between reports of an open finding. A higher severity is reported immediately.
@@ -157,20 +160,22 @@ class ScanState:
         timestamp = int(now)
         self.scan_count += 1
         findings, scan_complete = self._collect_findings(scans)
-        ended_fingerprints = self._find_ended_episodes(findings, scan_complete, timestamp - reminder_seconds)
-        _enforce_limits(findings, self.episodes, ended_fingerprints)
+        ended_fingerprints = self._find_ended_findings(findings, scan_complete, timestamp - reminder_seconds)
+        _enforce_limits(findings, self.open_findings, ended_fingerprints)
         events: list[Event] = []
         for name in ended_fingerprints - findings.keys():
-            episode = self.episodes.pop(name)
-            if not episode.is_one_shot:
-                events.append(_make_event("resolved", episode, timestamp, host))
+            entry = self.open_findings.pop(name)
+            if not entry.is_one_shot:
+                events.append(_make_event("resolved", entry, timestamp, host))
         events.sort(key=lambda event: str(event["fingerprint"]))
         for name, (scanner, finding) in findings.items():
-            episode = self._update_episode(self.episodes.get(name), scanner, finding, timestamp, reminder_seconds)
-            self.episodes[name] = episode
-            if episode.state != "ongoing":
-                events.append(_make_event(episode.state, episode, timestamp, host))
-        self._normalize_episodes(findings, timestamp)
+            entry = self._update_open_finding(
+                self.open_findings.get(name), scanner, finding, timestamp, reminder_seconds
+            )
+            self.open_findings[name] = entry
+            if entry.state != "ongoing":
+                events.append(_make_event(entry.state, entry, timestamp, host))
+        self._normalize_open_findings(findings, timestamp)
         self.pending += events
         return events
 
@@ -180,10 +185,10 @@ class ScanState:
         They have the fields of an event except id, host and time. Their state is new, ongoing or reminded.
         """
         ordered = sorted(
-            self.episodes.values(),
-            key=lambda episode: (-SEVERITIES.index(episode.finding.severity), -episode.first_seen),
+            self.open_findings.values(),
+            key=lambda entry: (-SEVERITIES.index(entry.finding.severity), -entry.first_seen),
         )
-        return [{"state": episode.state, **_build_event_fields(episode)} for episode in ordered]
+        return [{"state": entry.state, **_build_event_fields(entry)} for entry in ordered]
 
     def _encode_chunks(self) -> Iterator[bytes]:
         """Yield the content as JSON chunks. Encoding thousands of findings together takes several times the memory."""
@@ -198,13 +203,13 @@ class ScanState:
         for number, event in enumerate(self.pending):
             yield (b"," if number else b"") + _encode_json(event)
         yield b'],"episodes":{'
-        for number, (name, episode) in enumerate(self.episodes.items()):
-            row = {**episode._asdict(), "finding": episode.finding._asdict()}
+        for number, (name, entry) in enumerate(self.open_findings.items()):
+            row = {**entry._asdict(), "finding": entry.finding._asdict()}
             yield (b'%s"%s":' % (b"," if number else b"", name.encode())) + _encode_json(row)
         yield b"}}"
 
     def _collect_findings(self, scans: Mapping[str, Scan]) -> tuple[dict[str, tuple[str, Finding]], dict[str, bool]]:
-        """Return the findings with their scanner, most severe first; and whether each scanner could read everything.
+        """Return the findings with their scanners (most severe first), and whether each scanner read everything.
 
         Blind spots are reported as findings from separate pseudo-scanners, which have no blind spots of their own.
         """
@@ -229,45 +234,45 @@ class ScanState:
         summary = f"The record of earlier scans was damaged: {self.load_error}. A copy is in the same directory."
         return [create_finding("state.damaged", "state.json", summary, {}, [self.load_error])]
 
-    def _find_ended_episodes(
+    def _find_ended_findings(
         self, findings: Mapping[str, object], scan_complete: Mapping[str, bool], cutoff: float
     ) -> set[str]:
-        """Return the fingerprints of the episodes that end now; one-shot ones end if last seen before `cutoff`."""
+        """Return the fingerprints of the findings that end now. A one-shot finding ends if not seen since `cutoff`."""
         ended_fingerprints = set()
-        for name, episode in self.episodes.items():
-            fully_scanned = scan_complete.get(episode.scanner, False)
-            if name not in findings and fully_scanned and (not episode.is_one_shot or episode.last_seen <= cutoff):
+        for name, entry in self.open_findings.items():
+            fully_scanned = scan_complete.get(entry.scanner, False)
+            if name not in findings and fully_scanned and (not entry.is_one_shot or entry.last_seen <= cutoff):
                 ended_fingerprints.add(name)
         return ended_fingerprints
 
-    def _update_episode(
-        self, episode: Optional[Episode], scanner: str, finding: Finding, timestamp: int, reminder_seconds: float
-    ) -> Episode:
-        """Return the updated episode for a finding, or start a new episode."""
-        if episode is None:
+    def _update_open_finding(
+        self, entry: Optional[OpenFinding], scanner: str, finding: Finding, timestamp: int, reminder_seconds: float
+    ) -> OpenFinding:
+        """Return the updated entry for an open finding, or a new entry if the finding was not open."""
+        if entry is None:
             episode_id = f"{timestamp}.{self.scan_count}"
-            return Episode(
+            return OpenFinding(
                 scanner, episode_id, timestamp, timestamp, timestamp, 0, _is_one_shot(finding), "new", finding
             )
-        is_one_shot = episode.is_one_shot and _is_one_shot(finding)
-        due = timestamp - episode.last_reported >= reminder_seconds or _rank(finding) > _rank(episode.finding)
-        episode = episode._replace(
+        is_one_shot = entry.is_one_shot and _is_one_shot(finding)
+        due = timestamp - entry.last_reported >= reminder_seconds or _rank(finding) > _rank(entry.finding)
+        entry = entry._replace(
             scanner=scanner, last_seen=timestamp, is_one_shot=is_one_shot, state="ongoing", finding=finding
         )
         if _is_one_shot(finding) or not due:
-            return episode
-        return episode._replace(state="reminded", last_reported=timestamp, reminder_count=episode.reminder_count + 1)
+            return entry
+        return entry._replace(state="reminded", last_reported=timestamp, reminder_count=entry.reminder_count + 1)
 
-    def _normalize_episodes(self, findings: Mapping[str, object], timestamp: int) -> None:
-        """Mark the episodes that this scan did not find as ongoing, and reset future timestamps to now.
+    def _normalize_open_findings(self, findings: Mapping[str, object], timestamp: int) -> None:
+        """Mark the open findings that this scan did not find as ongoing, and reset future timestamps to now.
 
         After the clock is set back, a future timestamp would delay the next reminder.
         """
-        for name, episode in self.episodes.items():
-            if name not in findings or episode.last_reported > timestamp:
-                reported, last = min(episode.last_reported, timestamp), min(episode.last_seen, timestamp)
-                state = episode.state if name in findings else "ongoing"
-                self.episodes[name] = episode._replace(last_reported=reported, last_seen=last, state=state)
+        for name, entry in self.open_findings.items():
+            if name not in findings or entry.last_reported > timestamp:
+                reported, last = min(entry.last_reported, timestamp), min(entry.last_seen, timestamp)
+                state = entry.state if name in findings else "ongoing"
+                self.open_findings[name] = entry._replace(last_reported=reported, last_seen=last, state=state)
 
 
 def format_utc(seconds: float) -> str:
@@ -276,15 +281,15 @@ def format_utc(seconds: float) -> str:
 
 
 def _enforce_limits(
-    findings: dict[str, tuple[str, Finding]], episodes: Mapping[str, Episode], ended_fingerprints: set[str]
+    findings: dict[str, tuple[str, Finding]], open_findings: Mapping[str, OpenFinding], ended_fingerprints: set[str]
 ) -> None:
     """Remove new findings above the limits from `findings`, and add one finding that counts them."""
-    capacity = dict.fromkeys(SEVERITIES, MAX_EPISODES)
-    for name, episode in episodes.items():
-        capacity[episode.finding.severity] -= 0 if name in ended_fingerprints else 1
+    capacity = dict.fromkeys(SEVERITIES, MAX_OPEN_FINDINGS)
+    for name, entry in open_findings.items():
+        capacity[entry.finding.severity] -= 0 if name in ended_fingerprints else 1
     overflow: dict[str, int] = {}
     for name, (_scanner, finding) in list(findings.items()):
-        if name in episodes:
+        if name in open_findings:
             continue
         capacity[finding.severity] -= 1
         if capacity[finding.severity] < 0:
@@ -293,7 +298,7 @@ def _enforce_limits(
     if overflow:
         counts = ", ".join(f"{count} {severity}" for severity, count in overflow.items())
         summary = (
-            f"The number of findings exceeds the limit of {MAX_EPISODES} per severity. Not listed individually: "
+            f"The number of findings exceeds the limit of {MAX_OPEN_FINDINGS} per severity. Not listed individually: "
             f"{counts}."
         )
         worst = max(overflow, key=SEVERITIES.index)
@@ -313,8 +318,8 @@ def _rank(finding: Finding) -> int:
     return SEVERITIES.index(finding.severity)
 
 
-def _build_event_fields(episode: Episode) -> dict[str, Any]:
-    finding = episode.finding
+def _build_event_fields(entry: OpenFinding) -> dict[str, Any]:
+    finding = entry.finding
     # Another version may have had a rule that does not exist in this version.
     rule = RULES.get(finding.rule)
     return {
@@ -326,34 +331,34 @@ def _build_event_fields(episode: Episode) -> dict[str, Any]:
         "summary": finding.summary,
         "evidence": finding.evidence,
         "advice": rule.advice if rule else "",
-        "first_seen": format_utc(episode.first_seen),
-        "last_seen": format_utc(episode.last_seen),
+        "first_seen": format_utc(entry.first_seen),
+        "last_seen": format_utc(entry.last_seen),
     }
 
 
-def _make_event(state: str, episode: Episode, timestamp: int, host: str) -> Event:
+def _make_event(state: str, entry: OpenFinding, timestamp: int, host: str) -> Event:
     identity = [
         host,
-        episode.finding.fingerprint,
-        episode.episode_id,
+        entry.finding.fingerprint,
+        entry.episode_id,
         state,
-        episode.reminder_count if state == "reminded" else 0,
+        entry.reminder_count if state == "reminded" else 0,
     ]
     event_id = hashlib.sha256(json.dumps(identity).encode()).hexdigest()[:32]
-    return {"id": event_id, "time": format_utc(timestamp), "state": state, "host": host, **_build_event_fields(episode)}
+    return {"id": event_id, "time": format_utc(timestamp), "state": state, "host": host, **_build_event_fields(entry)}
 
 
 def _encode_json(value: Any) -> bytes:
     return json.dumps(value, separators=(",", ":")).encode()
 
 
-def _parse_episode(row: Mapping[str, Any]) -> Episode:
+def _parse_open_finding(row: Mapping[str, Any]) -> OpenFinding:
     finding = row["finding"]
-    return Episode(**{**row, "finding": Finding(**{**finding, "key": tuple(finding["key"])})})
+    return OpenFinding(**{**row, "finding": Finding(**{**finding, "key": tuple(finding["key"])})})
 
 
 def _back_up_damaged_file(path: str) -> None:
-    """Keep a damaged file under a second name. If there are too many, replace the last one."""
+    """Keep a damaged file under a backup name. If MAX_DAMAGED_COPIES backups exist, replace the last backup."""
     names = [f"{path}.damaged.{number}" for number in range(1, MAX_DAMAGED_COPIES + 1)]
     try:
         for name in names:

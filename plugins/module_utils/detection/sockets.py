@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Parse tcp, tcp6, udp and udp6 in /proc/net. Format reference: the kernel's proc_net_tcp.rst.
 
-A table may have 100,000 lines of which three matter, so one regular expression selects them.
+A table may have 100,000 lines with only a few relevant ones, so a single regular expression selects the lines.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ class Socket(NamedTuple):
         protocol: "tcp" or "udp".
         address, peer: 4 or 16 bytes in network order. An IPv4 address in IPv6 notation has 4 bytes.
         port, peer_port: local and remote port numbers.
-        uid: user ID of the process that opened it.
+        uid: user ID of the process that opened the socket.
         inode: the socket's inode, as shown in the link /proc/PID/fd/N.
     """
 
@@ -39,14 +39,14 @@ class Socket(NamedTuple):
 
     @property
     def loopback(self) -> bool:
-        """Whether only this host can reach it."""
+        """Whether only this host can reach the socket."""
         return is_loopback(self.address)
 
 
 def parse_tcp(chunks: Iterable[bytes], ports: frozenset[int]) -> tuple[list[Socket], list[Socket]]:
     """Return a table's listeners and its established or pending outgoing connections to any of the ports.
 
-    Incoming connections are ignored. Without ports, reading stops after the listeners.
+    Incoming connections are ignored. If `ports` is empty, reading stops after the listeners.
     """
     port_pattern = b"|".join(b"%04X" % port for port in sorted(ports))
     pattern = re.compile(rb":(?:0000 0A|(?:" + port_pattern + rb") 0[12]) ") if ports else _LISTEN
@@ -54,7 +54,7 @@ def parse_tcp(chunks: Iterable[bytes], ports: frozenset[int]) -> tuple[list[Sock
     connections = []
     for chunk in chunks:
         for socket in _parse_matching_lines(chunk, pattern, "tcp"):
-            # The kernel lists all listeners first. Connections to listeners of the other family are in the other table.
+            # The kernel lists all listeners first. An incoming connection is in the same table as its listener.
             if socket.peer_port == 0:
                 listeners.setdefault(socket.port, []).append(socket)
             elif socket.port not in listeners:

@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tamper-evident drill records: each record contains its own hash and the hash of the previous record.
 
-Anyone with write access to the directory can rebuild the hash chain. To detect a rebuilt chain, sign the records or store
-a hash elsewhere, such as in the drill's ticket.
+Anyone with write access to the directory can rebuild the hash chain. To detect a rebuilt chain, sign the records or
+store a hash elsewhere, such as in the drill's ticket.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ Record = Mapping[str, Any]
 
 
 def canonical_json(record: Record) -> bytes:
-    """Return the bytes that are hashed: JSON with sorted keys and without spaces, in UTF-8, without UNHASHED_FIELDS.
+    """Return the bytes that are hashed: the record as compact UTF-8 JSON with sorted keys, excluding UNHASHED_FIELDS.
 
     Raises:
         DrillError: the record has a value that is not valid JSON.
@@ -64,8 +64,8 @@ def find_problems(records: Sequence[tuple[str, Record]], known_sha256: Optional[
 
     Args:
         records: file name and content of each record, oldest first.
-        known_sha256: hash of a record that was stored elsewhere. Without it, the removal of the newest records is not
-            detected.
+        known_sha256: hash of a record that was stored elsewhere. If None, the function cannot detect that the
+            newest records were removed.
     """
     messages = []
     predecessor: Optional[tuple[str, Record]] = None

@@ -4,8 +4,8 @@
 """Inject a fault on a host, confirm that it is in effect, and roll it back.
 
 Before the fault is injected, a rollback timer is started on the host: a transient systemd timer, or a background
-process on hosts without systemd. It rolls the fault back after a time limit, even if the controller is lost.
-The drill_fault module uses this file. It writes NAME.json to the state directory, and the timer writes NAME.rolled-back.
+process on hosts without systemd. The timer rolls the fault back after a time limit, even if the controller fails.
+The drill_fault module writes NAME.json to the state directory, and the timer writes NAME.rolled-back.
 """
 
 from __future__ import annotations
@@ -99,7 +99,7 @@ def desired_replicas(
     """Return the desired number of replicas of a workload.
 
     Args:
-        state: state of an injected fault, from `Injector.state`. It contains the original replica count.
+        state: state of an injected fault, from `FaultInjector.state`. It contains the original replica count.
 
     Raises:
         DrillError: kubectl fails.
@@ -164,7 +164,7 @@ class FaultInjector:
             wait: seconds to wait for the fault to take effect. On timeout, the fault is rolled back immediately.
 
         Returns:
-            ``changed`` and ``fault``, the fault in the format of a drill record.
+            A dict with ``changed`` and ``fault``. ``fault`` has the format that the drill record uses.
 
         Raises:
             DrillError: the service is not healthy, the timer cannot be started, or the fault is not in effect in time.
@@ -218,8 +218,8 @@ class FaultInjector:
     def roll_back(self, fault: Fault, wait: float) -> dict[str, Any]:
         """Roll the fault back, wait until the service is healthy, and stop the rollback timer.
 
-        In the result, ``rolled_back_by`` is ``drill``, ``timer`` if the rollback timer ran first, or ``other`` if the
-        service recovered before either the drill or the timer rolled the fault back.
+        In the result, ``rolled_back_by`` is normally ``drill``. It is ``timer`` if the rollback timer ran first, and
+        ``other`` if the service recovered before either the drill or the timer rolled the fault back.
 
         Raises:
             DrillError: the rollback fails. The rollback timer stays active.
@@ -257,7 +257,7 @@ class FaultInjector:
         return {"changed": True, "fault": _build_result(state)}
 
     def is_active(self, fault: Fault) -> bool:
-        """Return whether the check command of the fault fails."""
+        """Return whether the fault is in effect, which means that its check command fails."""
         return self._run(fault.check)[0] != 0
 
     def _wait(self, condition: Callable[[], bool], seconds: float) -> bool:

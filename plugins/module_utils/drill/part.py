@@ -12,7 +12,7 @@ from typing import Any, Optional
 from .times import format_timestamp
 
 Result = dict[str, Any]
-"""The result of a part so far, in the format that `Drill.finish_part` expects."""
+"""The result of a drill part so far, in the format that `Drill.finish_part` expects."""
 
 _EARLY_ROLLBACK_MESSAGES = {
     "timer": "The rollback timer rolled the fault back before the part was finished. The measured value is invalid.",
@@ -24,11 +24,12 @@ _EARLY_ROLLBACK_MESSAGES = {
 
 
 def skip_reason(window_end: Optional[str], firing: Mapping[str, Any], now: datetime) -> str:
-    """Return the reason to skip a part, or an empty string.
+    """Return the reason to skip a drill part, or an empty string.
 
     Args:
         window_end: end of the maintenance window, such as ``2026-11-27T22:00Z``. None if production is not affected.
-        firing: result of the alertmanager_alert_info module. If the module failed, alerts cannot be ruled out.
+        firing: result of the alertmanager_alert_info module. If that module failed, the drill part is skipped, because
+            a real alert may be firing.
     """
     if window_end is None:
         return ""
@@ -58,7 +59,7 @@ def merge(result: Result, updates: Mapping[str, Any]) -> Result:
 
 
 def result_from_failure(task: Mapping[str, Any]) -> Result:
-    """Return the reason for a failure from the result of the failed task, with or without a loop."""
+    """Return the failure reason from the result of a failed task. The task may have used a loop."""
     failed_items = [item for item in task.get("results", [task]) if item.get("failed")]
     texts = dict.fromkeys(
         str(item[key]) for key in ("msg", "problem", "stderr") for item in failed_items if item.get(key)
@@ -89,7 +90,7 @@ def result_from_fault(task: Mapping[str, Any], recorded_fault: Optional[Mapping[
 
 
 def outcome(part: Mapping[str, Any], result: Result, stop_on_failure: bool) -> dict[str, str]:
-    """Return the ``summary`` of a finished part, and the ``abort_reason``, which is empty if the drill continues."""
+    """Return the ``summary`` of a finished drill part, and the ``abort_reason`` (empty if the drill continues)."""
     reason = result.get("failure_reason") or result.get("skip_reason") or ""
     measured = "" if part["measured"] is None else f", {part['measured']:.1f} s of {part['objective']['maximum']:g}"
     abort_reason = result.get("skip_reason") or ""

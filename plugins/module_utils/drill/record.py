@@ -25,14 +25,14 @@ SCHEMA_VERSION = 1
 JOURNAL = "open.json"
 """Journal of the drill that is running, or of a drill that was killed."""
 PENDING_RESULT_KEY = "pending_result"
-"""Key in the journal for the result of the running part."""
+"""Key in the journal for the result of the running drill part."""
 LOCK = "drill"
 
 PASSED, FAILED, SKIPPED, ABORTED = "passed", "failed", "skipped", "aborted"
 DEFAULT_DUE_DAYS = 30
 """Default number of days until a finding is due."""
 METRIC_RETENTION_DAYS = 200
-"""Days without a drill or rehearsal after which a part is considered retired and its metric is dropped."""
+"""The metric of a drill part is dropped if no drill or rehearsal has included that part for this many days."""
 
 # Text that differs in each drill: log markers, recovery directories and recovery records.
 _VARIABLE_TEXT = re.compile(r"\bmarker-[0-9a-f-]{8,}|\brecovery-\d{8}T[\w.-]+")
@@ -53,14 +53,14 @@ class Drill:
         self.check_mode = check_mode
 
     def start(self, details: Mapping[str, Any], closed: Sequence[Mapping[str, Any]], now: datetime) -> Json:
-        """Take the lock and create the journal. First write the record of a drill that was killed.
+        """Take the lock and create the journal. If the previous drill was killed, write its record first.
 
         Args:
             details: mode, scope, operator, reason, versions, environment and window.
             closed: findings to close, each with id, by and text.
 
         Returns:
-            ``drill``, the journal, and ``killed_record``, the name of the record of a killed drill or None.
+            A dict. ``drill`` is the journal. ``killed_record`` is the file name of a killed drill's record, or None.
 
         Raises:
             FileError: another drill is running, or the directory cannot be used.
@@ -82,8 +82,8 @@ class Drill:
         problems = chain.find_problems(records)
         if problems:
             raise DrillError(
-                f"Cannot start a drill: the records in {self.directory} were tampered with. {' '.join(problems)} Keep the "
-                "directory as evidence, find the cause, and use an empty directory for new drills."
+                f"Cannot start a drill: the records in {self.directory} were tampered with. {' '.join(problems)} "
+                "Keep the directory as evidence, find the cause, and use an empty directory for new drills."
             )
         findings = _carry_over_findings(records, closed, now)
         if records and f"drill-{now.astimezone(timezone.utc):%Y%m%dT%H%M%SZ}.json" <= records[-1][0]:
@@ -109,7 +109,7 @@ class Drill:
         return {"changed": True, "drill": drill, "killed_record": killed_record}
 
     def start_part(self, name: str, title: str, objective: Mapping[str, Any], now: datetime) -> Json:
-        """Add a part to the journal, so that it is recorded even if the drill is killed.
+        """Add a drill part to the journal, so that it is recorded even if the drill is killed.
 
         Raises FileError, DrillError.
         """
@@ -133,14 +133,14 @@ class Drill:
         return {"changed": True, "drill": drill}
 
     def update_part(self, change: Callable[[Json], Json]) -> Json:
-        """Apply `change` to the result of the running part, and return it. Raises FileError, DrillError."""
+        """Apply `change` to the running drill part's result. Return the new result. Raises FileError, DrillError."""
         drill = self._current_drill()
         result = drill[PENDING_RESULT_KEY] = change(drill.get(PENDING_RESULT_KEY, {}))
         self._save_journal(drill)
         return result
 
     def finish_part(self, name: str, result: Mapping[str, Any], now: datetime) -> Json:
-        """Add the result of a part to the journal.
+        """Add the result of a drill part to the journal.
 
         Args:
             result: measured, measurements, fault, evidence, deviations, findings, failure_reason, skip_reason, and
@@ -156,8 +156,8 @@ class Drill:
             return {"changed": True, "drill": drill}
         if part is None:
             raise DrillError(
-                f"Cannot finish the part {name}: it was not started in {self.directory / JOURNAL}. Start it first, with "
-                "state: started."
+                f"Cannot finish the part {name}: it was not started in {self.directory / JOURNAL}. "
+                "Start it first, with state: started."
             )
         drill.pop(PENDING_RESULT_KEY, None)
         part.update(
@@ -319,7 +319,7 @@ def _get_closure_key(closed: Mapping[str, Any]) -> tuple[str, str]:
 def render_metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
     """Return the metrics of all drills in the Prometheus text format.
 
-    Only real drills update a part's last-passed timestamp. A part that has only been rehearsed reports 0.
+    Only real drills update the last-passed timestamp. A drill part that has only been rehearsed reports 0.
     """
     by_time = [(parse_timestamp(record["finished_at"]), record) for _name, record in records]
     drills = [(finished_at, record) for finished_at, record in by_time if record["mode"] == "drill"]

@@ -37,7 +37,7 @@ def render_html(records: Records, problems: Sequence[str], today: str) -> str:
     Args:
         records: file name and content of each record, oldest first.
         problems: signs of tampering, from `chain.find_problems`.
-        today: date such as 2026-11-27. Findings that were due before it are overdue.
+        today: date such as 2026-11-27. Findings that were due before this date are overdue.
     """
     drills = [record for _name, record in records if record["mode"] == "drill"]
     drill = drills[-1] if drills else None
@@ -59,7 +59,7 @@ def render_html(records: Records, problems: Sequence[str], today: str) -> str:
 
 
 def timeline(record: Record) -> str:
-    """Draw each part of a drill as a bar, with the time during which its fault was in effect."""
+    """Draw each part of a drill as a bar, and mark the period during which its fault was in effect."""
     started = parse_timestamp(record["started_at"])
     bars = []
     for part in record["parts"]:

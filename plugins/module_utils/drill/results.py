@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Convert the results of a part's tasks to the part's entry in the drill record.
+"""Convert the task results of a drill part to an entry in the drill record.
 
 The drill_result filter uses these functions. All times are from the controller's clock.
 """
@@ -13,15 +13,15 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 Result = dict[str, Any]
-"""Measured value, measurements, evidence and findings of a part."""
+"""Measured value, measurements, evidence and findings of a drill part."""
 
 
 def vault_result(record: Mapping[str, Any], file: str, attempts: int) -> Result:
     """Return the result of a Vault recovery.
 
     Args:
-        record: record of the recovery.
-        file: path to the record.
+        record: the recovery record.
+        file: path to the recovery record.
         attempts: number of failed attempts to connect from the DR cluster to production.
     """
     snapshot, canaries = record["snapshot"], record["secrets"]
@@ -40,7 +40,7 @@ def vault_result(record: Mapping[str, Any], file: str, attempts: int) -> Result:
             f"Snapshot {os.path.basename(rejection['path'])} cannot be used: {rejection['problem']}"
             for rejection in record["rejected_snapshots"]
         ]
-        # Expired leases and sealed namespaces are normal in a drill.
+        # Expired leases and sealed namespaces are normal in a drill, so they do not become findings.
         + [action for action in record.get("required_actions", ()) if "audit device" in action or "plugin" in action],
     }
 

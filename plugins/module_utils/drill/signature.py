@@ -85,7 +85,7 @@ class TransitSigner:
     """Sign and verify with a key of Vault's transit engine. The key never leaves Vault.
 
     Args:
-        request: method `VaultClient.request`.
+        request: the `request` method of a `VaultClient`.
         key: name of the key.
         mount: mount path of the transit engine.
     """

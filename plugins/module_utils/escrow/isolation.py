@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Check that this host is isolated from the systems that a restored copy of Vault would change.
 
-Like the original Vault, a restored copy revokes expired leases. It deletes database users, for example, that
+Like the original Vault, a restored copy revokes expired leases. For example, it deletes database users that
 applications still use. Vault has no option to disable this, so the network must prevent it.
 """
 
@@ -45,9 +45,9 @@ def check_isolation(
     ]
     if reachable_targets:
         raise EscrowError(
-            f"This host can reach {', '.join(reachable_targets)}: a restored copy of Vault would revoke leases there "
-            "that are in use. Nothing was started. Isolate this host, so that it reaches only the KMS and the stores, "
-            "or use another host."
+            f"This host can reach {', '.join(reachable_targets)}: a restored copy of Vault would revoke leases that "
+            "are still in use on those systems. Nothing was started. Isolate this host so that it can reach only the "
+            "KMS and the stores, or use another host."
         )
 
 
@@ -56,7 +56,7 @@ def format_isolation_warning(targets: Sequence[str], key_counts: dict[str, int])
     leases = sum(number for prefix, number in key_counts.items() if prefix.startswith("sys/expire"))
     summary = f"The snapshot has {leases} leases, and only the isolation from {', '.join(targets)} was checked"
     return (
-        f"{summary if targets else 'must_not_reach is empty, so no isolation was checked'}. This host may reach other "
-        "systems whose leases a restored copy would revoke. Those systems cannot be listed, because the snapshot is "
-        "encrypted."
+        f"{summary if targets else 'must_not_reach is empty, so no isolation was checked'}. This host might be able to "
+        "reach other systems on which a restored copy of Vault would revoke leases. Those systems cannot be listed, "
+        "because the snapshot is encrypted."
     )

@@ -35,13 +35,13 @@ class Request:
     """The options of a run.
 
     Attributes:
-        source: Snapshot of a Vault that a KMS unseals.
-        shares: Recovery key shares of the origin cluster.
-        seal: Seal stanza of the origin, with credentials if the environment has none.
+        source: Snapshot of a cluster that uses a KMS seal.
+        shares: Recovery key shares of the source cluster.
+        seal: Seal stanza of the source cluster. It includes credentials unless the environment provides them.
         stores: Stores for the escrow snapshot. Each store receives a copy.
         canaries: KV paths that must be readable in the escrow snapshot.
-        must_not_reach: ``host:port`` of the systems whose leases a restored copy would revoke.
-        binary: Path or name of the vault program.
+        must_not_reach: ``host:port`` of the systems on which a restored copy of Vault would revoke leases.
+        binary: Path or name of the vault binary.
         work_directory: Parent directory for the data of the ephemeral nodes.
         timeout: Timeout for a single operation, in seconds.
         extra_config: HCL for both ephemeral nodes.
@@ -76,7 +76,7 @@ def shamir_node_environment(environ: Mapping[str, str]) -> dict[str, str]:
 
 
 def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) -> dict[str, Any]:
-    """Create and store the escrow snapshot in every store that lacks one for this source. Verify existing ones.
+    """Create the escrow snapshot in every store that does not have it yet, and verify the existing copies.
 
     Args:
         request: The options of the run.
@@ -97,13 +97,13 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
     seal_type = known_seal_type(source["manifest"] or {})
     if seal_type == "shamir":
         raise EscrowError(
-            f"{request.source} needs no escrow snapshot: its Vault has a Shamir seal, and the unseal keys work without "
-            "a KMS. Nothing was started."
+            f"{request.source} needs no escrow snapshot: its cluster uses a Shamir seal, so the unseal keys work "
+            "without a KMS. Nothing was started."
         )
     if seal_type not in (None, *request.seal):
         raise EscrowError(
             f"{request.source} was sealed with '{seal_type}', but seal_type is '{next(iter(request.seal))}'. Nothing "
-            "was started. Set seal_type to the seal type of the origin cluster."
+            "was started. Set seal_type to the seal type of the source cluster."
         )
     _check_audit_stanzas(source, request.extra_config)
     isolation.check_isolation(request.must_not_reach, 3.0)
@@ -132,12 +132,12 @@ def _check_audit_stanzas(source: Mapping[str, Any], extra_config: str) -> None:
     expected = manifest.get("audit_stanzas")
     missing = ", ".join(stanza for stanza in expected or () if stanza not in stanzas)
     if expected is None and manifest.get("product") == OPENBAO and "audit" in source["key_counts"] and not stanzas:
-        missing = "names unknown, because the backup token cannot read sys/config/state/sanitized"
+        missing = "their names are unknown because the backup token cannot read sys/config/state/sanitized"
     if missing:
         raise EscrowError(
-            f"Cannot create the escrow snapshot: OpenBao would remove the devices that have no stanza ({missing}). "
-            "Nothing was started. Copy the origin's audit stanzas unchanged to vault_escrow_extra_config (in the "
-            "module: extra_config), and create their log directories on this host."
+            "Cannot create the escrow snapshot: OpenBao would remove the audit devices that have no stanza "
+            f"({missing}). Nothing was started. Copy the source cluster's audit stanzas unchanged to "
+            "vault_escrow_extra_config (module option extra_config), and create their log directories on this host."
         )
 
 
@@ -154,7 +154,7 @@ def _create(
         with request.create_node(directory / "shamir", shamir_node_environment(environ)) as node:
             secrets = verify_escrow(node, escrow_file, request.shares, request.canaries, request.timeout, steps)
         with steps.step("Store the escrow snapshot and verify every copy"):
-            # The name and taken_at come from the source snapshot: a recovery loses all writes since that time.
+            # The name and taken_at come from the source snapshot, because a recovery loses all later writes.
             taken_at = datetime.fromisoformat(source["taken_at"])
             manifest = {
                 **manifest,
@@ -185,9 +185,9 @@ def _verify_existing(
         except CustodesError as error:
             raise EscrowError(
                 f"Cannot verify the existing escrow snapshot {name} in {store.label}: {str(error).rstrip('.')}. "
-                "Nothing was changed there. Check the key shares and canaries of this run, and that Vault runs on this "
-                "host. If you are certain that the escrow snapshot itself is the cause, move it and its manifest "
-                "aside, and run this again to create a new one."
+                "The store was not changed. Check that the key shares and canaries are correct, and that Vault can run "
+                "on this host. If you are certain that the escrow snapshot itself is the cause, move it and its "
+                "manifest aside, and run this again to create a new one."
             ) from error
     return {"canaries": secrets, "steps": steps.completed}
 
@@ -206,7 +206,7 @@ def _store(escrow_file: Path, store: Store, manifest: Mapping[str, Any]) -> None
 
 
 def _find_existing(store: Store, sha256: str) -> Optional[dict[str, Any]]:
-    """Return the manifest of an intact escrow snapshot of the source with this SHA-256, or None if there is none."""
+    """Return the manifest of an intact escrow snapshot whose source snapshot has this SHA-256, or None."""
 
     def escrow_manifest(entry: StoredSnapshot) -> Optional[dict[str, Any]]:
         manifest = store.read_manifest(entry.name) if entry.has_manifest else None
@@ -215,16 +215,17 @@ def _find_existing(store: Store, sha256: str) -> Optional[dict[str, Any]]:
     for manifest in filter(None, map(escrow_manifest, store.list_snapshots())):
         if manifest["sha256"] == sha256:
             raise FileError(
-                f"{manifest['name']} in {store.label} is not an escrow snapshot, but a copy of the snapshot that its "
-                "manifest names as the source. Only the KMS can unseal it. Nothing was changed. Find out who wrote "
-                "that manifest, move both files aside, and run this again."
+                f"{manifest['name']} in {store.label} is not an escrow snapshot, although its manifest says so. It is "
+                "a copy of the source snapshot, and only the KMS can unseal it. Nothing was changed. Find out who "
+                "wrote that manifest, move both files aside, and run this again."
             )
         try:
             verify_copy(store, manifest["name"], manifest["sha256"], read_back=True)
         except FileError as error:
             raise FileError(
                 f"Cannot verify the existing escrow snapshot {manifest['name']} in {store.label}: {error} If the store "
-                "can be read, the snapshot is damaged: move it and its manifest aside, and run this again."
+                "is readable, the snapshot is damaged. In that case, move the snapshot and its manifest aside, and run "
+                "this again."
             ) from error
         return manifest
     return None

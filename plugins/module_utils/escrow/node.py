@@ -84,7 +84,7 @@ def _exit_on_signal(number: int, _frame: Optional[FrameType]) -> None:
 
 
 def _remove_unless_in_use(parent: Directory, name: str) -> None:
-    """Remove the directory of a killed run. Skip a directory of another user, who controls its content."""
+    """Remove a directory left by a killed run. Skip directories owned by other users, who control their content."""
     with contextlib.suppress(OSError), parent.open_subdirectory(name) as leftover:
         if leftover.status.st_uid == os.geteuid():
             with leftover.read("lock") as lock:
@@ -96,8 +96,8 @@ class EphemeralNode:
     """A single Vault node on 127.0.0.1, with TLS.
 
     Args:
-        directory: New directory for the files of this node. It is created here.
-        binary: Path or name of the vault program.
+        directory: New directory for the files of this node. The constructor creates it.
+        binary: Path or name of the vault binary.
         environ: Complete environment of the Vault process.
         timeout: Maximum time to wait for the node to reach a state, in seconds.
         extra_config: HCL for a second configuration file.
@@ -130,7 +130,7 @@ class EphemeralNode:
 
     def __exit__(self, _kind: object, error: Optional[BaseException], _trace: object) -> None:
         self.kill()
-        # The log is deleted with the node, so the operator cannot read it.
+        # The log is deleted with the node, so add the cause from the log to the error message.
         if isinstance(error, (EscrowError, VaultError)) and self._log.exists():
             found = find_cause(self._log.read_text(errors="replace"))
             if found["cause"]:
@@ -177,7 +177,7 @@ class EphemeralNode:
             except OSError as error:
                 raise EscrowError(
                     f"Cannot run {self._binary}: {explain(error)}. Install Vault on this host, or set vault_binary to "
-                    "the path of the program (in the playbook: vault_escrow_binary)."
+                    "the path of the binary (playbook variable vault_escrow_binary)."
                 ) from error
         self.wait("respond", lambda: read_health(self.client()).reachable)
 
@@ -186,7 +186,7 @@ class EphemeralNode:
         self.wait("become active", lambda: read_health(self.client()).http_status == 200)
 
     def wait(self, expected_action: str, condition: Callable[[], bool]) -> None:
-        """Wait until the condition is true. Raise EscrowError with the end of Vault's log after the timeout."""
+        """Wait until the condition is true. On timeout, raise EscrowError with the end of Vault's log."""
         deadline = self._monotonic() + self.timeout
         while True:
             exited = self._process is None or self._process.poll() is not None
@@ -232,8 +232,9 @@ class EphemeralNode:
             "api_addr": self.address,
             "cluster_addr": f"https://{LOOPBACK}:{cluster_port}",
             "disable_mlock": True,
-            # Vault 2 and OpenBao 2.5.3 generate a root token from key shares only with both this option and the
-            # listener option. Other versions log that the options are unknown. Only this host can reach the node.
+            # Vault 2 and OpenBao 2.5.3 generate a root token from key shares only if both this option and the
+            # listener option below are set. Other versions only log that the options are unknown. This is safe because
+            # only this host can reach the node.
             "enable_unauthenticated_access": ["generate-root"],
             "storage": {
                 "raft": {"path": str(self.directory / "data"), "node_id": "escrow", "performance_multiplier": "1"}

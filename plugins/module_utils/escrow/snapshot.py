@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Convert a KMS-sealed snapshot to an escrow snapshot, which key shares can unseal without the KMS.
 
-Recovery keys do not unseal a Vault with a KMS seal. While the KMS is available, Vault can migrate a copy of its data
+Recovery keys cannot unseal a Vault with a KMS seal. While the KMS is available, Vault can migrate a copy of its data
 to a Shamir seal. The recovery keys then become the unseal keys (Vault's documentation, "Seal migration").
 """
 
@@ -59,12 +59,12 @@ def migrate(
 
     Args:
         node: New node without data.
-        seal: Seal stanza of the origin, as in Vault's configuration.
+        seal: Seal stanza of the source cluster, as in Vault's configuration.
         source: Snapshot to restore.
-        shares: Recovery key shares of the origin.
+        shares: Recovery key shares of the source cluster.
         dest: File for the new snapshot.
         timeout: Timeout for a restore or a snapshot, in seconds.
-        steps: Completed steps. This function appends its own.
+        steps: Completed steps. This function appends the steps that it runs.
 
     Returns:
         The metadata of the new snapshot, and its manifest.
@@ -110,10 +110,10 @@ def verify_escrow(
     Args:
         node: New node without data. Its environment has no KMS credentials.
         snapshot: The escrow snapshot.
-        shares: Recovery key shares of the origin.
+        shares: Recovery key shares of the source cluster.
         canaries: KV paths to read.
         timeout: Timeout for the restore, in seconds.
-        steps: Completed steps. This function appends its own.
+        steps: Completed steps. This function appends the steps that it runs.
 
     Returns:
         ``path``, ``readable`` and ``fields`` of every canary.
@@ -138,7 +138,7 @@ def verify_escrow(
         operator.revoke(client)
     unreadable = [str(result.problem) for result in results if not result.readable]
     if unreadable:
-        raise EscrowError(f"The escrow snapshot unseals, but not every canary is readable: {' '.join(unreadable)}")
+        raise EscrowError(f"The escrow snapshot was unsealed, but not every canary is readable: {' '.join(unreadable)}")
     return [{name: asdict(result)[name] for name in ("path", "readable", "fields")} for result in results]
 
 
@@ -146,7 +146,7 @@ def _unseal(node: EphemeralNode, shares: Sequence[str], migrate_seal: bool) -> N
     status = operator.unseal(node.client(), shares, migrate=migrate_seal)
     if status.get("sealed") and status.get("progress"):
         raise EscrowError(
-            f"{len(shares)} key shares were given, but {status.get('t')} are needed. Provide enough of the origin "
+            f"{len(shares)} key shares were given, but {status.get('t')} are needed. Provide enough of the source "
             "cluster's recovery key shares to meet its threshold."
         )
     node.wait_active()

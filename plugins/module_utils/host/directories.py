@@ -3,8 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Change files as root in directories owned by another user, who can replace any entry with a link at any time.
 
-Therefore, each entry is opened relative to an open directory, and links that another user controls are not followed.
-Functions raise an OSError with the reason if they refuse an entry.
+To prevent symlink attacks, each entry is opened relative to an open directory, and links that
+another user controls are not followed.
+If a function refuses an entry, it raises an OSError that states the reason.
 """
 
 from __future__ import annotations
@@ -23,12 +24,12 @@ _MAX_LINKS = 40
 
 
 class Directory:
-    """An open directory. It remains the same directory if its path is renamed or replaced.
+    """An open directory. The object refers to the same directory even if its path is renamed or replaced.
 
     Attributes:
         handle: its file descriptor.
         path: the path that was opened, for messages.
-        status: owner and mode when it was opened.
+        status: the owner and mode of the directory at the time it was opened.
     """
 
     def __init__(self, handle: int, path: str) -> None:
@@ -60,7 +61,7 @@ class Directory:
             yield subdirectory
 
     def read(self, name: str) -> IO[bytes]:
-        """Open a regular file for reading. Fails for other types, such as a FIFO, without waiting."""
+        """Open a regular file for reading. Fail without blocking for other file types, such as a FIFO."""
         handle = self.open(name, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
         if not stat.S_ISREG(os.fstat(handle).st_mode):
             os.close(handle)
@@ -117,7 +118,7 @@ class Directory:
         try:
             return os.open(name, flags, dir_fd=self.handle)
         except OSError as error:
-            # With O_DIRECTORY, a link is reported as "Not a directory".
+            # If O_DIRECTORY is set, a link is reported as "Not a directory".
             if error.errno in (errno.ELOOP, errno.ENOTDIR) and stat.S_ISLNK(self.mode(name)):
                 raise _make_permission_error(
                     os.path.join(self.path, name), "is a link, which is not followed"
@@ -129,9 +130,9 @@ class Directory:
 def open_directory(path: Name) -> Iterator[Directory]:
     """Open a directory by its path.
 
-    A link in the path is followed only if root or the current user created it, in a directory where no other user
-    can replace it. Another user's directory is opened only if its parent is owned by root or the current user. Its
-    subdirectories must be owned by that other user, root or the current user.
+    A link in the path is followed only if root or the current user created the link and no other user can replace it.
+    A directory that belongs to another user is opened only if root or the current user owns its parent. Subdirectories
+    of that directory must belong to the same user, to root or to the current user.
     """
     current, remaining_parts, links = (
         Directory(os.open("/", _DIRECTORY_FLAGS), "/"),

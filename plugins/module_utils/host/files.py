@@ -24,7 +24,7 @@ Name = Union[str, "os.PathLike[str]"]
 """A path. Host scans avoid pathlib, because importing it takes 3 ms."""
 
 RESERVED_BYTES = 64 * 1024
-"""Bytes to reserve for a key file. Five shares encrypted with 4096-bit PGP keys use a fifth of this space."""
+"""Bytes to reserve for a key file. Five key shares encrypted with 4096-bit PGP keys use a fifth of this space."""
 
 MAX_JSON_BYTES = 64 * 1024 * 1024
 """Maximum size of a JSON file in bytes."""
@@ -43,8 +43,8 @@ def explain(error: OSError) -> str:
 def new_file(dest: Name, *, sync: bool = True) -> Iterator[IO[bytes]]:
     """Write a temporary file that is renamed to `dest` when the block succeeds, and is deleted when it fails.
 
-    Partial files left by killed runs are deleted by the next run for the same name. Without `sync`, the file may have
-    its old content or be empty after a power failure.
+    Partial files left by killed runs are deleted the next time that `dest` is written. If `sync` is false, the file
+    may have its old content or be empty after a power failure.
 
     Raises:
         FileError: the directory cannot be written, or the disk is full.
@@ -61,7 +61,8 @@ def new_file(dest: Name, *, sync: bool = True) -> Iterator[IO[bytes]]:
         handle = os.open(partial, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
     except OSError as error:
         raise FileError(
-            f"Cannot write to {directory}: {explain(error)}. Create the directory, or choose one that this user can write to."
+            f"Cannot write to {directory}: {explain(error)}. "
+            "Create the directory, or choose one that this user can write to."
         ) from error
     try:
         with os.fdopen(handle, "wb") as file:
@@ -181,8 +182,8 @@ def _open_for_keys(dest: Path) -> int:
     flags = os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
     with suppress(FileExistsError):
         return os.open(dest, flags | os.O_CREAT | os.O_EXCL, 0o600)
-    # In a directory that other users can write to, an attacker could prepare a file or a link, and would then receive the
-    # keys.
+    # In a directory that other users can write to, an attacker could prepare a file or a link, and would then receive
+    # the keys.
     refusal = FileError(
         f"Cannot write keys to {dest}: it already exists and is not a private file owned by this user. Nothing was "
         "changed. Find out who created it, rename it, and choose a directory that only this user can write to."

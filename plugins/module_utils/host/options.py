@@ -17,10 +17,10 @@ def read(config: Any, section: str, spec: Mapping[str, tuple[Kind, Any]]) -> dic
     """Return the options of a section, with defaults for missing ones. Numbers must be positive.
 
     Args:
-        config: the section; None means an empty one.
+        config: the content of the section. None means an empty section.
         section: name of the section for messages, such as "listeners", or "" for the top level.
-        spec: type (bool, int, float for any number, str, list, dict) and default of each option. An option with the
-            default ``...`` is required. None counts as not set.
+        spec: the type and default of each option. The types are bool, int, float (any number), str, list and dict. An
+            option with the default ``...`` is required. An option with the value None counts as not set.
 
     Raises ConfigError. Its message includes the option and the expected type.
     """
@@ -56,7 +56,7 @@ def _check_value(value: Any, name: str, kind: Kind) -> Any:
 
 
 def _describe_type(value: Any) -> str:
-    """Return the name of a value's type. The value itself may be a misplaced secret, such as a webhook's URL."""
+    """Return the name of a value's type. Messages omit the value, because it may be a misplaced secret."""
     return next((name for kind, name in _TYPE_NAMES.items() if isinstance(value, kind)), "something else")
 
 

@@ -1,10 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Allow only one recovery or drill at a time: a lock that is released when its ansible-playbook ends.
+"""Allow only one recovery or drill at a time, using a lock that is released when ansible-playbook exits.
 
-The lock is a kernel lock (flock), which does not depend on clock, locale, user or namespace. A task's process ends with
-the task, so a separate keeper process holds the file open until ansible-playbook ends, for whatever reason.
+The lock is a kernel lock (flock), which does not depend on clock, locale, user or namespace. The process that runs a
+task exits when the task ends, so it cannot hold the lock. A separate "keeper" process holds the lock file open until
+ansible-playbook exits for any reason.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ while os.fstat(lock).st_size and is_running():
 """Keeper script. It exits and releases the lock when ansible-playbook exits or the lock file is emptied."""
 
 _SETTLE_SECONDS = 2.0
-"""Seconds to wait for a lock without a recorded holder: its keeper is about to end, or another run is starting."""
+"""Seconds to wait if a locked file names no holder. Either the keeper is about to exit, or another run is starting."""
 
 
 class LockHeldError(FileError):
@@ -62,7 +63,7 @@ class Holder:
 
     Attributes:
         pid: ID of the main process, in its own PID namespace.
-        process: identifies the process if its ID was reused, or exists in several namespaces.
+        process: PID namespace and start time. They identify the process even if another process has the same PID.
         host, user: names of the host and the user.
     """
 
@@ -95,7 +96,7 @@ def acquire(directory: Path, holder: Holder, run_kind: str) -> None:
     """Acquire the lock. Acquiring it again for the same holder succeeds.
 
     Args:
-        run_kind: kind of run that must be unique, such as ``recovery``. It is part of the file name.
+        run_kind: the kind of run to lock, such as ``recovery``. It becomes part of the name of the lock file.
 
     Raises:
         LockHeldError: another run holds the lock.
@@ -151,7 +152,7 @@ def release(directory: Path, holder: Holder, run_kind: str) -> None:
         return
     with _open(path, run_kind) as file:
         if _is_held_by(_read(file), asdict(holder)):
-            # Do not delete the file: another run may be waiting with it open.
+            # Do not delete the file: another run may have it open while waiting for the lock.
             file.truncate(0)
 
 
@@ -163,10 +164,10 @@ def _is_held_by(lock_data: Mapping[str, object], holder: Mapping[str, object]) -
 def _start_keeper(file: IO[str], pid: int, path: Path) -> None:
     pidfd = -1
     try:
-        with suppress(AttributeError):  # not on macOS; the keeper polls instead
+        with suppress(AttributeError):  # macOS has no pidfd_open, so the keeper polls instead.
             pidfd = os.pidfd_open(pid)
         fds = [file.fileno(), *([pidfd] if pidfd >= 0 else [])]
-        subprocess.Popen(  # outlives its parent
+        subprocess.Popen(  # The keeper outlives this process.
             [sys.executable, "-I", "-S", "-c", _KEEPER_SCRIPT, str(file.fileno()), str(pid), str(pidfd)],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,

@@ -51,6 +51,6 @@ def locked(directory: Name, run_kind: str) -> Iterator[None]:
         # The process ID appears only in the error message. The kernel enforces the lock.
         with suppress(OSError):
             file.truncate()
-            # Unbuffered: otherwise a full disk would cause a second write and an error when the file is closed.
+            # The file is unbuffered. Otherwise, on a full disk, closing the file would retry the write and fail.
             file.write(b"%d\n" % os.getpid())
         yield

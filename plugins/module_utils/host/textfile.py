@@ -15,11 +15,11 @@ from typing import Any
 from .files import Name, new_file
 
 Family = tuple[str, str, Sequence[tuple[Mapping[str, str], Any]]]
-"""Name without prefix, help text, and labels and value of each sample. Samples with the value None are omitted."""
+"""A metric family: its name without the prefix, its help text, and its samples as (labels, value) pairs."""
 
 
 def render_gauges(prefix: str, families: Iterable[Family]) -> str:
-    """Return the content of the file. Omit families without a value."""
+    """Return the content of the file. Omit samples with the value None, and families that have no other samples."""
     lines: list[str] = []
     for name, text, samples in families:
         metrics = [
@@ -33,7 +33,9 @@ def render_gauges(prefix: str, families: Iterable[Family]) -> str:
 
 
 def write(path: Name, text: str) -> None:
-    """Replace the file and make it readable by the exporter. It contains no secrets, and the next run replaces it.
+    """Replace the file and make it world-readable for the exporter. The file contains no secrets.
+
+    The file is not synced to disk, because the next run replaces it.
 
     Raises FileError.
     """

@@ -10,7 +10,7 @@ import os
 
 
 def user_name() -> str:
-    """Return the name of the user, or the user ID if it has no name, as in a container."""
+    """Return the name of the user, or the user ID if the user has no name (for example, in a container)."""
     try:
         return getpass.getuser()
     # KeyError up to Python 3.12, OSError in later versions.

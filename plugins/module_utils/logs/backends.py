@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Search log backends for a marker line: Loki, Elasticsearch, OpenSearch, a file, or any HTTP query.
 
-A line counts as delivered when the backend returns it, not when it was sent. The search itself must not produce a
+A line counts as delivered only when a query to the backend returns it. The search itself must not produce a
 match: many backends log their queries, and those logs are shipped too.
 Sources: Loki's and Elasticsearch's HTTP API documentation.
 """
@@ -33,7 +33,7 @@ MARKER = re.compile(r"[A-Za-z0-9_.-]{8,128}")
 MAX_RESPONSE = 16 * 1024 * 1024
 """Maximum number of bytes to search, in a response or at the end of a file."""
 MIN_POLL_SECONDS, MAX_POLL_SECONDS = 0.25, 2.0
-"""Seconds between requests to one backend. The pause grows over time, so that many hosts do not overload it."""
+"""Seconds between requests. The pause grows over time, so that searches for many hosts do not overload a backend."""
 MAX_CLOCK_SKEW = 60.0
 """Maximum clock difference between the logging host and this machine, in seconds."""
 
@@ -42,7 +42,7 @@ _LINE = re.compile(r"[^\r\n]+")
 
 
 class Backend(NamedTuple):
-    """One log backend. `type` is a key of TYPES, which defines url and query. `timeout` is in seconds."""
+    """One log backend. See TYPES for the meaning of `type`, `url` and `query`. `timeout` is in seconds."""
 
     name: str
     type: str
@@ -134,7 +134,7 @@ def contains_marker(backend: Backend, marker: str, since: float) -> bool:
     """Return whether the backend contains a line with the marker.
 
     Args:
-        marker: matches MARKER.
+        marker: the text to search for. It must match the MARKER regular expression.
         since: seconds since the epoch; older lines are ignored.
 
     Raises LogsError.
@@ -176,7 +176,7 @@ def wait(
 
 
 def pattern(marker: str) -> str:
-    """Return a regular expression that matches the marker, but not itself: a logged query is not a match."""
+    """Return a regular expression that matches the marker but does not contain it, so logged queries never match."""
     return f"{marker[:-1]}[{marker[-1]}]"
 
 
@@ -287,7 +287,7 @@ def _fetch(backend: Backend, address: str, body: Any = None) -> bytes:
     data = None if body is None else json.dumps(body).encode()
     if data is not None:
         headers["Content-Type"] = "application/json"
-    request = urllib.request.Request(address, data, headers)  # noqa: S310 - its scheme was checked
+    request = urllib.request.Request(address, data, headers)  # noqa: S310 - the URL scheme was checked
     opener = urllib.request.build_opener(_NoRedirect, urllib.request.HTTPSHandler(context=_create_tls_context(backend)))
     try:
         with opener.open(request, timeout=backend.timeout) as response:

@@ -7,14 +7,15 @@ Sources: the Fluent Bit 5.1.1 manual and source code, and tests with that versio
 
 - By default, Fluent Bit gives up after one retry. This configuration retries forever with a short pause, and limits
   each output's queue on disk.
-- Chunks that wait for one output stay in memory, which has room for 128 in total. While one backend is down, the
-  *other* one stops receiving logs within seconds or minutes (tested; Fluent Bit's issue 11370). With a
-  `mem_buf_limit`, waiting chunks go to disk immediately.
-- At most MAX_WAITING_CHUNKS can wait, for all outputs together. Beyond that, Fluent Bit sends nothing to any output.
+- Chunks that wait for one output stay in memory, which holds 128 chunks in total. While one backend is down, the
+  *other* backend stops receiving logs within seconds or minutes (tested; Fluent Bit's issue 11370). If
+  `mem_buf_limit` is set, waiting chunks go to disk immediately.
+- At most MAX_WAITING_CHUNKS chunks can wait, across all outputs. Beyond that, Fluent Bit sends nothing to any output.
   Each flush creates one chunk per tag. Therefore each input has one tag for all its files, and flush_seconds() depends
   on the length of the outage.
-- Lines are dropped permanently by `http` on every 4xx except 408 and 429, by `opentelemetry` on every error except 429,
-  502, 503 and 504, and by `loki` on 400 only. `es` and `opensearch` never drop a bulk request that failed as a whole.
+- Some outputs drop lines permanently after an HTTP error. `http` does so on every 4xx except 408 and 429.
+  `opentelemetry` does so on every error except 429, 502, 503 and 504. `loki` does so only on 400. `es` and
+  `opensearch` never drop a bulk request that failed as a whole.
 - If a server accepts only some lines of a bulk request, `es` treats all of them as delivered: the rejected lines are
   lost without an error. `opensearch` retries the whole chunk indefinitely until every line is accepted.
 """
@@ -56,8 +57,8 @@ PRESETS: dict[str, dict[str, Any]] = {
     },
     "better_stack": {"type": "http", "port": 443, "uri": "/", "compress": True, "time_key": "dt"},
 }  # fmt: skip
-"""The values from the providers' documentation. Each preset needs `token_env`; grafana_cloud also needs `host` and
-`user`, axiom `dataset`, and better_stack `host`."""
+"""The values from the providers' documentation. Each preset needs `token_env`. In addition, grafana_cloud needs `host`
+and `user`, axiom needs `dataset`, and better_stack needs `host`."""
 
 _CONTAINER = {
     "name": "custodes-container",
@@ -76,7 +77,7 @@ def build_sections(options: Mapping[str, Any]) -> dict[str, Any]:
     Args:
         options:
             inputs: a list with `type` (one of INPUTS), `path`, `exclude`, and for the journal `read_from_tail`, a bool.
-            outputs: the backends by PRIMARY and SECONDARY, as build_output() takes them.
+            outputs: the backend options for build_output(), keyed by PRIMARY and SECONDARY.
             local_file: `path` of the directory, `max_bytes` of one file, and `keep`, the number of rotated files.
             queue_max_bytes: size limit of each output's queue.
             outage_seconds, bytes_per_second: the outage duration and log rate that the queues must cover.
@@ -90,7 +91,8 @@ def build_sections(options: Mapping[str, Any]) -> dict[str, Any]:
         "service": {
             "flush": flush_seconds(options),
             "log_level": "warn",
-            # Without this limit, Fluent Bit joins the parts of a container's long line beyond MAX_LINE.
+            # Without this limit, Fluent Bit could join the fragments of a container log line into a
+            # line longer than MAX_LINE.
             "multiline_buffer_limit": MAX_LINE,
             # Local users may read the metrics. By default, other hosts may not.
             "http_server": "on",
@@ -98,12 +100,12 @@ def build_sections(options: Mapping[str, Any]) -> dict[str, Any]:
             "http_port": int(options.get("metrics_port") or METRICS_PORT),
             "storage.path": _get_storage_path(options),
             "storage.sync": "normal",
-            # With checksums, Fluent Bit rejects a chunk that it was writing when it was killed, with all its lines,
-            # because it writes the checksum last (tested with 5.1.1).
+            # Fluent Bit writes the checksum last. If checksums were enabled and Fluent Bit were killed while writing a
+            # chunk, it would later reject that chunk and lose all of its lines (tested with 5.1.1).
             "storage.checksum": "off",
             "storage.metrics": "on",
             "storage.backlog.mem_limit": "16M",
-            # Seconds. With the default cap of 2000, a restored backend waits up to half an hour for its lines.
+            # Retry backoff in seconds. The default cap of 2000 would make a recovered backend wait up to half an hour.
             "scheduler.base": 1,
             "scheduler.cap": 10,
         },
@@ -159,7 +161,8 @@ def _build_inputs(options: Mapping[str, Any]) -> list[Section]:
 
 def _build_input(number: int, spec: Mapping[str, Any], options: Mapping[str, Any]) -> Section:
     kind = spec.get("type")
-    # Any limit makes waiting chunks go to disk. With this storage type, it does not pause the input.
+    # Any value of mem_buf_limit moves waiting chunks to disk. The limit does not pause an input that uses filesystem
+    # storage.
     common = {"alias": f"{kind}.{number}", "storage.type": "filesystem", "mem_buf_limit": 1}
     if kind == "journal":
         return {
@@ -173,7 +176,7 @@ def _build_input(number: int, spec: Mapping[str, Any], options: Mapping[str, Any
     path = spec.get("path") or (CONTAINERS if kind == "containers" else "")
     if not path:
         raise LogsError(f"Input {number} has type files, which requires path.")
-    # Named after the path, because the number changes when an input is added before this one.
+    # Name the position database after the path. The input's number would change if another input were added before it.
     name = hashlib.sha256(str(path).encode()).hexdigest()[:12]
     # Do not ship Fluent Bit's own messages: in an outage, they would fill the queue.
     exclude = [f"{options['local_file']['path']}/*", *(["*_fluent-bit-*.log"] if kind == "containers" else [])]
@@ -260,7 +263,7 @@ def _build_tls(spec: Mapping[str, Any]) -> Section:
     if not spec.get("tls", True):
         return {"tls": "off"}
     ca = {"tls.ca_file": spec["ca_file"]} if spec.get("ca_file") else {}
-    # Verification is off by default: Fluent Bit would accept any certificate for any name.
+    # Enable verification explicitly. By default, Fluent Bit would accept any certificate for any name.
     return {"tls": "on", "tls.verify": "on", "tls.verify_hostname": "on", **ca}
 
 
@@ -305,8 +308,8 @@ def _build_es(spec: Mapping[str, Any]) -> Section:
 
 def _build_opensearch(spec: Mapping[str, Any]) -> Section:
     # Avoid duplicates when Fluent Bit retries a chunk: the document ID is a hash of the line and its time. The time
-    # needs nanoseconds; otherwise equal lines in the same millisecond become one document. `es` does not support this:
-    # it treats "all lines exist already" as an error, and would retry the chunk forever.
+    # needs nanoseconds; otherwise equal lines in the same millisecond become one document. `es`
+    # cannot use these IDs, because it treats "all lines exist already" as an error, and would retry the chunk forever.
     ids = {"generate_id": "on", "time_key_nanos": "on"}
     return {**_build_index(spec), **ids, **_build_auth(spec, "")}
 

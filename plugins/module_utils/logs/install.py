@@ -3,7 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Install the configuration of a running Fluent Bit: validate it first, verify it afterwards, roll back on failure.
 
-The next run completes an interrupted one: it compares the files, and restarts a service that is older than them.
+If a run is interrupted, the next run completes the work. It compares the files with the desired content, and restarts
+the service if the files changed after the service started.
 """
 
 from __future__ import annotations
@@ -131,7 +132,8 @@ class Installation:
     def validate(self, check_mode: bool = False) -> bool:
         """Validate configuration and unit in a temporary directory; return False if Fluent Bit is not installed.
 
-        A warning counts as an error: Fluent Bit then uses a default, such as giving up after one retry.
+        A warning counts as an error, because Fluent Bit would fall back to a default, such as
+        giving up after one retry.
 
         Args:
             check_mode: whether this is check mode, in which the package may not be installed yet.
@@ -236,7 +238,7 @@ class Installation:
         return ""
 
     def needs_restart(self) -> bool:
-        """Return whether the service is not running, is disabled, or is older than its files."""
+        """Return whether the service is not running, is disabled, or was started before its files last changed."""
         if not self._service:
             return False
         state = self._read_unit_properties("ActiveState", "UnitFileState", "ActiveEnterTimestampMonotonic")

@@ -15,7 +15,7 @@ ALL_INTERFACES = "0.0.0.0"  # noqa: S104  # Prometheus and the probes reach the 
 
 
 def pod_options(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the options for a pod: it serves metrics on all addresses, and its host label is the node's name."""
+    """Return the options for a pod, which serves metrics on all addresses and uses the node name as its host label."""
     outputs = options["outputs"]
     labeled_outputs = {alias: {**output, "labels": _build_labels(output)} for alias, output in outputs.items()}
     return {**options, "metrics_listen": options.get("metrics_listen") or ALL_INTERFACES, "outputs": labeled_outputs}

@@ -53,7 +53,7 @@ def configure(params: Mapping[str, Any], run: CommandRunner, *, check_mode: bool
     config = [] if absent else _render_config(params, options)
     files = _plan_files(params, options, config, secrets)
     url = f"http://{_get_local_address(options)}:{params['metrics_port']}/api/v2/metrics/prometheus"
-    # The pods have the real values. Here only the names are known.
+    # For a manifest, validate with placeholder values, because only the pods have the real secrets.
     environment = dict.fromkeys([*_list_token_variables(options), "NODE_NAME"], "x") if manifest else secrets
     units = [file for file in files if file.path.endswith(".service")]
     installation = Installation(
@@ -167,7 +167,7 @@ def _plan_files(
         absent = params["state"] == "absent"
         return [File(params["manifest"], None if absent else kubernetes.render_config_map(options, params["format"]))]
     directory = params["config_directory"]
-    # The variables come first: without them, Fluent Bit could not authenticate.
+    # Write the environment file first, because Fluent Bit needs its secrets to authenticate.
     desired_files = (
         [File(f"{directory}/custodes.env", environment_file(secrets), 0o600, secret=True), *config] if config else []
     )

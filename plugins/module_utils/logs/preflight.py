@@ -21,7 +21,7 @@ from .fluent_bit import PRIMARY, SECONDARY
 Resolve = Callable[[str], Sequence[str]]
 
 MIN_QUEUE_BYTES = 4 * fluent_bit.CHUNK_BYTES
-"""A smaller queue has no room beyond the chunk that is being written and the one that is being sent."""
+"""Minimum queue size. A smaller queue holds only the chunk that is being written and the chunk that is being sent."""
 BUILTIN_VARIABLES = ("HOSTNAME",)
 """Variables that Fluent Bit sets itself."""
 
@@ -68,7 +68,7 @@ def problems(
 
 
 def warnings(outputs: Mapping[str, Mapping[str, Any]]) -> list[str]:
-    """Return warnings about accepted options that can lose lines. `outputs` is as for fluent_bit.build_sections()."""
+    """Return warnings about accepted options that can lose lines. See fluent_bit.build_sections() for `outputs`."""
     return [
         f"The {alias} output has the type es, which silently drops lines that the server rejects because of a field "
         "type conflict or overload. The opensearch type retries these lines. It also supports Elasticsearch, with a "
@@ -205,7 +205,7 @@ def _check_ca_file(alias: str, output: Mapping[str, Any], root: str) -> Iterator
 
 
 def _check_disk(options: Mapping[str, Any], root: str) -> list[str]:
-    """Compare the queues with the size of the whole file system: free space depends on what the queues hold now."""
+    """Compare the queue limit with the file system's total size. Free space would vary with the queues' content."""
     directory = os.path.join(root, str(options.get("storage_path") or fluent_bit.STORAGE).lstrip("/"))
     while not os.path.isdir(directory):
         directory = os.path.dirname(directory)
@@ -214,8 +214,8 @@ def _check_disk(options: Mapping[str, Any], root: str) -> list[str]:
     if needed > total:
         return [
             (
-                f"The queues may need {needed} bytes, but the file system of {directory} holds only {total} bytes. Lower "
-                "queue_max_bytes."
+                f"The queues may need {needed} bytes, but the file system of {directory} holds only {total} bytes. "
+                "Lower queue_max_bytes."
             )
         ]
     return []

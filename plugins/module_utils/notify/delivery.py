@@ -22,22 +22,22 @@ from .receivers import Destination
 from .spool import Entry, Spool
 
 BACKOFF, MAX_BACKOFF, MAX_RETRY_AFTER = 60.0, 1800.0, 3600.0
-"""Initial backoff ceiling, maximum backoff ceiling, and the longest Retry-After to honor, all in seconds."""
+"""Upper limit of the first backoff, upper limit of any backoff, and the longest Retry-After to honor, in seconds."""
 MAX_PAUSE_SECONDS, MAX_PAUSES = 5.0, 3
-"""Maximum Retry-After in seconds to wait for within a delivery, and maximum number of such pauses per request."""
+"""Longest Retry-After (in seconds) that a delivery waits for, and the maximum number of such pauses per request."""
 MAX_REFUSALS = 60
-"""Maximum refused requests per destination and delivery. This is sufficient to send a refused batch one by one."""
+"""Maximum refused requests per destination in one delivery. This is enough to retry a refused batch event by event."""
 
 _SPLIT_BATCH_STATUSES = (400, 413, 422)
-"""With these status codes a single event may be the cause. With any other 4xx, the cause is the URL or the token."""
+"""Status codes that a single bad event in a batch can cause. Any other 4xx means that the URL or the token is wrong."""
 
 
 class Options(NamedTuple):
     """Delivery options.
 
     Attributes:
-        when: degraded (only while the log store is not ready) or always.
-        to: first (one destination must accept an event) or all.
+        when: "degraded" sends events only while the log store is not ready; "always" sends them in every run.
+        to: "first" stops when one destination has accepted an event; "all" sends the event to every destination.
         min_severity: one of SEVERITIES.
         hold_seconds: how long the log store must be ready before an event counts as stored there.
         spool_max: maximum number of queued events.
@@ -112,14 +112,14 @@ def deliver(
         spool_state: the spool, initially empty. This function changes it.
         options: the delivery options.
         save: saves the spool. If it raises FileError, the events are still sent.
-        clock, sleep, post, jitter, monotonic: replacements in tests for time.time, time.sleep, transport.post, the
-            random part of the back-off, and time.monotonic.
+        clock, sleep, post, jitter, monotonic: functions that tests can replace. `jitter` returns the random part of
+            the backoff.
 
     Returns:
         A report without secrets. `sent`, `rejected` and `dropped` count the events of this delivery. `waiting` counts
         the queued events. `destinations` maps each name to its last `problem` (or None) and `retry_in` in seconds.
 
-    Raises FileError after sending if the last save failed.
+    If the last save failed, raises FileError, but only after the events have been sent.
     """
     names = [destination.name for destination in options.destinations]
     spool = Spool(spool_state, names, first_only=options.to == "first")
@@ -166,7 +166,7 @@ class _Sender:
             self.save_error = error
 
     def send(self, *, include_firing: bool) -> None:
-        """Send to each destination that is not in back-off: first new and ongoing alerts, then resolved ones."""
+        """Send to each destination that is not in backoff. New and ongoing alerts go before "resolved" events."""
         usable = [candidate for candidate in self._options.destinations if not self._get_retry_delay(candidate)]
         for number, destination in enumerate(usable):
             destinations_left = len(usable) - number
@@ -205,7 +205,7 @@ class _Sender:
         return True
 
     def _send(self, destination: Destination, batch: Sequence[Event], destinations_left: int) -> Optional[int]:
-        """Return the status if the receiver accepted or refused the events (2xx or most 4xx); None to retry later."""
+        """Return the HTTP status if the events were accepted (2xx) or refused (most 4xx), or None to retry later."""
         request = receivers.request(destination, batch, self._options.version)
         state = self._spool.state(destination.name)
         for pauses in range(MAX_PAUSES + 1):

@@ -3,9 +3,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Create the requests for each type of alert receiver.
 
-Sources: PagerDuty's developer documentation, "Events API v2" ("Send an alert event"); Opsgenie's documentation, "Alert
-API" and "Alerts and alert fields"; Atlassian's, "Jira Service Management ops REST API: Integration events" (the same
-shape); Slack's, "Sending messages using incoming webhooks" and "Formatting message text".
+The formats come from the documentation of each vendor:
+
+- PagerDuty: "Events API v2", section "Send an alert event".
+- Opsgenie: "Alert API" and "Alerts and alert fields".
+- Atlassian: "Jira Service Management ops REST API: Integration events". The format is the same as for Opsgenie.
+- Slack: "Sending messages using incoming webhooks" and "Formatting message text".
 """
 
 from __future__ import annotations
@@ -34,7 +37,7 @@ _DEFAULT_URLS = {
     "opsgenie": "https://api.opsgenie.com/v2/alerts",
     "jsm": "https://api.atlassian.com/jsm/ops/integration/v2/alerts",
 }
-"""Types with their default URL. In the EU, Opsgenie's URL is https://api.eu.opsgenie.com/v2/alerts."""
+"""Default URL of each destination type. In the EU, Opsgenie's URL is https://api.eu.opsgenie.com/v2/alerts."""
 _TYPES_REQUIRING_TOKEN = ("pagerduty", "opsgenie", "jsm")
 
 _PAGERDUTY_SEVERITIES = {"critical": "critical", "high": "error", "medium": "warning", "low": "info", "info": "info"}
@@ -52,10 +55,10 @@ _OPTIONS: dict[str, tuple[type, Any]] = {
 
 
 class Destination:
-    """A receiver of alerts. Its repr contains no secrets: the token is secret, and the URL may be.
+    """A receiver of alerts. Its repr omits the token and the URL, because the URL may also be a secret.
 
     Attributes:
-        name: chosen by the operator.
+        name: the name from the configuration.
         type: webhook, slack, pagerduty, opsgenie or jsm.
         url, token, proxy: None if not used.
         ca_cert: file with CA certificates; None uses the system trust store.
@@ -237,7 +240,7 @@ _BUILDERS: dict[str, Callable[[Destination, Sequence[Event], str], _RequestParts
 
 
 def _make_alias(event: Event) -> str:
-    """Return an ID of the finding on its host. It ends with the fingerprint, so that a truncated ID stays unique."""
+    """Return an ID for the host and the finding. The fingerprint comes last, so that a truncated ID stays unique."""
     return f"{event['host']}:{event['fingerprint']}"
 
 

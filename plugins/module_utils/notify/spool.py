@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 from .events import SEVERITIES, Event
 
 MAX_EVENT_BYTES = 16 * 1024
-"""Maximum bytes of an event as JSON. The evidence of a longer event is only in alerts.log."""
+"""Maximum size of a JSON-encoded event in bytes. Larger events are sent without their evidence (see alerts.log)."""
 MAX_OPEN = 5000
 """Maximum number of findings for which a destination can still get a "resolved" event."""
 
@@ -20,7 +20,7 @@ Entry = dict[str, Any]
 
 
 class Spool:
-    """The queue and the state of each destination, in a value of this shape:
+    """The event queue and the state of each destination, stored in a dictionary with these keys:
 
     queue: a list of {event, since (seconds since the epoch), seq, acked: [names], rejected: [names]}.
     seq: the last sequence number used.
@@ -31,9 +31,9 @@ class Spool:
         `open` maps each open finding's fingerprint to the seq of the last event that the destination accepted.
 
     Args:
-        value: initially empty; this object changes it.
+        value: the dictionary. It is initially empty, and this object modifies it in place.
         names: the destination names, in order of preference.
-        first_only: whether one destination is sufficient for an event; otherwise all must accept it.
+        first_only: if true, an event is delivered when one destination accepts it. Otherwise all must accept it.
     """
 
     def __init__(self, value: dict[str, Any], names: Sequence[str], *, first_only: bool) -> None:
@@ -87,7 +87,7 @@ class Spool:
         return _severity_rank(event) >= SEVERITIES.index(min_severity) or event["rule"].startswith("delivery.")
 
     def enforce_limit(self, limit: int) -> None:
-        """Drop the least severe events above the limit, oldest first. Never drop the report about dropped events."""
+        """Shrink the queue to `limit`. Drop the least severe, oldest events first, but never `delivery.dropped`."""
         queue = self.value["queue"]
         droppable = [entry for entry in queue if entry["event"]["rule"] != "delivery.dropped"]
         evicted = sorted(droppable, key=lambda entry: (_severity_rank(entry["event"]), entry["seq"]))[
@@ -102,7 +102,7 @@ class Spool:
     def expire_stored_events(self, now: float, seconds: float, *, ready: bool) -> None:
         """Record whether the log store is ready. Remove an event once the store has been ready for `seconds`.
 
-        Only uninterrupted time while the event is queued counts.
+        The store must be ready without interruption, and time before the event was queued does not count.
         Keep "resolved" events for alerts that were sent, because their receivers expect them.
         """
         since = self.value["ready_since"]
@@ -129,7 +129,7 @@ class Spool:
         return sorted(entries, key=lambda entry: (-_severity_rank(entry["event"]), entry["seq"]))
 
     def pending_resolutions(self, name: str) -> list[Entry]:
-        """Return the "resolved" events for a destination that has accepted all earlier events of the same finding."""
+        """Return a destination's "resolved" events. Hold back any that follow a pending alert for the same finding."""
         first_pending_seq: dict[str, int] = {}
         for entry in self.pending_alerts(name):
             fingerprint = entry["event"]["fingerprint"]
@@ -144,7 +144,7 @@ class Spool:
     def _pending_destinations(self, entry: Entry) -> list[str]:
         """Return the destinations that must still get this event. There are none for "resolved" events.
 
-        A report that a destination refuses alerts goes only to the other destinations, if there are any.
+        A `delivery.rejected` event is not sent to the destination that it is about, unless there is no other.
         """
         event = entry["event"]
         if event["state"] == "resolved":
@@ -187,7 +187,7 @@ class Spool:
         self._attempt_results[name].add(False)
 
     def remove_completed(self) -> None:
-        """Remove completed events. Reset the refusals of a destination that accepted everything in this delivery."""
+        """Remove completed events. If a destination accepted all events in this delivery, reset its refusal count."""
         remaining_entries, waiting = [], {}
         for entry in self.value["queue"]:
             event = entry["event"]
@@ -206,7 +206,7 @@ class Spool:
                 self.state(name)["refused"] = 0
 
     def _record_removal(self, entry: Entry) -> None:
-        """Handle the removal of an event. For a report about dropped findings, reduce the unreported count."""
+        """If the removed event reports dropped findings, subtract them from the number that is still unreported."""
         event = entry["event"]
         if event["rule"] == "delivery.dropped" and event["state"] != "resolved":
             count = event["evidence"].get("dropped")

@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Send one HTTP request with a strict deadline. Error messages contain no secrets.
 
-Certificates are always verified. Redirects are not followed. The environment is ignored: proxies, CA bundles, key logs.
-Messages never contain the path of a URL, because it may be a webhook's secret.
+Certificates are always verified. Redirects are not followed. Environment variables for proxies, CA bundles and TLS key
+logs are ignored. Messages never contain the path of a URL, because the path of a webhook may be a secret.
 """
 
 from __future__ import annotations
@@ -43,8 +43,8 @@ class HttpError(CustodesError):
     """The server did not return a valid response.
 
     Attributes:
-        kind: dns, refused (no connection), timeout, tls, protocol (connection lost, or not HTTP), or ca: this host's
-            own CA bundle is unusable, so the state of the server is unknown.
+        kind: dns, refused (no connection), timeout, tls, protocol (connection lost, or not HTTP), or ca (this host's
+            own CA bundle is unusable, so the state of the server is unknown).
         certificate: whether the server's certificate is the cause.
         expired: whether the certificate has expired and is otherwise valid.
     """
@@ -82,7 +82,7 @@ class Response(NamedTuple):
 
 
 def parse_url(url: str, option_path: str) -> Url:
-    """Parse a URL. It must be printable ASCII, without user and fragment, with the host name in its ASCII form.
+    """Parse a URL. It must be printable ASCII, including the host name, and must not have a user name or fragment.
 
     Raises ConfigError. Its message contains `option_path`, the name of the option, but not the URL.
     """
@@ -116,7 +116,7 @@ def post(
     timeout: float,
     proxy: Optional[str] = None,
 ) -> Response:
-    """Send a POST request like get(). `proxy` is the http:// URL of a proxy with CONNECT, for https only."""
+    """Send a POST request. See get(). `proxy` is the http:// URL of a CONNECT proxy, and requires an https URL."""
     return _exchange(url, lambda sock, peer: _request(sock, peer, "POST", body, headers), ca_cert, timeout, proxy)
 
 
@@ -221,7 +221,7 @@ def _parse_retry_after(value: Optional[str]) -> Optional[float]:
 
 
 class _TimedSocket:
-    """A socket for http.client with one deadline for all calls together."""
+    """A socket for http.client whose calls all share one deadline."""
 
     def __init__(self, sock: socket.socket, deadline: float) -> None:
         self._sock = sock
@@ -316,7 +316,7 @@ def _resolve(peer: Url, deadline: float) -> list[Any]:
     try:
         thread.start()
     except RuntimeError:
-        # An overloaded host may have no free thread. A lookup without a time limit is better than none.
+        # An overloaded host may have no free thread. In that case, resolve the name without a time limit.
         look_up()
     else:
         thread.join(max(0.0, deadline - time.monotonic()))

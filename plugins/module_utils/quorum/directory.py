@@ -40,8 +40,8 @@ def read_peers(database: Path) -> tuple[int, list[dict[str, Any]]]:
 
     Vault stores the configuration under the key ``latest_config`` (physical/raft/fsm.go) as protobuf
     (physical/raft/types.proto: ConfigurationValue). A bbolt file has each value directly after its key. Free pages can
-    contain older values, so the value with the highest index is used. A follower can be a few entries behind: the list
-    of voters may have changed since.
+    contain older values, so the value with the highest index is used. A follower can be a few entries behind, so
+    its list of voters may be outdated.
 
     Returns:
         The index, and the peers with ``id``, ``address`` (host:port of the cluster port) and ``non_voter``. The index
@@ -224,8 +224,9 @@ def back_up_data(path: Path, timestamp: str, move: bool, writes: bool = True) ->
                 return False, path / backup_name
             if not {DATABASE, PEERS.parts[0], backup_name}.intersection(existing_names):
                 raise QuorumError(
-                    f"Cannot find Vault's Raft data in {path}: the directory contains {', '.join(entries[:3])}. Nothing "
-                    "was moved or copied. Use the 'path' value from the storage stanza in Vault's configuration."
+                    f"Cannot find Vault's Raft data in {path}: the directory contains {', '.join(entries[:3])}. "
+                    "Nothing was moved or copied. Use the 'path' value from the storage stanza in Vault's "
+                    "configuration."
                 )
             if writes and move:
                 _move(data_directory, backup_name, entries)

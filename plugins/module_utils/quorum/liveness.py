@@ -31,13 +31,13 @@ def check_single_cluster(nodes: Sequence[Node]) -> Optional[str]:
 
 
 def may_have_peers_json(nodes: Sequence[Node], earlier_plan: Mapping[str, Any]) -> bool:
-    """Return True if the earlier run may have written a peers.json, which it does after copying survivor data."""
+    """Return True if the earlier run may have written peers.json. A run writes it after copying the survivor's data."""
     copy = f"{BACKUP_PREFIX}{earlier_plan['timestamp']}"
     return any(copy in node.data.get("backups", [copy]) for node in nodes if node.name in earlier_plan["survivors"])
 
 
 def describe_stopped_survivors(nodes: Sequence[Node], earlier_plan: Mapping[str, Any]) -> str:
-    """Return a message that an earlier run only stopped nodes, so the unchanged cluster may still recover."""
+    """Return the message for an earlier run that stopped nodes but changed no data. The cluster may still recover."""
     responding = ", ".join(node.name for node in nodes if node.api_reachable)
     stopped = ", ".join(
         node.name for node in nodes if node.name in earlier_plan["survivors"] and not node.api_reachable
@@ -53,9 +53,9 @@ def check_lost_nodes_are_down(lost: Sequence[str], nodes: Sequence[Node], *, joi
     """Return a problem for each lost node that does not respond to this controller, but may be alive.
 
     Args:
-        lost: Names of hosts, and the node_id of each node that has no host in the inventory.
+        lost: Names of hosts, and the node_id of each node that is not in the inventory.
         joined: True if the survivors are serving requests, so lost nodes may have joined them. The recovery then
-            changes only reachable hosts, so only these are checked.
+            changes only reachable hosts, so only these hosts are checked.
     """
     by_name, problems = {node.name: node for node in nodes}, []
     by_index = sorted(nodes, key=lambda node: int(node.data.get("index") or 0))

@@ -45,7 +45,7 @@ class Node:
 
 
 def find_node_id(node: Node, peers: Sequence[Mapping[str, Any]]) -> Optional[str]:
-    """Return the node_id of a host: the configured one, the host name, or the only peer at its address.
+    """Return the ID of the Raft peer that matches the host's configured node_id, its name, or its address.
 
     Return None if there is no match.
     """

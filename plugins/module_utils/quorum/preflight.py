@@ -29,13 +29,13 @@ class Plan:
         action: One of the constants above, or None if the recovery is refused.
         problems: The reasons for the refusal, in sentences.
         survivors: Host names of the surviving nodes.
-        lost: Host names of the lost nodes, and the node_id of each one that has no host in the inventory.
+        lost: Host names of the lost nodes, and the node_id of each lost node that is not in the inventory.
         to_reset: Host names of the lost nodes whose data must be moved to a backup directory. Their hosts
             are reachable, but Vault does not respond.
         to_rejoin: Host names of the lost nodes whose host is reachable.
         peers: The content of peers.json.
         follow_ups: Follow-up tasks for the operator.
-        seal_type: Seal type of the survivors. None for an auto-unseal if Vault does not report the type.
+        seal_type: Seal type of the survivors. None if they use auto-unseal and Vault does not report the type.
     """
 
     action: Optional[str] = None
@@ -63,8 +63,8 @@ def plan(
 
     Args:
         nodes: All hosts of the inventory group ``vault``.
-        lost: Names of the nodes that the operator has declared permanently lost. A node without a host in the inventory
-            is identified by its node_id.
+        lost: Names of the nodes that the operator has declared permanently lost. A node that is not in the inventory is
+            identified by its node_id.
         earlier_plan: The plan of an earlier run that was interrupted. None if there is none.
         survivors_served: True if the survivors served requests during that run.
     """
@@ -191,7 +191,7 @@ def _create_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
     if any(node.is_active for node in survivors):
         problems.append(
             f"The quorum is not lost: {next(node.name for node in survivors if node.is_active)} is the leader. To "
-            "replace a lost node, start one with an empty data directory: it joins the cluster automatically."
+            "replace a lost node, start a node with an empty data directory. It joins the cluster automatically."
         )
     unmatched = _check_host_matches(survivors, ids, peers) if peers else []
     if not unmatched and sorted(lost) != sorted(result.lost):
@@ -203,16 +203,16 @@ def _create_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
         return result
     voters = [peer["id"] for peer in peers if not peer["non_voter"]]
     voting = [node for node in survivors if ids[node.name] in voters]
-    # The data of a follower can be older than the promotion of a node to voter. If such nodes form a majority with the
-    # survivors, they either elect a leader, which is reported above, or they are sealed and have all committed writes.
+    # A follower's data may not show that a node was recently promoted to voter. If such voters and the other survivors
+    # form a majority, they either elect a leader (reported above), or they are sealed and have all committed writes.
     if len(voting) * 2 > len(voters):
         voter_states = ", ".join(f"{node.name} is {node.health.get('state')}" for node in voting)
         problems.append(
             f"A majority of the {len(voters)} voters is alive ({voter_states}): the quorum is not lost. Unseal the "
-            "sealed nodes and wait for a leader. If there is none, read the logs and check the network between the "
-            "nodes."
+            "sealed nodes and wait for a leader. If no leader is elected, read the logs and check the network "
+            "between the nodes."
         )
-    # Non-voters stay non-voters: autopilot promotes those that should vote. If no voter survives, every survivor
+    # Non-voters stay non-voters, because autopilot promotes them later if needed. If no voter survives, every survivor
     # becomes a voter, because a cluster without voters has no leader.
     result.peers = [
         {**peer, "non_voter": peer["non_voter"] and bool(voting)}

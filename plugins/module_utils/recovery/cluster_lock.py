@@ -1,12 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Refuse a recovery while another one, from any controller, holds a lock on the same cluster.
+"""Refuse a recovery while another recovery, from any controller, holds a lock on the same cluster.
 
-The locks are on the nodes and in the snapshot store, because a controller may have access to only one of them. The lock
-in the store is a manifest without a snapshot. A recovery writes its lock, then reads all locks. If two recoveries start
-simultaneously, at least one finds the lock of the other and fails. The store does not need to support atomic
-operations.
+The locks are on the nodes and in the snapshot store, because a controller may have access to only one of these places.
+The lock in the store is a manifest without a snapshot. A recovery writes its lock, then reads all locks. If two
+recoveries start simultaneously, at least one finds the lock of the other and fails. The store does not need to support
+atomic operations.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from ..snapshot.stores.base import LOCK, MANIFEST_SUFFIX, Store
 from .errors import RecoveryError
 
 EXPIRES_AFTER = timedelta(hours=24)
-"""Lifetime of a lock in a store, where no reboot clears it. An older lock belongs to a previous incident."""
+"""Lifetime of a lock in the snapshot store. An older lock belongs to a previous incident."""
 
 
 def lock_cluster(
@@ -39,14 +39,14 @@ def lock_cluster(
 
     Args:
         holder: identity of this recovery.
-        nodes: addresses of its nodes.
+        nodes: addresses of the nodes to recover.
         results: results of the vault_recovery_lock module, with the name of the host as ``item``.
         store: options of the snapshot store, or empty if there is none.
-        force_unlock: ID of another recovery that is known to be dead.
+        force_unlock: ID of another recovery that is no longer running.
         writes: False for check mode, which reads the locks but does not create one.
 
     Returns:
-        ``store``: whether the lock is in the store. ``warnings``: the reason if there is no lock.
+        A dict. ``store`` is whether the store was locked. ``warnings`` explains why a lock could not be acquired.
 
     Raises:
         RecoveryError: another recovery holds a lock.
@@ -66,7 +66,7 @@ def lock_cluster(
     reasons = [] if nodes_locked else problems[:1] or ["none of the nodes is in the inventory group 'vault'"]
     try:
         if store.get("path") and not os.path.isdir(store["path"]):
-            # Writing the lock would create a mistyped directory.
+            # The path may be a typo, and writing the lock would create that directory.
             reasons.append(f"{store['path']} does not exist")
         elif store:
             lock_store(open_store(store), holder, nodes, force_unlock, datetime.now(timezone.utc), writes=writes)
@@ -77,7 +77,7 @@ def lock_cluster(
         return {"store": False}
     source = "a controller without SSH access to the nodes" if nodes_locked else "another controller"
     explanation = "; ".join(reason.rstrip(".") for reason in reasons)
-    advice = "The recovery continues. Make sure that no other operator starts a second one."
+    advice = "The recovery continues. Make sure that no other operator starts a second recovery."
     return {
         "store": False,
         "warnings": [f"Cannot lock the cluster against a recovery from {source}: {explanation}. {advice}"],
@@ -147,9 +147,9 @@ def _get_lock_name(holder: Mapping[str, Any]) -> str:
 def _make_locked_error(other: Mapping[str, Any], location: str) -> RecoveryError:
     details = {name: other.get(name) or "not known" for name in ("id", "user", "host", "since", "directory")}
     return RecoveryError(
-        f"Cannot start: another recovery of this cluster is in progress, by {details['user']} on the controller "
-        f"{details['host']}, since {details['since']}. Its lock is {location}. Its progress is in journal.json in "
-        f"{details['directory']} on that controller. This run has changed nothing. Wait until that recovery has ended, "
-        "then run the playbook again. If you are certain that its ansible-playbook process is dead, set "
+        f"Cannot start: another recovery of this cluster is in progress. It was started by {details['user']} on the "
+        f"controller {details['host']} at {details['since']}. Its lock is {location}. Its progress is in journal.json "
+        f"in {details['directory']} on that controller. This run has changed nothing. Wait until that recovery has "
+        "ended, then run the playbook again. If you are certain that its ansible-playbook process has exited, set "
         f"vault_recovery_force_unlock to the ID of its lock, {details['id']}."
     )

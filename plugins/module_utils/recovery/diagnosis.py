@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Explain a failure after the restore, from the logs of the nodes and the time of the snapshot."""
+"""Explain a failure after the restore, using the node logs and the snapshot's timestamp."""
 
 from __future__ import annotations
 
@@ -17,7 +17,8 @@ from .risks import audit_target, explain_key_shares
 
 POSSIBLE_CAUSES = (
     "Possible causes: an audit device cannot reach its directory, socket or syslog; the seal cannot use the snapshot's "
-    "key; a disk is full; the nodes cannot reach each other; with OpenBao, an audit stanza differs from the origin's."
+    "key; a disk is full; the nodes cannot reach each other; an audit stanza differs from that of the "
+    "source cluster (OpenBao only)."
 )
 _REFUSED_LOGIN = re.compile(r"Login with auth_method|the token is not valid|permission denied \(HTTP 403")
 
@@ -35,8 +36,8 @@ def explain_failure(problem: str, snapshot: Mapping[str, Any] | None, logs: Sequ
     if snapshot and _REFUSED_LOGIN.search(problem):
         return (
             "The restored cluster knows only the credentials and policies that existed at "
-            f"{format_time(parse_time(snapshot.get('taken_at')))}. Use a credential that is older and has not expired, "
-            f"or create one from the key shares with the playbook custodes.security_dr.recover_vault_login. "
+            f"{format_time(parse_time(snapshot.get('taken_at')))}. Use an unexpired credential from before that "
+            f"time, or create one from the key shares with the playbook custodes.security_dr.recover_vault_login. "
             f"See docs/runbooks/disasters/vault-login-lost.md. Symptom: {problem}"
         )
     if not logs:

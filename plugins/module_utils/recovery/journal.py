@@ -24,7 +24,7 @@ ABANDONED_AFTER = timedelta(hours=24)
 
 
 class Journal:
-    """The steps of a recovery so far, in ``journal.json`` in its directory. Each change is on disk when the call returns.
+    """The completed steps of a recovery, stored in ``journal.json``. Each method writes its change before it returns.
 
     Attributes:
         directory: directory of the recovery.

@@ -27,7 +27,7 @@ def create_login(
 
     Args:
         client: a client without a token.
-        key_shares: unseal or recovery key shares from the time of the snapshot.
+        key_shares: unseal or recovery key shares that were valid when the snapshot was taken.
         role: path of an AppRole that gets a new secret ID. None creates a token that expires after LIFETIME.
         policies: policies of that token.
         cancel_existing: cancel another attempt to generate a root token.
@@ -56,7 +56,8 @@ def _create_secret_id(client: VaultClient, path: str) -> dict[str, Any]:
         raise VaultConfigError(
             f"Cannot use {path}: its role ID contains a brace. Create a token with policies instead."
         )
-    # Failed logins with the newer secret ID may have locked the role. Old versions have no lockout.
+    # Logins with a secret ID that is newer than the snapshot fail, and may have locked out the role. Old versions have
+    # no lockout.
     accessor = client.request("GET", "sys/auth")["data"][f"{mount}/"]["accessor"]
     with suppress(VaultApiError):
         client.request("POST", f"sys/locked-users/{accessor}/unlock/{quote(role_id)}")
@@ -66,7 +67,7 @@ def _create_secret_id(client: VaultClient, path: str) -> dict[str, Any]:
 
 def _create_token(client: VaultClient, policies: Sequence[str]) -> dict[str, Any]:
     known = client.request("LIST", "sys/policies/acl")["data"]["keys"]
-    # Without policies, the token would inherit the root policy.
+    # If no policies are given, the token would inherit the root policy.
     if not policies or set(policies) - set(known):
         raise VaultConfigError(f"Cannot create a token with the policies {list(policies)}. Use: {', '.join(known)}.")
     body = {"policies": list(policies), "ttl": LIFETIME, "explicit_max_ttl": LIFETIME, "display_name": "recovery"}

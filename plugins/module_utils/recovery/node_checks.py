@@ -1,10 +1,10 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check on a node that it has the audit targets, the plugins and the seal key that a snapshot needs.
+"""Check that a node has the audit targets, the plugins and the seal key that a snapshot needs.
 
-Paths and addresses come from a manifest and are not trusted. The checks run as the server's user. They write to no
-file and send no data to these addresses.
+Paths and addresses come from a manifest and are not trusted. The checks run as the server's user. They do not write to
+these paths or send data to these addresses.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ def check_node(server: ServerProcess, seal_type: str, dependencies: Mapping[str,
 
 
 def check_audit_device(device: Mapping[str, str]) -> str | None:
-    """Return the reason why the device cannot log. Empty if it can, and None if that cannot be checked."""
+    """Return why the audit device cannot log, an empty string if it can log, or None if it cannot be checked."""
     try:
         if device["type"] == "file" and device["file_path"]:
             is_stream = device["file_path"].lower() in ("stdout", "discard", "/dev/stdout", "/dev/stderr")
@@ -112,7 +112,7 @@ def _unix_socket_accepts(path: str) -> bool:
 
 
 def check_plugin(plugin: Mapping[str, str], config: ServerConfig) -> str | None:
-    """Return the reason why the plugin cannot start. Empty if it can, and None if that cannot be checked."""
+    """Return why the plugin cannot start, an empty string if it can start, or None if it cannot be checked."""
     command = Path(plugin["command"])
     if (
         not config.readable
@@ -133,11 +133,11 @@ def check_plugin(plugin: Mapping[str, str], config: ServerConfig) -> str | None:
                 checksum.update(chunk)
     except OSError as error:
         return f"{path}: {error.strerror}"
-    return "" if checksum.hexdigest() == plugin["sha256"] else f"{path} has another checksum"
+    return "" if checksum.hexdigest() == plugin["sha256"] else f"{path} has a different checksum"
 
 
 def _check_kms(url: str) -> dict[str, Any]:
-    """Return whether the seal's service responds, and its clock offset. The request has no credentials."""
+    """Return whether the KMS responds, and its clock offset. The request has no credentials."""
     try:
         parts = urlsplit(url if "://" in url else f"https://{url}")
         connection_type = http.client.HTTPConnection if parts.scheme == "http" else http.client.HTTPSConnection
@@ -145,7 +145,8 @@ def _check_kms(url: str) -> dict[str, Any]:
             connection.request("HEAD", "/")
             return {"clock_offset": seconds_until(connection.getresponse().getheader("Date"))}
     except ssl.SSLError as error:
-        # The server may have its own CA or client certificate. OpenSSL's codes 9 and 10 are about the validity period.
+        # The server may have its own CA or client certificate. OpenSSL's codes 9 and 10 mean "not yet valid" and
+        # "expired".
         return {"problem": str(error)} if getattr(error, "verify_code", 0) in (9, 10) else {}
     except (OSError, ValueError, http.client.HTTPException) as error:
         return {"problem": getattr(error, "strerror", None) or type(error).__name__}
@@ -168,7 +169,7 @@ def creatable_directories(devices: Sequence[Mapping[str, str]], prefixes: Sequen
 
 
 def create_directory(path: str, server: ServerProcess) -> None:
-    """Create a directory that only the server's user can open. New parents belong to this user. Raises FileError."""
+    """Create a directory that only the server's user can open. New parents belong to the caller. Raises FileError."""
     try:
         for directory in [*reversed(Path(path).parents), Path(path)]:
             if not os.path.lexists(directory):

@@ -3,10 +3,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Lock on a node, which prevents a simultaneous recovery of the same cluster from another controller.
 
-The lock is a directory with one file. The name of the file is the ID of the recovery that holds the lock. To acquire the
-lock, a recovery renames a directory that already has this file to the name of the lock. The kernel refuses that if the
-lock exists, so the operation is atomic and only one recovery succeeds. To release the lock, a recovery removes the file
-with its own ID, so it never removes the lock of another recovery.
+The lock is a directory with one file. The file is named after the ID of the recovery that holds the lock. To acquire
+the lock, a recovery creates a temporary directory with this file, and renames the directory to the lock path. The
+rename fails if the lock exists, so the operation is atomic and only one recovery succeeds. To release the lock, a
+recovery removes the file with its own ID, so it never removes the lock of another recovery.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ def acquire(path: str, holder: Mapping[str, Any], force_unlock: str = "") -> dic
     Args:
         path: path of the lock, in a directory that other users cannot write to.
         holder: the recovery, with its ``id``.
-        force_unlock: ID of another recovery that is known to be dead. Its lock is removed first.
+        force_unlock: ID of another recovery that is no longer running. Its lock is removed first.
 
     Returns:
         The other recovery that holds the lock, or None if this recovery holds it.
@@ -105,7 +105,7 @@ def _create(directory: Directory, name: str, holder: Mapping[str, Any]) -> bool:
 
 
 def _remove(directory: Directory, name: str, identity: str) -> None:
-    """Remove the lock if it has this ID. A user may have entered the ID."""
+    """Remove the lock if it has this ID. The ID may be user input."""
     with suppress(FileNotFoundError), directory.open_subdirectory(name) as lock:
         if identity in lock.names():
             os.unlink(identity, dir_fd=lock.handle)

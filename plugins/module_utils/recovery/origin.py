@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check whether the origin cluster, which a snapshot was taken from, is still running.
+"""Check whether the source cluster, which a snapshot was taken from, is still running.
 
 Uses only the standard library, because fresh nodes have no hvac.
 """
@@ -28,8 +28,8 @@ _UNKNOWN = {"reachable": False, "cluster_id": None, "cluster_name": None, "seale
 def query_node(url: str, ca_pem: str | None, timeout: float) -> dict[str, Any]:
     """Query the cluster ID of one node, without a token and without a proxy.
 
-    A restored node would also reach the origin cluster without a proxy. The response is valid with any status code: a
-    standby reports the ID with 429, a sealed node reports no ID with 503 (Vault's API documentation of sys/health).
+    A restored node would also reach the source cluster without a proxy. Any status code is accepted. A standby returns
+    429 and the ID, and a sealed node returns 503 and no ID (see Vault's API documentation of sys/health).
 
     Args:
         url: scheme, host and port.
@@ -48,7 +48,8 @@ def query_node(url: str, ca_pem: str | None, timeout: float) -> dict[str, Any]:
         try:
             return {**result, **_query_health(parts, context, timeout)}
         except ssl.SSLCertVerificationError as error:
-            # An unverified server may lie. But the request has no secret, and the response can only stop a recovery.
+            # An unverified server may lie. That is safe here, because the request contains no secret, and a false
+            # response can only stop a recovery.
             unverified = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
             unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE
             health = _query_health(parts, unverified, timeout)
@@ -105,30 +106,30 @@ def _query_health(parts: SplitResult, context: ssl.SSLContext | None, timeout: f
 def check_origin(
     responses: Sequence[Mapping[str, Any]], origin_urls: Sequence[str], cluster_id: str | None, isolated: bool
 ) -> tuple[str, str]:
-    """Determine whether the origin cluster is running. Return a result (PASSED, FAILED or NOT_CHECKED) and a sentence.
+    """Determine whether the source cluster is running. Return a result (PASSED, FAILED or NOT_CHECKED) and a sentence.
 
     Args:
         responses: results of `query_node`, each with `from`, the host that sent the query.
-        origin_urls: addresses of the origin cluster that are not nodes to recover.
-        cluster_id: ID of the origin cluster, or None if the manifest has none.
-        isolated: the operator confirmed that the nodes to recover cannot reach the origin cluster.
+        origin_urls: addresses of the source cluster that are not nodes to recover.
+        cluster_id: ID of the source cluster, or None if the manifest has none.
+        isolated: the operator confirmed that the nodes to recover cannot reach the source cluster.
     """
     alive = [response for response in responses if cluster_id and response["cluster_id"] == cluster_id]
     if alive:
         locations = ", ".join(sorted({f"{response['url']} (queried from {response['from']})" for response in alive}))
         if isolated:
-            return PASSED, f"The origin cluster is running at {locations}, and vault_recovery_origin_isolated is set"
+            return PASSED, f"The source cluster is running at {locations}, and vault_recovery_origin_isolated is set"
         return FAILED, (
-            f"The origin cluster, which the snapshot was taken from, is still running: {locations} reports its cluster "
+            f"The source cluster, which the snapshot was taken from, is still running: {locations} reports its cluster "
             f"ID {cluster_id}. A restored copy would be a second cluster with that ID and older data. The copy would "
-            "revoke leases that are in use, and the origin cluster would remove every node that reaches it. If the "
-            "origin cluster works, do not recover it. If it has lost its quorum, use recover_vault_quorum.yml. If you "
-            "want a copy, isolate its nodes from the origin cluster and set vault_recovery_origin_isolated to true."
+            "revoke leases that are in use, and the source cluster would remove every node that reaches it. If the "
+            "source cluster works, do not recover it. If it has lost its quorum, use recover_vault_quorum.yml. If you "
+            "want a copy, isolate its nodes from the source cluster and set vault_recovery_origin_isolated to true."
         )
     if not origin_urls and not cluster_id:
-        return (NOT_CHECKED, "Cannot check whether the origin cluster is running: no manifest records its cluster ID")
+        return (NOT_CHECKED, "Cannot check whether the source cluster is running: no manifest records its cluster ID")
     if not origin_urls:
-        return PASSED, "The origin cluster has no known address other than the nodes being recovered"
+        return PASSED, "The source cluster has no known address other than the nodes being recovered"
     if not responses:
         return NOT_CHECKED, f"{', '.join(origin_urls)} could not be queried"
     unknown = [
@@ -142,6 +143,6 @@ def check_origin(
             for response in unknown
         ]
         explanation = "; ".join(sorted(set(reasons))) or "the manifest has no cluster ID"
-        return NOT_CHECKED, f"Cannot check whether the origin cluster is running: {explanation}"
+        return NOT_CHECKED, f"Cannot check whether the source cluster is running: {explanation}"
     hosts = ", ".join(sorted({str(response["from"]) for response in responses}))
-    return PASSED, f"No node of the origin cluster responds at {', '.join(origin_urls)} (queried from {hosts})"
+    return PASSED, f"No node of the source cluster responds at {', '.join(origin_urls)} (queried from {hosts})"

@@ -71,7 +71,7 @@ def _build_objective_rows(record: Record) -> list[dict[str, Any]]:
         ),
         (
             "Age of the snapshot (RPO)",
-            "from the snapshot to the start of the recovery: changes in this period are lost",
+            "from the snapshot to the start of the recovery (changes made in this period are lost)",
             "rpo",
         ),
     ]
@@ -151,7 +151,7 @@ def _explain_no_dynamic_canaries(record: Record) -> str:
         return f"The dynamic canaries were not issued: {', '.join(map(str, record['dynamic_canaries']))}."
     if record["status"] == RECOVERED:
         return "No dynamic canary was issued (vault_recovery_dynamic_canaries)."
-    # The playbook records the dynamic canaries after it issued them.
+    # The playbook records the dynamic canaries only after it has issued them.
     return "The playbook failed before it issued any dynamic canary (vault_recovery_dynamic_canaries)."
 
 

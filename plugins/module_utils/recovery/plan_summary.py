@@ -19,9 +19,9 @@ READ_TIMEOUT = 30
 
 PERMISSIONS = (
     "The login must exist in the snapshot and cannot be tested before the restore. Its policy needs:",
-    "  read on the canaries. Without it, the data is restored, but the run fails.",
-    "  read on sys/storage/raft/autopilot/state. Without it, the fault tolerance stays unknown.",
-    "  update on sys/leases/revoke. Without it, the credentials of dynamic canaries stay valid until they expire.",
+    "  read on the canaries. If this is missing, the data is restored, but the run fails.",
+    "  read on sys/storage/raft/autopilot/state. If this is missing, the fault tolerance stays unknown.",
+    "  update on sys/leases/revoke. If this is missing, dynamic canary credentials stay valid until they expire.",
 )
 
 
@@ -34,7 +34,7 @@ def describe_plan(inputs: PlanInputs, plan: Plan, now: datetime) -> list[str]:
     if passport["leases"]:
         lines.append(f"Leases: {', '.join(f'{count} at {path}' for path, count in passport['leases'].items())}")
     if stanzas := (inputs.snapshot.get("manifest") or {}).get("audit_stanzas"):
-        lines.append(f"Audit devices: every node needs the origin's stanzas {', '.join(stanzas)}")
+        lines.append(f"Audit devices: every node needs the source cluster's stanzas {', '.join(stanzas)}")
     lines += [f"Node {node['url']}: {node['state']}, {_describe_server(node)}" for node in inputs.nodes]
     if inputs.verify_with_key_shares:
         lines.append("Login: a root token generated from the key shares. The playbook revokes it at the end.")

@@ -131,7 +131,7 @@ def plan_recovery(
 
 
 def _find_recent_record(directory: Path, snapshot: Mapping[str, Any], now: datetime) -> dict[str, Any]:
-    """Return the record of the last restore if it succeeded with this snapshot in this incident, else an empty dict."""
+    """Return the record of the last restore if it was recent, succeeded and used this snapshot, or an empty dict."""
     sha256 = snapshot.get("sha256") or (snapshot.get("manifest") or {}).get("sha256")
     # A damaged record must not prevent a recovery.
     with suppress(FileError, OSError, LookupError, TypeError, ValueError):
@@ -157,7 +157,10 @@ def _read_root_token(init_file: Path) -> str | None:
 
 
 def _try_temporary_keys(node: VaultClient, init_file: Path) -> None:
-    """Unseal the node if it is still the temporary cluster. With Shamir, both a restore and a restart seal a node."""
+    """Unseal the node if it still belongs to the temporary cluster.
+
+    If the seal type is Shamir, a sealed node may have been restored or only restarted.
+    """
     if keys := read_json(init_file).get("unseal_keys_b64"):
         with suppress(VaultError):
             unseal(node, keys, reset=True)

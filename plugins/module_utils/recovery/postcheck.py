@@ -19,14 +19,14 @@ from ..vault.server_log import hide_credentials
 from ..vault.survey import Survey
 
 MAX_LEASE_LOOKUPS = 100
-"""Number of leases per path that are checked for expiry. Each one needs a request."""
+"""Maximum number of leases per path to check for expiry. Each lease needs one request."""
 
 _CORE_MOUNTS = frozenset({"system", "cubbyhole", "identity", "token"})
 _UNSEAL = "Run 'bao namespace unseal NAME' with the key shares of the namespace."
 
 
 class Postcheck:
-    """The checks of one cluster. They raise nothing: a check that cannot run is listed in `unchecked`.
+    """The checks of one cluster. A check that cannot run raises no exception and is listed in `unchecked`.
 
     Args:
         survey: access to the cluster.
@@ -35,7 +35,8 @@ class Postcheck:
     Attributes:
         problems: one message for each part that does not work.
         unchecked: the checks that could not run, with the reason.
-        leases: for each path, the number of leases ``in_snapshot``, ``revoked`` and ``not_revoked`` although expired.
+        leases: lease counts for each path: ``in_snapshot``, ``revoked``, and ``not_revoked`` (expired, but still
+            present).
     """
 
     def __init__(self, survey: Survey, snapshot: Mapping[str, Any]) -> None:
@@ -45,10 +46,10 @@ class Postcheck:
         self.leases: list[dict[str, Any]] = []
 
     def run(self, started_at: int, namespaces: bool, databases: bool) -> dict[str, Any]:
-        """Return the attributes after all checks.
+        """Run all checks, and return `problems`, `unchecked` and `leases`.
 
         Args:
-            started_at: Unix time of the start of the recovery. Later leases are not from the snapshot.
+            started_at: Unix time of the start of the recovery. Leases issued later are not from the snapshot.
             namespaces: whether the product has namespaces with their own seal.
             databases: whether to reopen the database connections.
         """
@@ -123,7 +124,8 @@ class Postcheck:
         except VaultPermissionError:
             if "mounts" in recorded["unreadable"]:
                 raise
-        # A path from a manifest must not select the endpoint of a write, so these mounts get no database check.
+        # The database check sends a write request. Paths from a manifest are not trusted for writes, so the check is
+        # skipped.
         if any(mount["type"] == "database" for mount in recorded["mounts"]):
             self.unchecked.append("database connections (permission denied: GET sys/mounts or sys/auth)")
         return [mount for mount in recorded["mounts"] if mount["type"] != "database"]
@@ -170,7 +172,7 @@ class Postcheck:
             self.unchecked.append(f"{skipped} more leases at {path}")
         if revoked:
             self.problems.append(
-                f"Leases at {path}: {revoked} of {count} were revoked. Their applications need new credentials."
+                f"Leases at {path}: {revoked} of {count} were revoked. The affected applications need new credentials."
             )
         if expired:
             self.problems.append(

@@ -42,7 +42,7 @@ class PlanInputs:
 
     Attributes:
         nodes: health of the nodes, as returned by `NodeHealth.to_dict`.
-        snapshot: description of the snapshot, as `describe` of the snapshot package returns it.
+        snapshot: description of the snapshot, as returned by `describe` in the snapshot package.
         temporary_token_valid: whether the temporary cluster's root token is in the recovery directory and valid.
             None if no node could check it.
         has_init_file: whether the temporary cluster's keys are in the recovery directory.
@@ -50,12 +50,12 @@ class PlanInputs:
         restore: state of a previous run's restore: ``begun``, ``done`` or None.
         temporary_cluster_id: ID of the cluster that a previous run initialized, or None if not recorded.
         restored_cluster_id: ID of the cluster after a previous run's restore, or None if not recorded.
-        restored_sha256: checksum of the snapshot of that restore.
+        restored_sha256: checksum of the snapshot that a previous run restored.
         confirm: name of the cluster that the operator has approved for replacement.
         free_bytes: free bytes for Vault's data by node name. Empty if unknown.
-        origin: whether the origin cluster is running, as returned by `origin.check_origin`.
-        verify_with_key_shares: whether no login is set, so key shares generate the token for the canaries.
-        replace_with_key_shares: whether key shares also generate the token for the safety snapshot.
+        origin: whether the source cluster is running, as returned by `origin.check_origin`.
+        verify_with_key_shares: whether the token for the canaries is generated from key shares (no login is set).
+        replace_with_key_shares: whether the token for the safety snapshot is generated from key shares.
         generate_root: whether the active node can generate root tokens. None if it could not be queried.
         generate_root_enabled: the operator confirmed that the nodes' configuration allows root token generation.
         login_method, login_options: see `requirements.login_problems`.
@@ -74,7 +74,7 @@ class PlanInputs:
     restored_sha256: str | None = None
     confirm: str = ""
     free_bytes: Mapping[str, int] = field(default_factory=dict)
-    origin: tuple[str, str] = (NOT_CHECKED, "the origin cluster was not queried")
+    origin: tuple[str, str] = (NOT_CHECKED, "the source cluster was not queried")
     verify_with_key_shares: bool = False
     replace_with_key_shares: bool = False
     generate_root: bool | None = None
@@ -144,7 +144,7 @@ def plan(inputs: PlanInputs) -> Plan:
     reachable_urls = ", ".join(str(node["url"]) for node in nodes if node["reachable"])
     advice = (
         "If Vault is running on an unresponsive node, restart Vault. If such a node is permanently lost, list only the "
-        f"others in vault_recovery_nodes: {reachable_urls}."
+        f"other nodes in vault_recovery_nodes: {reachable_urls}."
         if reachable_urls
         else (
             "No node is responding. If the nodes still have their data, start Vault there. If you are certain that all "
@@ -156,8 +156,8 @@ def plan(inputs: PlanInputs) -> Plan:
         f"{problem}. {advice}" for problem in connection_errors[-1:]
     ]
     removed = [
-        f"{node['url']} was removed from its cluster and cannot join another one: stop Vault, move its data aside, "
-        "and start Vault."
+        f"{node['url']} was removed from its cluster and cannot join another cluster. Stop Vault, move the node's "
+        "data aside, and start Vault."
         for node in nodes
         if node["removed_from_cluster"]
     ]
@@ -175,7 +175,7 @@ def plan(inputs: PlanInputs) -> Plan:
         check("the nodes may be overwritten", [refusal] if refusal else [], None, action or "")
     origin_result, origin_detail = inputs.origin
     # After the restore, the recovered cluster has this ID, perhaps at an address that is not in nodes. Also, a cluster
-    # that is replaced with its own older snapshot is the origin cluster.
+    # that is replaced with its own older snapshot is the source cluster.
     origin_is_target = action == VERIFY or (
         action == REPLACE and _get_cluster_ids(reachable) == {manifest.get("cluster_id")}
     )
@@ -183,7 +183,7 @@ def plan(inputs: PlanInputs) -> Plan:
         origin_detail if origin_result == NOT_CHECKED or (origin_result == FAILED and origin_is_target) else None
     )
     check(
-        "the origin cluster is not running",
+        "the source cluster is not running",
         [origin_detail] if origin_result == FAILED and not origin_is_target else [],
         skip_reason,
         origin_detail,
@@ -238,7 +238,7 @@ def _is_recovered(inputs: PlanInputs) -> bool:
 def _reads_on_standby(node: Mapping[str, Any]) -> bool:
     """Return whether the node, as a standby, would serve reads with the mounts from before the restore.
 
-    With a Shamir seal, a node joins after the restore and only has the restored mounts.
+    If the seal type is Shamir, a node joins after the restore and only has the restored mounts.
     """
     return (node["seal"] or {}).get("type") != "shamir" and serves_reads_on_standby(node["product"], node["version"])
 
@@ -267,11 +267,11 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
         return VERIFY, None
     if inputs.init_file_empty:
         return None, (
-            f"{initialized[0]['url']} is initialized, but init.json in the recovery directory has no keys: a previous run "
-            "was killed while initializing a cluster. If that run initialized this cluster, the cluster is empty and "
-            "its keys are lost: stop Vault on every node, move each node's data aside, start Vault, and run the "
-            "playbook again. If the cluster may hold data, do not empty it: remove init.json and run the playbook "
-            "again."
+            f"{initialized[0]['url']} is initialized, but init.json in the recovery directory has no keys, because a "
+            "previous run was killed while initializing a cluster. If that run initialized this cluster, the cluster "
+            "is empty and its keys are lost. In that case, stop Vault on every node, move each node's data aside, "
+            "start Vault, and run the playbook again. If the cluster may hold data, do not wipe it. Instead, remove "
+            "init.json and run the playbook again."
         )
     sealed = [node for node in initialized if node["sealed"]]
     if inputs.has_init_file:
@@ -283,9 +283,9 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
         return VERIFY, None
     if len(sealed) == len(initialized):
         return None, (
-            f"{sealed[0]['url']} is initialized but sealed: it may hold data, and a safety snapshot of a sealed "
-            "cluster is not possible. Unseal it and run the playbook again. If you do not need its data, stop Vault on "
-            "every node, move each node's data aside, start Vault, and run the playbook again."
+            f"{sealed[0]['url']} is initialized but sealed. The cluster may hold data, and a safety snapshot of a "
+            "sealed cluster is not possible. Unseal it and run the playbook again. If you do not need its data, stop "
+            "Vault on every node, move each node's data aside, start Vault, and run the playbook again."
         )
     names = sorted({node["cluster_name"] for node in initialized if node["cluster_name"]})
     if len(names) > 1:
@@ -314,8 +314,9 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
     if origin and ids == [origin] and not inputs.confirm:
         return None, (
             f"{initialized[0]['url']} already serves the cluster '{name}' that the snapshot was taken from. If its "
-            "data is correct, there is nothing to do. To replace it with the snapshot, set vault_recovery_confirm to "
-            "the name of the cluster. You then lose everything that was written since the snapshot."
+            "data is correct, there is nothing to do. To replace the data with the snapshot, set "
+            "vault_recovery_confirm to the name of the cluster. You then lose everything that was written since the "
+            "snapshot."
         )
     confirm_hint = f" (vault_recovery_confirm is '{inputs.confirm}')" if inputs.confirm else ""
     return None, (
@@ -331,6 +332,6 @@ def _explain_self_initialization(node: Mapping[str, Any]) -> str:
         return ""
     return (
         " The cluster has no recovery keys, which is typical for OpenBao's self-initialization. If these are the new "
-        "nodes and they initialized themselves: on every node, stop OpenBao, remove the 'initialize' stanzas, move the "
-        "data aside, and start OpenBao. Then run the playbook again."
+        "nodes and they initialized themselves, stop OpenBao, remove the 'initialize' stanzas, move the data aside, "
+        "and start OpenBao. Do this on every node. Then run the playbook again."
     )

@@ -38,8 +38,8 @@ class Recovery:
     def start(self, nodes: Sequence[str], now: datetime, lock_id: str = "") -> dict[str, Any]:
         """Acquire the lock, then start a recovery or resume the previous one.
 
-        A run may have fewer nodes than the previous one: a node that has failed in the meantime can join later. If the
-        previous run changed nothing, its journal is renamed and the recovery starts from the beginning.
+        A run may have fewer nodes than the previous run, because a node that has failed since then can join later. If
+        the nodes differ and the previous run changed nothing, its journal is renamed and the recovery starts over.
 
         Args:
             nodes: addresses of the nodes.
@@ -165,7 +165,7 @@ class Recovery:
     def _require_canary_step(self, journal: Journal) -> None:
         """Raise RecoveryError unless this run read the canaries and holds the lock.
 
-        Tags and --start-at-task can skip any step. Such a run could succeed without a recovery.
+        Tags and --start-at-task can skip any step. Such a run could report success without recovering anything.
         """
         step_names = [step["name"] for step in journal.data["steps"] if step["run"] == journal.data["runs"]]
         if CANARY_STEP in step_names and lock.is_held(self.directory, lock.current_holder(), "recovery"):

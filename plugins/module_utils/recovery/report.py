@@ -24,7 +24,7 @@ SNAPSHOT_FIELDS = ("path", "store", "taken_at", "index", "sha256", "size", "mani
 
 @dataclass(frozen=True)
 class RunResult:
-    """Result of a run of the recovery, from the playbook.
+    """Result of one recovery run, as reported by the playbook.
 
     Attributes:
         status: RECOVERED or FAILED.
@@ -114,7 +114,7 @@ def duration(seconds: float | None) -> str:
 
 
 def step_detail(step: Mapping[str, Any]) -> str:
-    """Return the details of a step as text, without the empty ones."""
+    """Return the details of a step as text. Empty values are omitted."""
     return ", ".join(
         f"{name.replace('_', ' ')}: {_format_value(value)}" for name, value in step["detail"].items() if value
     )
@@ -132,7 +132,7 @@ def _find_problem_steps(record: Mapping[str, Any]) -> list[Mapping[str, Any]]:
 
 
 def verdict(record: Mapping[str, Any], name: str) -> str:
-    """Return the verdict on an objective, ``rto`` or ``rpo``, for all forms of the record."""
+    """Return text that says whether an objective (``rto`` or ``rpo``) was met. All report formats use this text."""
     measured, met = record[f"{name}_seconds"], record[f"{name}_met"]
     if met is not None:
         return "met" if met else "missed" if measured is not None else "missed, not readable yet"
@@ -156,14 +156,14 @@ def _format_measurement(record: Mapping[str, Any], name: str) -> str:
 
 def _list_actions(journal: Mapping[str, Any]) -> list[str]:
     """Return a message for each part of the recovered cluster that does not work."""
-    # The API shows neither a socket that refuses audit records, nor a plugin that only a standby lacks.
+    # The API does not show that an audit socket refuses records, or that a plugin is missing only on a standby.
     node_problems = [
         f"Found before the restore: {risk['message']}"
         for risk in journal.get("risks") or []
         if risk["message"].startswith(("The audit device", "The plugin"))
     ]
     if journal.get("generate_root_enabled"):
-        node_problems.append("Remove the setting that allows root token generation without a token, and restart Vault.")
+        node_problems.append("Remove the setting that allows unauthenticated root token generation, and restart Vault.")
     return [*(journal.get("postcheck") or {}).get("problems", ()), *node_problems]
 
 
@@ -189,7 +189,7 @@ def _build_verdict_rows(record: Mapping[str, Any]) -> list[tuple[str, str]]:
     rows += [("ACTION REQUIRED", action) for action in actions]
     rows += [("Not checked", subject) for subject in record["postcheck"]["unchecked"]]
     if record["status"] == RECOVERED and snapshot["path"]:
-        rows.append(("Security", "Repeat every revocation and rekey since the snapshot. The restore has undone them."))
+        rows.append(("Security", "The restore has undone all revocations and rekeys since the snapshot. Repeat them."))
     if record["safety_snapshot"]:
         rows.append(("Safety snapshot of the replaced cluster", record["safety_snapshot"]))
     rows += [(f"Rejected snapshot {item['path']}", item["problem"]) for item in record["rejected_snapshots"]]

@@ -92,7 +92,7 @@ def check_seal(nodes: Nodes, snapshot_seal: Optional[str]) -> Check:
         if snapshot_seal == "shamir"
         else (
             f"Configure the '{snapshot_seal}' seal with the same key on every node. If that key is lost, you need an "
-            "escrow snapshot, and this is not one. Choose the directory or prefix listed in vault_escrow_stores."
+            "escrow snapshot, which this snapshot is not. Use a directory or prefix from vault_escrow_stores."
         )
     )
     problem = (
@@ -102,7 +102,7 @@ def check_seal(nodes: Nodes, snapshot_seal: Optional[str]) -> Check:
 
 
 def seal_startup_advice(seal_type: Optional[str], product: Optional[str]) -> str:
-    """Return sentences about the dependency that a server with this seal needs to start. Empty if there is none."""
+    """Return advice on what a server with this seal needs in order to start, or an empty string."""
     if seal_type == "transit":
         return (
             " The snapshot has a transit seal. The nodes start only while the cluster that holds the transit key "

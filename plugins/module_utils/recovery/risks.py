@@ -19,7 +19,7 @@ STOPPING_RISKS = ("audit", "seal_key", "key_shares", "leases", "clock")
 """Kinds of risks that can stop a recovery until the operator accepts them."""
 
 CLOCK_WARNING, CLOCK_LIMIT = 60, 300
-"""Clock offsets in seconds. Vault allows 60 for JWT logins by default, and AWS allows 300 for signatures."""
+"""Clock offsets in seconds. Vault allows 60 s for JWT logins by default, and AWS allows 300 s for signed requests."""
 
 LEASE_MARGIN = 300
 """A lease that expires within this number of seconds may expire before the recovery ends."""
@@ -29,7 +29,7 @@ Hosts = Mapping[str, Mapping[str, Any]]
 
 
 class Risk(NamedTuple):
-    """A difference between the needs of the snapshot and the situation. If `stops` is False, it is a warning."""
+    """A problem that the restore could cause or run into. If `stops` is False, the risk is only a warning."""
 
     kind: str
     message: str
@@ -68,7 +68,7 @@ def summarize(risks: Sequence[Risk], accepted: Sequence[str]) -> dict[str, Any]:
     reasons = "".join(f"- {risk.message}\n" for risk in stopping)
     problem = (
         f"Cannot recover from this snapshot yet:\n{reasons}{RUNBOOK} To continue anyway, set "
-        f"vault_recovery_accept_risks to {kinds}. That fixes none of these problems."
+        f"vault_recovery_accept_risks to {kinds}. Accepting a risk does not fix it."
     )
     return {
         "risks": [risk._asdict() for risk in risks],
@@ -82,13 +82,13 @@ def check_key_shares(snapshot: Mapping[str, Any], key_shares: Sequence[str]) -> 
     passport = get_passport(snapshot)
     matches = shares_match(key_shares, passport["key_check"]) if key_shares else None
     if matches is None and passport["seal_type"] == "shamir":
-        yield Risk("key_shares", "Not checked: the key shares must be those from the time of the snapshot.")
+        yield Risk("key_shares", "Not checked: the key shares must have been valid when the snapshot was taken.")
     elif matches is False:
         yield Risk("key_shares", f"The key shares do not unseal this snapshot. {explain_key_shares(snapshot)}", True)
 
 
 def explain_key_shares(snapshot: Mapping[str, Any]) -> str:
-    """Return sentences about the key shares that a snapshot needs."""
+    """Return a message that explains which key shares a snapshot needs."""
     passport = get_passport(snapshot)
     return snapshot.get("rekey") or (
         f"The snapshot needs {passport['threshold']} of the {passport['shares']} key shares that were valid at "
@@ -103,7 +103,7 @@ def audit_target(device: Mapping[str, str]) -> str:
 
 
 def _group_results(hosts: Hosts, section: str, index: int) -> dict[str | None, str]:
-    """Return the names of the hosts by their problem with one item. The problem is None if it was not checked."""
+    """Group the host names by their problem with one audit device or plugin. The key None means "not checked"."""
     groups: dict[str | None, list[str]] = {}
     for host, result in hosts.items():
         problem = next(iter(result.get(section, [])[index:]), None)
@@ -117,12 +117,12 @@ def _check_audit_devices(dependencies: Mapping[str, Any], has_salt: bool, hosts:
         yield Risk(
             "audit",
             "Not checked: the cluster has or had audit devices, but no manifest lists them. Every node needs their "
-            "log directories, sockets and syslog. Without a working device, Vault serves no request.",
+            "log directories, sockets and syslog. If no audit device works, Vault rejects all requests.",
         )
     elif has_salt and not dependencies["audit_devices"]:
         yield Risk("audit", "The cluster once had an audit device. According to the manifest, none is enabled.")
     failing = [result for result in hosts.values() if any(result.get("audit_devices", ()))]
-    # Vault serves requests as long as one device logs them.
+    # Vault serves requests as long as at least one audit device logs them.
     stops = any("" not in result["audit_devices"] for result in failing)
     for index, device in enumerate(dependencies["audit_devices"]):
         target = audit_target(device)
@@ -134,7 +134,10 @@ def _check_audit_devices(dependencies: Mapping[str, Any], has_salt: bool, hosts:
                 requirement = f"the server must be able to log to {target} for the audit device {device['path']}"
                 yield Risk("audit", f"Not checked on {names}: {requirement}.")
     if directories := sorted({directory for result in failing for directory in result["creatable_directories"]}):
-        offer = f"To let the playbook create the directories, set vault_recovery_create_directories to {','.join(directories)}."
+        offer = (
+            "To let the playbook create the directories, set vault_recovery_create_directories to "
+            f"{','.join(directories)}."
+        )
         yield Risk("audit", offer, stops)
 
 
@@ -169,12 +172,12 @@ def _check_seal_key(passport: Mapping[str, Any], hosts: Hosts) -> Iterator[Risk]
             advice = (
                 "Configure the snapshot's key as current_key or previous_key, with its ID, and restart the node."
                 if is_static
-                else "The restore works only if the node may still decrypt with the snapshot's key."
+                else "The restore works only if the node still has permission to decrypt with the snapshot's key."
             )
             difference = f"This snapshot was sealed with the key {key_id}, but {host} has the key {', '.join(keys)}."
             yield Risk("seal_key", f"{difference} {advice}", is_static)
         if problem := result.get("kms", {}).get("problem"):
-            yield Risk("seal_key", f"{host} cannot reach the service of its {passport['seal_type']} seal: {problem}.")
+            yield Risk("seal_key", f"{host} cannot reach the KMS of its {passport['seal_type']} seal: {problem}.")
     if key_id and unchecked:
         yield Risk("seal_key", f"Not checked on {', '.join(unchecked)}: the seal needs access to the key {key_id}.")
 
@@ -215,7 +218,7 @@ def _check_leases(passport: Mapping[str, Any], expiry: Mapping[str, Any], taken_
         )
         estimates.append(f"{path}: {estimate} of {count}")
     if leases:
-        # A lease also ends with the token that created it. The manifest does not have those times.
+        # A lease also ends when the token that created it expires. The manifest does not record token expiry times.
         yield Risk(
             "leases",
             f"The snapshot is {duration(max(0, now - taken_at))} old and lacks all later lease renewals. The restored "
@@ -246,7 +249,7 @@ def _check_access(passport: Mapping[str, Any], dependencies: Mapping[str, Any], 
                 f"has no valid secret ID in this snapshot: the last one expired at {format_time(login['last_expiry'])}"
             )
         else:
-            state = f"accepts only secret IDs that were issued by {format_time(login['newest_created'])}"
+            state = f"accepts only secret IDs issued at or before {format_time(login['newest_created'])}"
         yield Risk("login", f"The AppRole {login['role']} {state}.")
     quotas = [
         f"{item['path'] or 'all paths'}: {item['rate']} per {item['interval']} s" for item in dependencies["quotas"]
@@ -256,5 +259,5 @@ def _check_access(passport: Mapping[str, Any], dependencies: Mapping[str, Any], 
     if count := passport["sealed_namespaces"]:
         yield Risk(
             "namespaces",
-            f"Namespaces with their own seal: {count}. They are sealed after the restore. Call their key holders.",
+            f"Namespaces with their own seal: {count}. They are sealed after the restore. Contact their key holders.",
         )

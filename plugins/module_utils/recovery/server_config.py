@@ -21,7 +21,7 @@ _KEY_OPTIONS = {
     "gcpckms": {"crypto_key": "GCPCKMS_SEAL_CRYPTO_KEY"},
     "static": {"current_key_id": "STATIC_SEAL_CURRENT_KEY_ID", "previous_key_id": "STATIC_SEAL_PREVIOUS_KEY_ID"},
 }
-"""Options that name a key as a snapshot does, and the environment variables that override them."""
+"""Seal options whose values can be compared with a snapshot's key ID, and the variables that override them."""
 
 
 class ServerConfig(NamedTuple):
@@ -66,6 +66,6 @@ def _read_files(arguments: Sequence[str]) -> Iterator[str]:
 
 
 def _merge(block: Any) -> dict[str, Any]:
-    """Return a block of HCL's JSON form, which is an object or a list of objects."""
+    """Return a configuration block as one dict. In HCL's JSON syntax, a block is an object or a list of objects."""
     parts = block if isinstance(block, list) else [block or {}]
     return {name: value for part in parts for name, value in part.items()}

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find the server process on a node, and run checks with its user and its view of the host. Source: proc(5)."""
+"""Find the server process on a node, and run checks as its user and in its namespaces. Source: proc(5)."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def run_as_server(server: ServerProcess, check: Callable[[], Any]) -> Any:
     child = os.fork()
     if child == 0:
         try:
-            # The server's user controls this process, so it must not keep Ansible's channels.
+            # The server's user controls this process, so the process must not keep Ansible's file descriptors.
             null = os.open(os.devnull, os.O_RDWR)
             for handle in {int(entry.name) for entry in Path("/proc/self/fd").iterdir()} - {writer}:
                 os.dup2(null, handle)
@@ -121,7 +121,7 @@ def _read_process(pid: int) -> ServerProcess | None:
 
 
 def _is_trusted(pid: int) -> bool:
-    """Return False for a process that any local user could have started to attract the checks into its own mounts."""
+    """Return False if a local user could have started the process to make the checks run in that user's mounts."""
     with suppress(OSError):
         proc = Path("/proc", str(pid))
         is_installed = (proc / "exe").stat().st_uid in (0, os.geteuid())
@@ -131,7 +131,7 @@ def _is_trusted(pid: int) -> bool:
 
 
 def _find_listener(port: int) -> int | None:
-    """Return the ID of the process that listens on the port. None unless there is exactly one."""
+    """Return the ID of the process that listens on the port. Return None unless exactly one process does."""
     rows = [line.split() for table in Path("/proc/net").glob("tcp*") for line in table.read_text().splitlines()[1:]]
     sockets = {f"socket:[{row[9]}]" for row in rows if row[3] == "0A" and row[1].endswith(f":{port:04X}")}
     pids = set()

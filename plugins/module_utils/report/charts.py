@@ -124,7 +124,7 @@ def trend(points: Sequence[tuple[str, Optional[float], bool]], objective: Option
     """Draw how a value changes over all drills.
 
     Args:
-        points: for each drill, oldest first: its date, the value in seconds or None, and whether the part passed.
+        points: for each drill, oldest first: its date, the value in seconds or None, and whether the drill part passed.
         objective: value in seconds that is drawn as a horizontal line, or None.
         name: name of the value, for screen readers.
     """

@@ -50,7 +50,7 @@ class Page:
 
     @cached_property
     def _template(self) -> Any:
-        # The controller has Jinja2. A managed host may receive this file and have no Jinja2.
+        # Jinja2 is imported here, because a managed host may receive this file and not have Jinja2.
         from jinja2 import DictLoader, Environment, StrictUndefined  # noqa: PLC0415
         from markupsafe import Markup  # noqa: PLC0415
 

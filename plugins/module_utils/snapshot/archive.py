@@ -6,7 +6,7 @@
 Source of the format: ``archive.go`` and ``snapshot.go`` of hashicorp/raft-snapshot. A snapshot is one gzip member with
 a tar of ``meta.json``, ``state.bin``, ``SHA256SUMS`` and ``SHA256SUMS.sealed``, in this order, and two blocks of zeros
 at the end. Vault always has a seal, so it always writes the sealed checksums. This reader is stricter than Vault's own:
-it rejects everything that Vault never writes.
+it rejects anything that Vault would not write.
 """
 
 from __future__ import annotations
@@ -146,7 +146,7 @@ class SnapshotReader:
     def _inflate(self, data: bytes) -> None:
         while not self._gzip.eof:
             try:
-                # The limit bounds the memory usage, regardless of the compression ratio.
+                # The limit caps the memory usage, regardless of the compression ratio.
                 out = self._gzip.decompress(data, INFLATE_SIZE)
             except zlib.error as exc:
                 raise SnapshotCorruptError(
@@ -302,7 +302,7 @@ class SnapshotReader:
 
 
 def parse_meta(data: bytes) -> dict[str, Any]:
-    """Return Index, Term, Version, Size (bytes) and ID of a meta.json, Raft's SnapshotMeta.
+    """Parse meta.json (Raft's SnapshotMeta) and return its Index, Term, Version, Size (bytes) and ID.
 
     Raises:
         SnapshotCorruptError: the data is not a valid meta.json.

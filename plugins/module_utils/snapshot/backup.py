@@ -45,8 +45,8 @@ class Destination:
     """A store for a copy of the snapshot.
 
     Attributes:
-        required: whether the run fails without a verified copy in it.
-        retention: rules for old snapshots. None deletes nothing.
+        required: whether the run fails if this store does not get a verified copy.
+        retention: retention rules. If None, no snapshot is deleted.
     """
 
     store: Store
@@ -55,7 +55,7 @@ class Destination:
 
 
 class _DiscardedError(Exception):
-    """Makes the writer of a store discard its data, because the snapshot is invalid."""
+    """Raised to make a store's writer discard its data when the snapshot is invalid."""
 
 
 _REPORTED_FIELDS = ("verified", "verification_method", "problem", "kept", "pruned", "prune_problem")
@@ -66,13 +66,13 @@ class Upload:
 
     Attributes:
         problem: reason why there is no verified copy, or None if there is no problem.
-        warnings: other problems, for the operator.
+        warnings: non-fatal problems to report to the operator.
         verified: whether the destination has a verified copy with its manifest.
         verification_method: ``checksum`` or ``read back``.
         kept: number of snapshots in the destination, or None if unknown.
         pruned: names of the snapshots that this run deleted.
         prune_problem: reason why old snapshots could not be deleted.
-        previous_generations: the kept snapshots that need other keys than the newest one.
+        previous_generations: retained snapshots that need different keys than the newest snapshot, by generation.
     """
 
     def __init__(self, destination: Destination) -> None:
@@ -192,7 +192,7 @@ class Upload:
             self.warnings.append(f"Cannot delete old snapshots from {self.label}: {error}")
 
     def report_generations(self) -> None:
-        """Warn about the kept snapshots that need previous key shares or a previous seal key."""
+        """Warn about retained snapshots that need previous key shares or a previous seal key."""
         current = self._manifest["passport"]["key_generation"]
         generations = read_generations(
             self._list_copies()[:MAX_REPORTED] if current else (), self._manifest["cluster_id"]
@@ -258,8 +258,8 @@ def verify_copy(store: Store, name: str, sha256: str, read_back: bool) -> str:
         except SnapshotError as error:
             problem = str(error)
     raise StoreError(
-        f"The copy {name} in {store.label} is different from the data that was sent: {problem}. A recovery "
-        "uses only copies with a manifest. Check the disk and the network, then run this again."
+        f"The copy {name} in {store.label} is different from the data that was sent: {problem}. A recovery never "
+        "selects a copy automatically if it has no manifest. Check the disk and the network, then run this again."
     )
 
 
@@ -299,7 +299,7 @@ def store_snapshot(
         taken_at: time of the snapshot, UTC. It is advanced one second at a time until the name is unique.
         first_byte_timeout: seconds to wait for the first byte. The server reads its whole database first.
         describe: function that returns the manifest for the name, the metadata and the time of the snapshot.
-        read_back: as for `verify_copy`.
+        read_back: see `verify_copy`.
 
     Raises:
         VaultError: the leader cannot be reached, or the download failed.

@@ -62,9 +62,9 @@ def sort_newest_first(copies: Iterable[Copy], now: datetime, *, verified_only: b
     Args:
         verified_only: leave out copies without a manifest, which were never verified in their store.
 
-    If some snapshots are dated in the future, either they were taken with a wrong clock, or the clock of this host is
-    wrong. The Raft index of a cluster only increases, so such a snapshot is the newest only if its index is higher than
-    that of the newest snapshot that is not future-dated. Otherwise, it sorts last.
+    If a snapshot is dated in the future, the clock is wrong on this host or on the host that took the snapshot. The
+    Raft index decides the order in that case, because it only increases. A future-dated snapshot sorts first if its
+    index is higher than the index of the newest snapshot with a plausible date. Otherwise, it sorts last.
     """
     sorted_copies = [copy for copy in copies if copy.entry.has_manifest or not verified_only]
     sorted_copies.sort(key=lambda copy: (copy.entry.taken_at, copy.entry.name), reverse=True)
@@ -101,7 +101,7 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime) -> dict
     """Return the snapshots and the state of the stores.
 
     Args:
-        limit: maximum number of copies to describe. Each one needs a request.
+        limit: maximum number of copies to describe. Each copy requires one request.
 
     Raises:
         FileError: no store can be read.

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Record the dependencies of a cluster that are encrypted in its snapshot, for the manifest.
+"""Read a cluster's dependencies from its API for the manifest, because they are encrypted in the snapshot.
 
 Source: Vault's API documentation. docs/reference/snapshot-manifest.md describes the fields.
 """
@@ -21,19 +21,19 @@ from .manifest import DEPENDENCIES
 from .passport import is_root_lease_path, secret_leases
 
 LEASE_SAMPLE = 20
-"""Number of leases per path whose expiry time is recorded. Each one needs a request."""
+"""Number of leases per path whose expiry time is recorded. Each lease requires one request."""
 
 _MAX_SECTION_BYTES = 48 * 1024
-"""Keeps the manifest below its maximum size."""
+"""Size limit for one section, which keeps the manifest below its maximum size."""
 
 
 def read_dependencies(survey: Survey, passport: Mapping[str, Any], recovery_role: str | None = None) -> dict[str, Any]:
-    """Return the fields of `manifest.DEPENDENCIES`. Raises nothing: ``unreadable`` has the reason for each gap.
+    """Return the fields of `manifest.DEPENDENCIES`. Errors are not raised, but recorded in ``unreadable``.
 
     Args:
         survey: access to the leader.
         passport: passport of the snapshot, which names its plugins, quotas and lease paths.
-        recovery_role: path of the AppRole that a recovery uses, such as ``auth/approle/role/recovery``.
+        recovery_role: path of the AppRole used to log in during a recovery, such as ``auth/approle/role/recovery``.
     """
     readers: dict[str, Callable[[], object]] = {
         "audit_devices": lambda: [_describe_device(*item) for item in survey.read("sys/audit").items()],
@@ -49,7 +49,7 @@ def read_dependencies(survey: Survey, passport: Mapping[str, Any], recovery_role
     for name, read in readers.items():
         try:
             section = sanitize(read(), DEPENDENCIES[name])
-        # An unexpected response must not cost the snapshot.
+        # An unexpected response must not fail the backup.
         except (VaultError, LookupError, TypeError, AttributeError, ValueError) as error:
             sections["unreadable"][name] = str(error)
             continue

@@ -37,7 +37,7 @@ class SnapshotFile:
         info: metadata of the snapshot.
         manifest: manifest of the snapshot.
         taken_at: time of the request to the leader, UTC.
-        duration: seconds from the request to the synced file, 0 for an existing snapshot.
+        duration: seconds from the request until the file was synced to disk, or 0 for an existing snapshot.
         reused: True for an existing snapshot that is recent enough.
     """
 
@@ -73,7 +73,7 @@ def read_origin(leader: VaultClient) -> Origin:
 
 
 def file_name(origin: Origin, taken_at: datetime) -> str:
-    """Return the name of a snapshot: cluster, then time, so that a listing is sorted."""
+    """Return the snapshot's file name: the cluster name and a timestamp, so that names sort by time."""
     cluster = "".join(c if c.isalnum() or c in "-_" else "-" for c in origin.cluster_name or "vault")
     return f"{cluster}-{taken_at:%Y%m%dT%H%M%SZ}.snap"
 

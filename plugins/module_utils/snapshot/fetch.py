@@ -31,7 +31,7 @@ class _RejectedError(Exception):
 
 
 class _CannotWriteError(Exception):
-    """The file cannot be written, so no other copy would help."""
+    """The file cannot be written, so trying another copy would not help."""
 
 
 @dataclass
@@ -42,12 +42,12 @@ class FetchResult:
         copy: the copy that was downloaded, or would be downloaded in check mode.
         path: path of the file.
         manifest: manifest in the store, or None if there is none.
-        info: None in check mode, unless the file was verified.
+        info: metadata of the snapshot. None in check mode, unless the file was verified.
         changed: whether the file was, or would be, written.
         rejected: newer copies that are invalid, with ``name``, ``store`` and ``problem``.
         unreachable: stores that could not be read, with ``store`` and ``problem``.
-        warnings: concerns about a snapshot that the operator requested by name.
-        rekey: sentence about a later change of the keys, or None if no newer snapshot shows one.
+        warnings: warnings about a snapshot that the operator requested by name.
+        rekey: warning that the cluster's keys changed later, or None if no newer snapshot shows a key change.
     """
 
     copy: Copy
@@ -93,8 +93,8 @@ def fetch(
 
     Args:
         stores: stores to choose from.
-        name: ``latest``; ``previous``, the one before it; a snapshot's name; or a time in ISO 8601, for the newest
-            snapshot that was taken at or before it.
+        name: ``latest``, ``previous`` (the second newest), a snapshot name, or an ISO 8601 timestamp. A timestamp
+            selects the newest snapshot taken at or before that time.
         dest: file to replace, or a directory in which the snapshot keeps its name.
         candidates: maximum number of snapshots to try. Each may have copies in several stores. A snapshot that is
             requested by name is the only candidate.
@@ -127,7 +127,7 @@ def fetch(
 
 
 def find(path: Path, candidates: int, now: datetime, seal_type: str | None = None) -> FetchResult:
-    """Find the newest valid snapshot in a directory, or verify a single file. Snapshots need no manifest.
+    """Find the newest valid snapshot in a directory, or verify a single file. A manifest is not required.
 
     Args:
         path: a directory, or a file with any name.
@@ -253,9 +253,9 @@ def _select_candidates(copies: list[Copy], name: str, now: datetime) -> list[Cop
 def _get_copy_warnings(copy: Copy, manifest: dict[str, Any] | None) -> list[str]:
     location = f"{copy.entry.name} in {copy.store.label}"
     if manifest is None:
-        return [f"{location} has no manifest: it was never verified there, and its cluster is unknown."]
+        return [f"{location} has no manifest: it was never verified in that store, and its source cluster is unknown."]
     if manifest.get("flagged"):
-        return [f"{location} is flagged: {manifest['flagged']}. Restore it only if you know the reason."]
+        return [f"{location} is flagged: {manifest['flagged']}. Restore it only if you know why this happened."]
     return []
 
 
@@ -289,8 +289,8 @@ def _download(copy: Copy, path: Path, manifest: dict[str, Any] | None) -> Snapsh
             info = _receive(copy, path, file)
             if manifest is not None and manifest.get("sha256") != info.sha256:
                 raise _RejectedError(
-                    f"it is a valid snapshot, but its manifest is for another one (sha256 {info.sha256}, expected "
-                    f"{manifest.get('sha256')})"
+                    f"it is a valid snapshot, but its manifest describes a different snapshot (sha256 {info.sha256}, "
+                    f"expected {manifest.get('sha256')})"
                 )
             remove_stale_manifest(path, file)
     except FileError as error:

@@ -19,11 +19,11 @@ from .passport import get_passport
 from .stores.base import StoredSnapshot
 
 MAX_REPORTED = 2000
-"""Number of snapshots that a message considers. Each one needs a request."""
+"""Maximum number of snapshots to examine for a warning. Each snapshot requires one request."""
 
 
 def read_generations(copies: Iterable[Copy], cluster_id: str | None = None) -> dict[str | None, list[StoredSnapshot]]:
-    """Return the valid snapshots by their generation, newest first. None lists those with an unreadable manifest.
+    """Group the valid snapshots by key generation, newest first. Those with an unreadable manifest are under None.
 
     Args:
         copies: the snapshots. Escrow snapshots and manifests without a passport are left out.
@@ -48,7 +48,7 @@ def read_generations(copies: Iterable[Copy], cluster_id: str | None = None) -> d
 
 
 def describe_previous(snapshots: Sequence[StoredSnapshot], store: str) -> str:
-    """Return the warning about the snapshots of a previous generation, which are sorted newest first."""
+    """Return the warning about snapshots of a previous key generation. `snapshots` must be sorted newest first."""
     names = snapshots[0].name if len(snapshots) == 1 else f"{snapshots[-1].name} to {snapshots[0].name}"
     return (
         f"The keys of the cluster changed after {format_time(snapshots[0].taken_at.timestamp())} (a rekey or a new "
@@ -58,7 +58,7 @@ def describe_previous(snapshots: Sequence[StoredSnapshot], store: str) -> str:
 
 
 def describe_later_rekey(chosen: Copy, manifest: Mapping[str, Any], copies: Iterable[Copy]) -> str | None:
-    """Return a sentence if a later snapshot of the cluster has other keys than the chosen one. Otherwise None."""
+    """Return a warning if a later snapshot of the cluster needs different keys than the chosen snapshot, or None."""
     own = _get_generation(manifest)
     newer = [copy for copy in copies if own and copy.entry.taken_at > chosen.entry.taken_at]
     generations = read_generations(newer[:MAX_REPORTED], manifest.get("cluster_id"))

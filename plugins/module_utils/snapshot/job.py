@@ -123,7 +123,7 @@ def run_job(
         # The run that holds the lock writes the state and the metrics, so this one must not.
         report.fail(error)
     except FileError as error:
-        # Keep the state of previous runs.
+        # Load the state first, so that recording this failure does not erase the state of previous runs.
         run.load_state()
         report.fail(error)
         run.record(now())
@@ -206,13 +206,14 @@ class _Run:
     def _build_manifest(
         self, leader: VaultClient, origin: Origin, name: str, info: SnapshotInfo, taken_at: datetime
     ) -> dict[str, Any]:
-        # These requests follow the download, so that they cannot use up a rate limit quota before it.
+        # Send these requests after the download, so that they cannot use up a rate limit quota that it needs.
         dependencies = read_dependencies(Survey(leader), info.passport, self.settings.recovery_role)
-        # A recovery can list the mounts itself, and only a cluster with an audit salt has audit devices.
+        # Do not warn about mounts, which a recovery can list itself. If the snapshot has no audit salt, the cluster has
+        # no audit devices, so do not warn about those either.
         unneeded = {"mounts"} if "audit" in info.key_counts else {"mounts", "audit_devices"}
         self.report.warnings += [
-            f"The snapshot is complete, but its manifest lacks '{section}', which a recovery checks. {reason} "
-            "For the required permissions, see docs/reference/snapshot-manifest.md."
+            f"The snapshot is complete, but its manifest lacks '{section}', which a recovery uses for its checks. "
+            f"{reason} For the required permissions, see docs/reference/snapshot-manifest.md."
             for section, reason in dependencies["unreadable"].items()
             if section not in unneeded
         ]
@@ -263,7 +264,7 @@ class _Run:
         return max(past_manifests or manifests, key=_parse_taken_at, default=None)
 
     def _set_result(self, snapshot: backup.VerifiedSnapshot | None) -> None:
-        """Set the result and the problem. Without a snapshot, they depend on the state of the destinations."""
+        """Set the result and the problem. If `snapshot` is None, both depend only on the destinations."""
         succeeded = [upload for upload in self.uploads if (upload.verified if snapshot else upload.problem is None)]
         failed = [upload for upload in self.uploads if upload not in succeeded and upload.destination.required]
         problems: list[str] = []
@@ -278,7 +279,7 @@ class _Run:
             labels = ", ".join(upload.label for upload in succeeded) or "none"
             qualifier = "with a verified copy of the new snapshot" if snapshot else "that responded"
             problems.append(
-                f"The run failed, because {len(failed) or len(self.uploads)} of {len(self.uploads)} destinations "
+                f"The run failed because {len(failed) or len(self.uploads)} of {len(self.uploads)} destinations "
                 f"failed: {backup.format_problems(failed or self.uploads)} No old snapshot was deleted. Destinations "
                 f"{qualifier}: {labels}."
             )
@@ -294,7 +295,7 @@ class _Run:
     def record(self, ended: datetime) -> None:
         """Record the run for the next run and for Prometheus.
 
-        A failure is only a warning, because the copies are stored.
+        A failure is only a warning, because the snapshot copies are already stored.
         """
         report, state = self.report, self.state
         state.last_run = ended.timestamp()

@@ -3,9 +3,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Check Shamir key shares against a snapshot, without a server.
 
-Vault encrypts its root key as the JSON text ``["<base64>="]`` with AES-GCM, using the key that the shares combine to.
-Five bytes of that text are always the same. Their ciphertext and the nonce are the *key check value*: it identifies the
-correct key, and contains no part of the root key. Sources: Vault's vault/seal.go and shamir/shamir.go.
+Vault encrypts its root key as the JSON text ``["<base64>="]`` with AES-GCM, using the key that is reconstructed from
+the shares. Five bytes of that text are always the same. The nonce and the ciphertext of those bytes form the *key check
+value*, which identifies the correct key but contains no part of the root key.
+
+Sources: Vault's vault/seal.go and shamir/shamir.go.
 """
 
 from __future__ import annotations

@@ -24,11 +24,11 @@ from .errors import SnapshotMismatchError
 
 FORMAT = 1
 MAX_LENGTH = 1024 * 1024
-"""Maximum size of a manifest in bytes. A typical one has 3,000."""
+"""Maximum size of a manifest in bytes. A typical manifest has 3,000 bytes."""
 _MAX_TEXT_LENGTH = 4096
 """Maximum length of a string. Python does not convert numbers with more than 4300 digits."""
 _MAX_DEPTH = 8
-"""Maximum depth of nested values, for later formats."""
+"""Maximum depth of nested values. It leaves room for future manifest formats."""
 
 DEPENDENCIES: Mapping[str, Any] = {
     "audit_devices": [dict.fromkeys(("path", "type", "file_path", "mode", "address", "socket_type"), str)],
@@ -73,7 +73,7 @@ def taken_by() -> dict[str, str]:
 def build_manifest(
     name: str, info: SnapshotInfo, origin: Origin, taken_at: datetime, flagged: str | None = None
 ) -> dict[str, Any]:
-    """Return the manifest of a verified snapshot. `flagged` is the reason to distrust a valid snapshot."""
+    """Return the manifest of a verified snapshot. `flagged` is the reason why it is flagged, if any."""
     return {
         "format": FORMAT,
         "name": name,
@@ -106,18 +106,18 @@ def write_manifest(snapshot: Path, info: SnapshotInfo, origin: Origin, taken_at:
 
 
 def known_product(manifest: Mapping[str, Any]) -> str | None:
-    """Return the product of a snapshot's origin, ``Vault`` or ``OpenBao``. None if it is unknown.
+    """Return the product of the source cluster, ``Vault`` or ``OpenBao``. None if it is unknown.
 
-    Old manifests have only the version. Only Vault has versions before 2.0, but both products have later ones.
+    Old manifests have only the version. A version below 2.0 must be Vault. A later version could be either product.
     """
-    # The product selects commands and paths, and a manifest is not trusted.
+    # Accept only known values, because a manifest is untrusted input and the product determines commands and paths.
     if manifest.get("product") in (VAULT, OPENBAO):
         return str(manifest["product"])
     return VAULT if detect_product(manifest.get("vault_version"), {}) == VAULT else None
 
 
 def known_dependencies(manifest: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the fields of DEPENDENCIES. ``unreadable`` also lists those that are missing or invalid."""
+    """Return the fields of DEPENDENCIES. ``unreadable`` also lists the fields that are missing or invalid."""
     recorded = manifest.get("dependencies")
     dependencies: dict[str, Any] = sanitize(recorded, DEPENDENCIES)
     for name, schema in DEPENDENCIES.items():
@@ -127,9 +127,10 @@ def known_dependencies(manifest: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def known_seal_type(manifest: Mapping[str, Any]) -> str | None:
-    """Return the seal type of a snapshot's origin, or None if the manifest does not give it reliably.
+    """Return the seal type of the source cluster, or None if the manifest does not give it reliably.
 
-    Old servers report ``shamir`` for every auto-unseal (`vault.products.SEAL_TYPE_SINCE`), as do old manifests.
+    Old servers report ``shamir`` even if they use auto-unseal (`vault.products.SEAL_TYPE_SINCE`). Their manifests have
+    the same wrong value.
     """
     kind = manifest.get("seal_type")
     return None if kind == "shamir" and not reports_seal_type(manifest.get("vault_version")) else kind
@@ -138,8 +139,8 @@ def known_seal_type(manifest: Mapping[str, Any]) -> str | None:
 def remove_stale_manifest(snapshot: Path, new_file: IO[bytes]) -> None:
     """Sync the new snapshot to disk, then remove the manifest of the snapshot that it replaces.
 
-    If the run is killed before it writes the new manifest, the old one must not stay. On a full disk, the old snapshot
-    and its manifest stay.
+    This prevents the old manifest from describing the new snapshot if the run is killed before it writes the new
+    manifest. If the disk is full, the sync fails first, so the old snapshot and its manifest are kept.
 
     Raises OSError.
     """
@@ -241,15 +242,15 @@ def check_manifest(snapshot: Path, info: SnapshotInfo, manifest: Mapping[str, An
     """Raise SnapshotMismatchError if the manifest belongs to another snapshot."""
     if manifest is not None and manifest.get("sha256") != info.sha256:
         raise SnapshotMismatchError(
-            f"{snapshot} is a valid snapshot, but {manifest_path(snapshot).name} belongs to another one (sha256 "
-            f"{info.sha256}, index {info.index}; expected {manifest.get('sha256')}, index "
-            f"{manifest.get('index')}). One of the files was replaced. Restore the correct one, or remove the "
+            f"{snapshot} is a valid snapshot, but {manifest_path(snapshot).name} describes a different snapshot "
+            f"(sha256 {info.sha256}, index {info.index}; expected {manifest.get('sha256')}, index "
+            f"{manifest.get('index')}). One of the files was replaced. Put the correct file back, or remove the "
             "manifest if you trust the snapshot."
         )
 
 
 def verify(snapshot: str | Path) -> SnapshotInfo:
-    """Verify a snapshot with its manifest, and return its metadata.
+    """Verify a snapshot, compare it with its manifest, and return its metadata.
 
     Raises SnapshotError if it is invalid, or OSError.
     """

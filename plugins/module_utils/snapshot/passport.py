@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The passport of a snapshot: the facts that are readable without a token, a key or a manifest.
+"""The passport of a snapshot: the metadata that can be read from it without a token, a key or a manifest.
 
 The names of all storage entries, the seal configuration and the ID of the seal key are not encrypted (tested with
 Vault 1.21, OpenBao 2.6 and 2.7). docs/reference/snapshot-manifest.md describes the fields.
@@ -110,7 +110,8 @@ class PassportCollector:
                 passport["key_check"] = key_check_value(_read_field(entries[STORED_KEYS], 2, 1))
             else:
                 passport["key_id"] = _read_field(entries[STORED_KEYS], 2, 5, 3).decode()
-        # With an auto-unseal, a rekey changes only the recovery key, and a new root key needs no other shares.
+        # If the cluster uses auto-unseal, a rekey changes only the recovery key. A new root key does not change the key
+        # shares, so it does not start a new key generation.
         names = (STORED_KEYS, _SHAMIR_KEY) if passport.get("seal_type") == "shamir" else (_RECOVERY_KEY,)
         if keys := b"".join(entries.get(name, b"") for name in names) + passport.get("key_id", "").encode():
             passport["key_generation"] = hashlib.sha256(keys).hexdigest()[:16]
@@ -128,7 +129,7 @@ def secret_leases(passport: Mapping[str, Any]) -> dict[str, int]:
 
 
 def is_root_lease_path(path: str) -> bool:
-    """Return whether the API of the root namespace knows this lease path of a passport."""
+    """Return whether a lease path from a passport can be looked up in the root namespace."""
     return path not in ("", OTHER) and not path.startswith("namespaces/")
 
 

@@ -38,7 +38,7 @@ inventory_unparsed_warning = false
 
 VARIABLES = """\
 ---
-# Variables to recover the cluster of {url}. Run this command in the directory of this file:
+# Variables for recovering the cluster at {url}. Run this command in the directory that contains this file:
 #
 #   ansible-playbook -i inventory custodes.security_dr.recover_vault -e @recovery.yml --ask-vault-pass
 
@@ -48,8 +48,9 @@ vault_recovery_snapshot: latest
 # TODO: List secrets that exist in Vault. The recovery reads them on every node.
 vault_recovery_canaries: []
 
-# TODO: Set a login that can read the canaries and sys/storage/raft/autopilot/state. Without it, the playbook
-# generates a root token from key shares. Vault 2, and OpenBao since 2.5.3, refuse that by default.
+# TODO: Set vault_recovery_auth to credentials that can read the canaries and sys/storage/raft/autopilot/state.
+# If it is not set, the playbook generates a root token from key shares. Vault 2 and OpenBao 2.5.3 or later refuse
+# that by default.
 # Put !unsafe before a password that contains a brace.
 # vault_recovery_auth: {{auth_method: approle, role_id: ROLE_ID, secret_id: SECRET_ID}}
 
@@ -62,7 +63,7 @@ def write_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mappi
     """Create a directory (0700) with recovery.yml, the CA certificates and an ansible.cfg (0600).
 
     The kit uses the backup's first bucket, or its first directory if there is no bucket. It includes the credentials of
-    that bucket, but not the backup's login to Vault, which cannot read canaries.
+    that bucket, but not the backup's Vault credentials, which cannot read canaries.
 
     Args:
         directory: must not exist.
@@ -118,8 +119,8 @@ def _create(directory: str, files: Mapping[str, bytes]) -> None:
 def _collect_warnings(store: Mapping[str, Any]) -> Iterator[str]:
     if store["type"] == "filesystem":
         yield (
-            f"The backup has no bucket. The controller needs a copy of {store['path']}, which would be lost with this "
-            "host."
+            f"The backup has no bucket. The controller needs a copy of {store['path']}, because that directory is lost "
+            "if this host is lost."
         )
     elif "session_token" in store:
         yield "The bucket's session token will expire. Replace the credentials in recovery.yml with permanent ones."

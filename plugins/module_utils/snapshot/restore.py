@@ -39,7 +39,7 @@ class RestoreResult:
         info: metadata of the snapshot.
         cluster_id: ID of the restored cluster, or None if the leader sealed itself.
         sealed: whether the leader sealed itself, because the snapshot uses different Shamir keys. If so, unseal every
-            node with the key shares of the origin cluster.
+            node with the key shares of the source cluster.
         seconds: duration of each step: verify, upload, reload.
     """
 
@@ -51,12 +51,12 @@ class RestoreResult:
 
 
 def inspect_target(client: VaultClient, cluster_id: str | None = None, nodes: Sequence[VaultClient] = ()) -> NodeHealth:
-    """Return the state of the leader, if a snapshot may be restored there.
+    """Check that a snapshot may be restored to the cluster, and return the state of its leader.
 
     Args:
-        cluster_id: ID of the only cluster whose data may be replaced. None for any cluster.
-        nodes: all nodes of the cluster, including the leader. Without nodes, the client's node reports the address of
-            the leader. A cloned node may still be configured with the origin cluster's address.
+        cluster_id: expected ID of the target cluster. If None, any cluster is accepted.
+        nodes: all nodes of the cluster, including the leader. If empty, the leader address that the client's node
+            reports is used. On a cloned node, that address may still point to the source cluster.
 
     Raises:
         VaultConfigError: it is another cluster, it does not use Raft storage, or none of the nodes is the leader.
@@ -81,16 +81,17 @@ def inspect_target(client: VaultClient, cluster_id: str | None = None, nodes: Se
             f"Cannot restore: the leader {leader.connection.url} is in the cluster with the ID "
             f"{health.cluster_id or 'not reported'} (name '{health.cluster_name or 'not reported'}'), but only the "
             f"data of the cluster {cluster_id} may be replaced. No snapshot was sent, and no data was changed. Find "
-            "out how the node joined that cluster (check its retry_join setting and its data directory) before the next "
-            "run."
+            "out how the node joined that cluster (check its retry_join setting and its data directory) before the "
+            "next run."
         )
     return health
 
 
 def check_audit_stanzas(nodes: Sequence[VaultClient], path: Path) -> None:
-    """Raise VaultConfigError if OpenBao would remove an audit device of the snapshot, because a node lacks its stanza.
+    """Raise VaultConfigError if a node lacks the stanza for an audit device in the snapshot. OpenBao would remove it.
 
-    Any node can become the leader. Nodes that do not report their configuration to the token are not checked.
+    All nodes are checked, because any node can become the leader. A node is skipped if the token cannot read its
+    configuration.
     """
     health = read_health(nodes[0])
     if not has_declarative_audit(health.product, health.version):
@@ -99,23 +100,24 @@ def check_audit_stanzas(nodes: Sequence[VaultClient], path: Path) -> None:
     expected = manifest.get("audit_stanzas")
     if expected == [] or known_product(manifest) == VAULT:
         return
-    # Each device has one entry, its salt. The entry stays after the device is removed.
+    # Each audit device has one storage entry, its salt. The entry remains after the device is removed.
     salts = (manifest.get("key_counts") or verify(path).key_counts).get("audit", 0)
     for node in nodes if expected or salts else ():
         declared = read_declared_devices(node)
         if declared is None:
             continue
         if missing := sorted(set(expected or ()) - set(declared)):
-            problem = f"lacks these stanzas of the origin cluster: {', '.join(missing)}"
+            problem = f"lacks these stanzas of the source cluster: {', '.join(missing)}"
         elif expected is None and len(declared) < salts:
             problem = f"has {len(declared)} audit stanzas, but the snapshot has {salts} current or former audit devices"
         else:
             continue
         raise VaultConfigError(
-            f"Cannot restore: the configuration of {node.connection.url} {problem}. OpenBao removes an audit device "
-            "without a stanza, and the hashes in its old log can then no longer be checked. No snapshot was sent. Copy "
-            "the origin's audit stanzas unchanged to every node, restart OpenBao on all nodes, and run this again. To "
-            "restore anyway, set vault_recovery_allow_audit_removal (in the module: allow_audit_removal) to true."
+            f"Cannot restore: the configuration of {node.connection.url} {problem}. OpenBao removes any audit device "
+            "that has no stanza. The hashes in that device's old log can then no longer be checked. No snapshot was "
+            "sent. Copy the source cluster's audit stanzas unchanged to every node, restart OpenBao on all nodes, and "
+            "run this again. To restore anyway, set vault_recovery_allow_audit_removal (module option "
+            "allow_audit_removal) to true."
         )
 
 
@@ -125,12 +127,12 @@ def _explain_seal_mismatch(target: NodeHealth) -> str:
         return " If the snapshot is from another cluster or has another seal, set force."
     return (
         f" The node's {seal_type} seal cannot decrypt this snapshot, so forcing the restore does not help. No data was "
-        "changed. Start nodes with empty data directories and the origin cluster's seal key, or use an escrow snapshot."
+        "changed. Start nodes with empty data directories and the source cluster's seal key, or use an escrow snapshot."
     )
 
 
 def _describe_read_timeout(leader: VaultClient) -> str:
-    """Return a sentence with the http_read_timeout of the node's listeners. Empty if the token cannot read it."""
+    """Return a sentence that states the node's http_read_timeout, or an empty string if the token cannot read it."""
     with suppress(VaultError, LookupError):
         listeners = leader.request("GET", SERVER_CONFIG)["data"]["listeners"]
         timeouts = {str(listener["config"].get("http_read_timeout", "the default")) for listener in listeners}
@@ -145,8 +147,8 @@ def _find_leader(client: VaultClient, nodes: Sequence[VaultClient]) -> VaultClie
     raise VaultConfigError(
         f"Cannot restore: none of {', '.join(node.connection.url for node in nodes)} is the leader of its cluster. "
         f"{client.connection.url} reports the leader {client.leader_address()}. No snapshot was sent. List all nodes "
-        "of the cluster in the nodes option. If that address belongs to another cluster, correct api_addr in the "
-        "configuration of the leader."
+        "of the cluster in the nodes option. If the reported leader address belongs to another cluster, correct "
+        "api_addr in the configuration of the leader."
     )
 
 
@@ -162,15 +164,15 @@ def restore(
     nodes: Sequence[VaultClient] = (),
     check: Callable[[], None] = lambda: None,
 ) -> RestoreResult:
-    """Replace all data of the cluster with a snapshot. Only a rate limit causes a second upload.
+    """Replace all data of the cluster with a snapshot. The upload is retried only if it was rate limited.
 
     Args:
-        cluster_id: ID of the only cluster whose data may be replaced. It is checked immediately before the upload.
+        cluster_id: expected ID of the target cluster. It is checked immediately before the upload.
         nodes: see `inspect_target`.
         check: function that is called immediately before the upload. If it raises an error, the snapshot is not sent.
         force: accept a snapshot with a different seal, such as one from another cluster.
         upload_timeout: seconds to wait for the response after the upload.
-        reload_timeout: timeout in seconds until the leader has loaded the snapshot.
+        reload_timeout: seconds to wait for the leader to load the snapshot.
 
     Raises:
         SnapshotError: the snapshot is invalid. Nothing was sent.
@@ -198,8 +200,8 @@ def restore(
             f"{monotonic() - timestamps[1]:.1f} s: {error} Vault aborts a request that takes longer than the "
             "listener's http_read_timeout. Vault's default is 30 s. The vault_server role uses "
             "vault_server_http_read_timeout. If the upload ran for about that long, increase the timeout and restart "
-            "Vault. It is unknown whether the snapshot was restored: wait for a leader, read a secret that exists only "
-            f"in the snapshot, and restore again if it is missing.{_describe_read_timeout(leader)}"
+            "Vault. It is unknown whether the snapshot was restored. Wait for a leader, read a secret that exists only "
+            f"in the snapshot, and restore again if the secret is missing.{_describe_read_timeout(leader)}"
         ) from error
     timestamps.append(monotonic())
     # Vault sends its response and locks its state for the restore at the same time. On a busy cluster, the index alone
@@ -228,7 +230,7 @@ def _wait_reloaded(
     """Wait until the node has loaded the snapshot. Return True if it sealed itself.
 
     The POST returns before the snapshot is applied. Raft gives a restored snapshot an index above all others
-    (hashicorp/raft, restoreUserSnapshot), and while it is applied sys/leader waits for the same lock.
+    (hashicorp/raft, restoreUserSnapshot), and sys/leader blocks while the snapshot is being applied.
     A node that cannot use the restored data stays a standby forever, so that state has a shorter timeout.
     """
     start_time = monotonic()
@@ -241,9 +243,9 @@ def _wait_reloaded(
         if health.removed_from_cluster:
             raise VaultSealedError(
                 f"{leader.connection.url} loaded the snapshot, but reports that it was removed from its cluster "
-                f"(sys/health: {health.http_status}). This means that the origin cluster, which the snapshot was taken "
-                "from, is still running and reachable. Isolate the nodes from the origin cluster, stop Vault on them, "
-                "empty their data directories, start Vault, and run this again."
+                f"(sys/health: {health.http_status}). This means that the source cluster (where the snapshot was "
+                "taken) is still running and reachable. Isolate the nodes from the source cluster, stop Vault on them, "
+                "wipe their data directories, start Vault, and run this again."
             )
         if health.sealed and (before.seal or {}).get("type") != "shamir":
             raise VaultSealedError(
@@ -274,7 +276,7 @@ def _wait_reloaded(
         raise VaultUnreachableError(
             f"The leadership changed from {leader.connection.url} to {new_leader} during the restore. It is unknown "
             "whether the new leader has the snapshot. Read a secret that exists only in the snapshot, and restore "
-            "again if it is missing."
+            "again if the secret is missing."
         )
     raise VaultUnreachableError(
         f"{leader.connection.url} received the snapshot, but has not loaded it after {deadline - start_time:.0f} s: "

@@ -1,11 +1,11 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Choose the snapshots to delete from a store: by age, number, day, week and month, but never the newest valid one.
+"""Choose the snapshots to delete from a store, according to the retention rules. The newest valid one is always kept.
 
-A snapshot is valid if its copy was verified in this store and it is not flagged. Only valid snapshots count, so invalid
-ones never cause the deletion of the last valid one. Snapshots dated in the future are never deleted and do not
-count, because a clock may be wrong.
+A snapshot is valid if its copy was verified in this store and it is not flagged. Only valid snapshots count toward the
+rules, so invalid snapshots never cause the last valid snapshot to be deleted. Snapshots dated in the future are never
+deleted and do not count, because a clock may be wrong.
 """
 
 from __future__ import annotations
@@ -30,9 +30,10 @@ class Retention:
     """Retention rules. A snapshot is deleted only if no rule keeps it.
 
     Attributes:
-        max_age_days: number of days for which every snapshot is kept, including invalid ones.
+        max_age_days: minimum number of days to keep every snapshot, including invalid ones.
         min_count: minimum number of valid snapshots to keep, regardless of their age. At least 1.
-        daily: number of days (UTC) for which the newest valid snapshot is kept. Days without one do not count.
+        daily: number of daily snapshots to keep, each the newest valid snapshot of its day (UTC). Days without a valid
+            snapshot do not count.
         weekly: same as `daily`, but for ISO weeks.
         monthly: same as `daily`, but for months.
         keep_key_generations: keep the newest valid snapshot of each key generation. `Upload.prune` applies this rule.
@@ -81,8 +82,8 @@ def select_for_deletion(
     Args:
         entries: all snapshots in the store, in any order.
         now: current time in UTC.
-        is_good: function that returns whether a snapshot is not flagged. It is called only if necessary and once for
-            each snapshot, because it sends a request to the store.
+        is_good: function that returns whether a snapshot is not flagged. It sends a request to the store, so it is
+            called only when needed and at most once per snapshot.
 
     Raises:
         Any exception that is_good raises.
@@ -108,7 +109,7 @@ def select_for_deletion(
 def _select_retained(
     verified: list[StoredSnapshot], rule: Retention, is_good: Callable[[StoredSnapshot], bool]
 ) -> set[StoredSnapshot]:
-    """Return the snapshots that min_count or a period keeps. `verified` is sorted, newest first."""
+    """Return the snapshots that min_count, daily, weekly or monthly keeps. `verified` is sorted, newest first."""
     retained: set[StoredSnapshot] = set()
     covered_periods: dict[str, set[object]] = {name: set() for name in _PERIODS}
     count = 0

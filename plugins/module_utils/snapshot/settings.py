@@ -47,17 +47,18 @@ class Settings:
     Attributes:
         vault: connection and login options, with the same names as in the modules.
         state_directory: directory for the lock and for the state that the next run needs.
-        metrics_file: path of the metrics file for node_exporter. None writes no metrics.
+        metrics_file: path of the metrics file for node_exporter. If None, no metrics are written.
         only_on_leader: skip the run if the node at vault.url is not the leader.
-        first_byte_timeout: timeout in seconds until the leader sends the first byte.
+        first_byte_timeout: seconds to wait for the first byte of the snapshot.
         max_key_loss_percent: maximum percentage of keys that may be lost between two snapshots.
-        read_back_every: number of runs between complete downloads of all copies for verification. 0 means never, if the
-            store reports checksums.
-        min_interval: minimum age in seconds of the last valid snapshot. If every required destination has a newer one,
-            the run is skipped.
+        read_back_every: how often to verify the copies by downloading them in full, as a number of runs. 0 means never.
+            Copies in a store that reports no checksums are always downloaded.
+        min_interval: minimum time between backups, in seconds. The run is skipped if every required destination has a
+            more recent valid snapshot.
         accept_flagged: accept a snapshot that would be flagged, for a single run.
-        seal_key_id: ID of the seal's key, for the manifest. Vault does not report it.
-        recovery_role: path of the AppRole that a recovery uses. The manifest records the age of its secret IDs.
+        seal_key_id: seal key ID to record in the manifest. Vault does not report it.
+        recovery_role: path of the AppRole used to log in during a recovery. The manifest records the age of its secret
+            IDs.
     """
 
     vault: Mapping[str, Any]

@@ -5,8 +5,8 @@
 
 OpenSSL verifies the chain, through pyOpenSSL. pyOpenSSL cannot check the purpose and the security level of a
 certificate, which clients also check. This module checks them itself.
-Sources: RFC 5280 and RFC 6125; OpenSSL's X509_verify_cert(3) and its error codes; level 2 of its
-SSL_CTX_set_security_level(3), the default of distributions.
+Sources: RFC 5280 and RFC 6125; OpenSSL's X509_verify_cert(3) and its error codes; security level 2 in
+SSL_CTX_set_security_level(3), which is the default in Linux distributions.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ else:
 
 _PEM = re.compile(rb"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", re.DOTALL)
 
-# X509_V_ERR_… of OpenSSL's x509_vfy.h.
+# X509_V_ERR_… error codes from OpenSSL's x509_vfy.h.
 _UNABLE_TO_GET_ISSUER = (2, 20)
 _NOT_YET_VALID, _EXPIRED = 9, 10
 _SELF_SIGNED_LEAF, _SELF_SIGNED_IN_CHAIN, _NO_ISSUER_CERT = 18, 19, 21
@@ -223,7 +223,7 @@ def _explain_openssl_error(
     if code in _UNABLE_TO_GET_ISSUER or code == _NO_ISSUER_CERT:
         if any(candidate.subject == certificate.issuer for candidate in bundle.certificates):
             return (
-                f"{issuer} is in {bundle.source} with a different key: the CA was rebuilt. Distribute its "
+                f"{issuer} is in {bundle.source} with a different key, so the CA was rebuilt. Distribute its "
                 "new root, or reissue the certificate."
             )
         if len(chain) == 1 or any(candidate.subject == certificate.issuer for candidate in chain):
@@ -261,7 +261,7 @@ def _check_key_strength(certificate: x509.Certificate) -> str:
     try:
         key = certificate.public_key()
     except (UnsupportedAlgorithm, ValueError):
-        # OpenSSL accepted the key.
+        # cryptography cannot parse this key, but OpenSSL has already accepted it.
         return ""
     if isinstance(key, (rsa.RSAPublicKey, dsa.DSAPublicKey)) and key.key_size < _MIN_RSA_BITS:
         return f"a key of {key.key_size} bits, the minimum is {_MIN_RSA_BITS}"
@@ -298,7 +298,10 @@ def _get_alt_names(certificate: x509.Certificate) -> list[str]:
 
 
 def _matches_host(host: str, certificate: x509.Certificate) -> bool:
-    """Match a host as in RFC 6125: addresses exactly, names case-insensitively, a wildcard for the first label."""
+    """Match a host against the subject alternative names, as in RFC 6125.
+
+    Addresses must match exactly. Names are case-insensitive, and a wildcard matches only the first label.
+    """
     names = _get_alt_names(certificate)
     try:
         address = ipaddress.ip_address(host)

@@ -97,8 +97,8 @@ def fetch_peer_chain(endpoint: Endpoint, timeout: float) -> list[x509.Certificat
         try:
             _handshake(connection, sock, deadline)
         except SSL.Error as error:
-            # A TLS 1.2 server sends its certificate before it rejects a client that has none. If the local OpenSSL
-            # fails, for example because of weak parameters, clients would fail as well.
+            # A TLS 1.2 server sends its certificate before it rejects a client without a client certificate, so the
+            # chain is still usable. A failure in the local OpenSSL (such as weak parameters) would affect clients too.
             if not _is_ended_by_server(error):
                 raise
             handshake_error = error

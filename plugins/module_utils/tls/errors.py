@@ -9,4 +9,4 @@ from ..errors import CustodesError
 
 
 class TlsError(CustodesError):
-    """An option is invalid, or a trust store update failed. An invalid certificate is a result, not an error."""
+    """An option is invalid, or a trust store update failed. Not raised when a scanned certificate is invalid."""

@@ -46,7 +46,7 @@ class Keystore:
             )
 
     def entries(self, path: str = "") -> dict[str, str]:
-        """Return the fingerprints by alias, empty for an entry without a certificate. keytool lowercases aliases."""
+        """Map each lowercase alias to its fingerprint, or to an empty string if the entry has no certificate."""
         path = path or self.path
         if not os.path.exists(path):
             return {}

@@ -177,8 +177,8 @@ def check_endpoint_scan(
             )
         if root_fingerprint in names:
             raise TlsError(
-                f"{name} still chains to {names[root_fingerprint]}, which stays trusted. Reissue its certificate from "
-                "the new root first."
+                f"{name} still chains to {names[root_fingerprint]}, which stays trusted. Reissue the server's "
+                "certificate from the new root first."
             )
 
 

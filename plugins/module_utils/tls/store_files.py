@@ -25,7 +25,7 @@ class BundleFile(NamedTuple):
         path: path of the file.
         system: whether the file also contains the system roots.
         mode: permissions.
-        uid, gid: owner and group; None keeps the existing ones.
+        uid, gid: owner and group; if None, the existing owner or group is kept.
     """
 
     path: str

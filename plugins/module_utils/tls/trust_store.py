@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Add roots to the trust stores of a host and remove them. Verify each change, and roll back on failure.
 
-A certificate is removed only if it is listed: a file with an unlisted certificate is an error.
+A certificate is removed only if it is listed in `roots`. A change that would remove an unlisted certificate fails.
 Sources: update-ca-certificates(8) of Debian and of SUSE, update-ca-trust(8) of Fedora, openssl-rehash(1).
 """
 
@@ -90,7 +90,7 @@ class Plan(NamedTuple):
         ]
 
     def diff(self) -> list[dict[str, str]]:
-        """Return the diff for the operator: the content of PEM files, the aliases of keystores."""
+        """Return the diff for the operator: the content of each PEM file and the aliases in each keystore."""
         files = [
             (change.path, _decode_content(change.before), _decode_content(change.after))
             for change in (*self.anchors, *self.bundles)
@@ -128,7 +128,7 @@ class TrustStore:
         external_bundle: PEM certificates of a bundle outside of this host, such as a ConfigMap. The same rules apply to
             them.
 
-    The constructor and all methods raise TlsError, and FileError if a file cannot be read or written.
+    The constructor and all methods can raise TlsError. They raise FileError if a file cannot be read or written.
     """
 
     def __init__(
@@ -174,10 +174,10 @@ class TrustStore:
 
         Args:
             plan: the pending changes.
-            marker: path of an empty file that is created before the first change; none if empty. If this run is
+            marker: path of a marker file to create before the first change, or "" for no marker. If this run is
                 interrupted before the services are reloaded, the next run finds the marker and reloads them.
         """
-        # Keystores first: keytool works on copies, so it fails before the first change.
+        # Build the keystores first. keytool works on copies, so any keytool error occurs before the first change.
         changes = [*plan.bundles, *(self._keystore_change(keystore) for keystore, _current, _desired in plan.keystores)]
         if marker:
             put(marker, Content(b"", 0o600, os.geteuid(), os.getegid()))
@@ -280,11 +280,11 @@ class TrustStore:
         return split_bundle(current.data, self._system.bundle) if current and self._system else {}
 
     def _remove_links(self, names: Iterable[str]) -> None:
-        # Debian's update keeps the links of removed roots if it adds no root. OpenSSL numbers the links of roots with
-        # the same subject, and most releases stop at the first dangling link (crypto/x509/by_dir.c). They would not
-        # find the new root of a rebuilt CA after the old root's link. `openssl rehash` keeps a dangling link if
-        # its number is lower than the number of remaining roots, so it is removed here (apps/rehash.c; tested with
-        # 3.0.19).
+        # Debian's update-ca-certificates leaves the links of removed roots in place unless it also adds a root.
+        # OpenSSL numbers the links of roots with the same subject, and most releases stop at the first dangling link
+        # (crypto/x509/by_dir.c). A dangling link to the old root would therefore hide the new root of a rebuilt CA.
+        # `openssl rehash` keeps a dangling link if its number is lower than the number of remaining roots, so this
+        # method removes the link itself (apps/rehash.c; tested with 3.0.19).
         stale = [self._link_path(name) for name in names if os.path.islink(self._link_path(name))]
         if stale and self._managed_store:
             directory = self._managed_store.links
@@ -362,13 +362,13 @@ def _reject_unlisted(source: str, existing: Iterable[str], listed: set[str]) -> 
     unknown = [fingerprint for fingerprint in existing if fingerprint not in listed]
     if unknown:
         raise TlsError(
-            f"{source} has a certificate that would be removed but is not listed in roots, with the fingerprint "
-            f"{unknown[0]}. Nothing was changed. Add it to roots under its own name, with state present or absent."
+            f"{source} has a certificate that would be removed but is not listed in roots (fingerprint {unknown[0]}). "
+            "Nothing was changed. Add the certificate to roots under its own name, with state present or absent."
         )
 
 
 def _reject_expired(roots: Iterable[Root], existing: Iterable[str], location: str) -> None:
-    """Raise TlsError if an expired root would be added. One that is already trusted stays until it is set to absent."""
+    """Raise TlsError if an expired root would be added. An expired root that is already trusted is kept."""
     for root in roots:
         if root.present and root.expired and root.fingerprint not in existing:
             raise TlsError(

@@ -40,7 +40,10 @@ def check_role_path(path: str) -> str:
 
 
 def snapshot_policy(recovery_role: Optional[str] = None) -> str:
-    """Return the policy of a backup. With the path of an AppRole, it can read the metadata of its secret IDs."""
+    """Return the ACL policy for the backup job.
+
+    If `recovery_role` is set to an AppRole path, the policy also allows reading the metadata of that role's secret IDs.
+    """
     if not recovery_role:
         return SNAPSHOT_POLICY
     role = check_role_path(recovery_role)
@@ -103,8 +106,9 @@ def snapshot_role(policy: str, bound_cidrs: Sequence[str], secret_id_ttl: int) -
     """Return the options of an AppRole that takes snapshots.
 
     Args:
-        policy: the only policy of its tokens.
-        bound_cidrs: networks from which logins and tokens are accepted, in the form that Vault returns. Empty for all.
+        policy: the only policy that the role's tokens get.
+        bound_cidrs: networks from which logins and tokens are accepted, in the form that Vault returns. An empty list
+            allows all networks.
         secret_id_ttl: lifetime of a secret ID in seconds. 0 means that it does not expire.
     """
     return {

@@ -15,10 +15,10 @@ SERVER_CONFIG = "sys/config/state/sanitized"
 
 
 def file_device(client: VaultClient, path: str) -> Optional[str]:
-    """Return the file to which the device at this path writes, or None if there is no such device.
+    """Return the file that the audit device at this path writes to, or None if there is no such device.
 
     Raises:
-        VaultConfigError: a device of another type uses the path.
+        VaultConfigError: an audit device of another type uses the path.
         VaultError: the request failed, for example because the token has no permission.
     """
     response = client.request("GET", "sys/audit")
@@ -43,7 +43,7 @@ def enable_file(client: VaultClient, path: str, file_path: str) -> None:
             raise
         raise VaultConfigError(
             f"Cannot enable the audit device: {error} Nothing was changed. OpenBao needs an audit stanza in the "
-            "configuration of every node. The vault_server role writes one for vault_server_audit_file."
+            "configuration of every node. The vault_server role writes it if vault_server_audit_file is set."
         ) from None
 
 

@@ -139,9 +139,9 @@ def validate(options: Options, environment: Mapping[str, str], required: bool = 
     if method == "token":
         if required and find_token(options, environment) is None:
             raise VaultConfigError(
-                "Cannot log in to Vault: no token found in the options token, token_path and token_file, in "
-                "BAO_TOKEN, VAULT_TOKEN or ~/.vault-token. Log in with 'vault login' or 'bao login', "
-                "or choose another auth_method."
+                "Cannot log in to Vault: no token found. The module checked the options token, token_path and "
+                "token_file, the variables BAO_TOKEN and VAULT_TOKEN, and ~/.vault-token. "
+                "Log in with 'vault login' or 'bao login', or choose another auth_method."
             )
         return
     missing = [name for name in METHODS[method][0] if not options.get(name)]
@@ -150,7 +150,7 @@ def validate(options: Options, environment: Mapping[str, str], required: bool = 
 
 
 def authenticate(client: VaultClient, options: Options, environment: Mapping[str, str]) -> None:
-    """Log in the client.
+    """Authenticate the client to Vault.
 
     Raises:
         VaultConfigError: an option is missing.

@@ -129,14 +129,14 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
     """hvac's adapter with custom rules for retries, redirects and errors.
 
     Attributes:
-        proxy: the proxy, for messages. Empty without a proxy.
+        proxy: description of the proxy, for messages. Empty if no proxy is used.
         endpoint: the address of the server and the proxy, for messages.
     """
 
     def __init__(self, connection: Connection, sleep: Callable[[float], None], session: Any = None) -> None:
         if session is None:
             session = requests.Session()
-        # With trust_env, REQUESTS_CA_BUNDLE and .netrc would override the operator's settings.
+        # If trust_env were enabled, REQUESTS_CA_BUNDLE and .netrc would override the operator's settings.
         session.trust_env = False
         session.verify = connection.verify
         session.cert = connection.client_cert
@@ -216,7 +216,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
         if not token:
             raise VaultAuthError(
                 f"The login at {self.base_uri} returned no token. If the auth method requires multi-factor "
-                "authentication, use another one. Otherwise check that the address points to a Vault server."
+                "authentication, use a different auth method. Otherwise check that the address points to Vault."
             )
         return str(token)
 
@@ -325,9 +325,9 @@ class VaultClient:
     def leader_from_redirect(self) -> str:
         """Return the API address to which a standby redirects a request. Empty if there is no redirect.
 
-        A listener with ``redact_addresses`` empties ``leader_address`` in ``sys/leader``, so an empty value there does
-        not mean that there is no leader. The redirect still has the address (Vault 1.21.0). This function reads it but
-        does not follow it.
+        A listener with ``redact_addresses`` returns an empty ``leader_address`` in ``sys/leader`` even if there is a
+        leader. The redirect still contains the address (Vault 1.21.0). This function reads the address but does not
+        follow the redirect.
 
         Raises:
             VaultUnreachableError: the node does not respond.
@@ -388,7 +388,7 @@ class VaultClient:
         self._transport.send("POST", f"/v1/{path}", data=body, timeout=(UPLOAD_STALL_TIMEOUT, timeout))
 
     def logout(self) -> None:
-        """Revoke the token if this client created it with a login. Ignores a failure, because the token expires."""
+        """Revoke the token if this client created it with a login. Errors are ignored: the token expires anyway."""
         if self.owns_token and self.token:
             with suppress(VaultError):
                 self.request("POST", "auth/token/revoke-self")

@@ -35,9 +35,9 @@ class ClusterState:
 
     Attributes:
         nodes: state of the nodes, in the order of the clients.
-        peers: Raft configuration, or None without a leader or without a token that can read it.
+        peers: Raft configuration, or None if there is no leader or the token is not allowed to read it.
         autopilot: result of `read_autopilot`.
-        waiting_for: reasons why the goal is not reached, one for each node. Empty if it is reached.
+        waiting_for: reasons why the goal is not reached, one for each node. Empty if the goal is reached.
     """
 
     nodes: list[NodeHealth]
@@ -105,7 +105,7 @@ def unmet_conditions(state: ClusterState, goal: str) -> list[str]:
     ]
     if not missing and state.leader_address is None:
         missing = ["the nodes report different leaders"]
-    # If the list does not have all nodes of the cluster, the leader may be another node.
+    # If the caller listed only some nodes of the cluster, the leader may be an unlisted node.
     listed_urls = {node.url.rstrip("/") for node in state.nodes}
     leader_is_listed = (state.leader_address or "").rstrip("/") in listed_urls
     if not missing and leader_is_listed and not any(node.http_status == 200 for node in state.nodes):
@@ -131,15 +131,15 @@ def unmet_conditions(state: ClusterState, goal: str) -> list[str]:
 def _report_stale_keys(state: ClusterState) -> list[str]:
     """Return a message for each unsealed node that missed the restored keys.
 
-    Vault announces the new keys with an entry in the Raft log (physical/raft/raft.go, RestoreSnapshot). If a follower
-    gets the restored data as a later snapshot, it never processes that entry. It cannot decrypt its data, and does not
-    know the cluster ID. It can forward requests to the leader, but never become the leader.
+    Vault announces the new keys with an entry in the Raft log (physical/raft/raft.go, RestoreSnapshot). A follower
+    that receives the restored data through a later Raft snapshot never processes that entry. Such a follower cannot
+    decrypt its data and does not know the cluster ID. It can forward requests, but it can never become the leader.
     """
     cluster_id = next((node.cluster_id for node in state.nodes if node.http_status == 200), None)
     return [
         f"{node.url} failed to load the restored keys and cannot decrypt its data: restart Vault on all nodes "
-        "simultaneously (if that does not help, stop Vault on this node, move its data aside, and start Vault: the "
-        "node then rejoins)"
+        "simultaneously (if that does not help, stop Vault on this node, move its data directory aside, and start "
+        "Vault so that the node rejoins the cluster)"
         for node in state.nodes
         if cluster_id and node.reachable and node.initialized and not node.sealed and node.cluster_id != cluster_id
     ]

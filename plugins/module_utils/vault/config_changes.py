@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Find configuration changes that are valid for an empty node, but harm a node with data.
 
-``operator diagnose`` cannot find them, because it runs with an empty data directory. This reads only the HCL form of the
-stanzas in OpenBao's documentation ("static seal", "Declarative audit devices").
+``operator diagnose`` cannot find them, because it runs with an empty data directory. This module parses stanzas only
+in the HCL form shown in OpenBao's documentation ("static seal", "Declarative audit devices").
 """
 
 from __future__ import annotations
@@ -37,8 +37,8 @@ def find_harmful_changes(old_config: str, old_environment: str, config: str, env
     for header, options in old.items():
         if header.startswith("audit") and new.get(header) != options:
             yield (
-                f"The stanza {header} would be changed or removed. With a changed stanza, no node can become the "
-                "leader. Without it, the device and its salt are lost. Keep the stanza as it is."
+                f"The stanza {header} would be changed or removed. If it is changed, no node can become the "
+                "leader. If it is removed, the audit device and its salt are lost. Keep the stanza as it is."
             )
         if header == 'seal "static"':
             keys = [_read_key(new.get(header, {}), name, environment) for name in ("current_key", "previous_key")]

@@ -21,7 +21,10 @@ from .secrets import SecretCheck
 
 
 def avoid_standby_reads(client: VaultClient) -> VaultClient:
-    """Return a client that reads its own writes: one for the leader, if standbys serve reads and it is reachable."""
+    """Return a client that can read its own writes.
+
+    If standbys serve reads and the leader is reachable, this is a client for the leader. Otherwise it is `client`.
+    """
     with suppress(VaultError):
         health = client.status("sys/health")[1]
         if serves_reads_on_standby(detect_product(health.get("version"), health), health.get("version")):
@@ -34,7 +37,7 @@ def avoid_standby_reads(client: VaultClient) -> VaultClient:
 def find_stale_nodes(
     nodes: Sequence[VaultClient], secrets: Sequence[Sequence[SecretCheck]], invalid_token: Optional[str]
 ) -> Iterator[str]:
-    """Yield a sentence for each node that accepts an old token or differs from the leader. It contains no secret.
+    """Yield a message, free of secrets, for each node that accepts an old token or differs from the leader.
 
     Args:
         nodes: a client for each node, all with the same valid token.

@@ -27,7 +27,7 @@ class VaultUnreachableError(VaultError):
 
 
 class VaultMissedRestoreError(VaultUnreachableError):
-    """A node has the keys from before a restore, or cannot reach the leader because of them. Restart Vault."""
+    """A node still uses the keys from before a restore, which may cut it off from the leader. Restart Vault."""
 
 
 class VaultRateLimitError(VaultUnreachableError):

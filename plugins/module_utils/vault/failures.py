@@ -128,7 +128,7 @@ def from_exception(
     if any(_is_timeout(cause) for cause in causes):
         return VaultUnreachableError(
             f"{label}: connected, but no response within {read:g} s. The server is hung or overloaded. If it is only "
-            "slow, increase timeout."
+            "slow, increase the timeout option."
         ), False
     return VaultUnreachableError(
         f"{label}: the connection was lost ({_get_root_cause(causes)}). Check the server's log around this time."
@@ -201,7 +201,7 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
     if status == 407:
         return VaultUnreachableError(
             f"{label}: the proxy requires a login (HTTP 407). Add a user name and password to the proxy URL, or set "
-            "proxies to {} to connect without it."
+            "proxies to {} to connect without the proxy."
         )
     if status == 503 and "sealed" in message:
         return _explain_sealed(label, message)
@@ -241,7 +241,10 @@ def _from_other_response(
 
 
 def describe_proxy(url: str, proxies: Mapping[str, str], from_environment: bool) -> str:
-    """Return the proxy and the source of its setting for messages, without user and password. Empty without a proxy."""
+    """Describe the proxy and where it was configured, for use in messages.
+
+    The user name and password are omitted. The result is empty if no proxy is used.
+    """
     proxy = utils.select_proxy(url, proxies)
     if not proxy:
         return ""

@@ -21,14 +21,14 @@ from .products import refuses_generate_root
 ATTEMPT = "sys/generate-root/attempt"
 
 REMEDY = (
-    "Set vault_recovery_auth to log in instead, or enable root token generation on every node and restart Vault: "
-    "disable_unauthed_generate_root_endpoints = false in OpenBao's listener, "
+    "Set vault_recovery_auth to log in instead, or enable root token generation on every node and restart Vault. "
+    "To enable it, set disable_unauthed_generate_root_endpoints = false in OpenBao's listener, or "
     'enable_unauthenticated_access = ["generate-root"] in Vault 2.'
 )
 
 TARGET_REMEDY = (
-    "Set vault_recovery_target_token to a token for the cluster being replaced. It needs permission to take "
-    "snapshots, to force a restore, and to read the Raft configuration."
+    "Set vault_recovery_target_token to a token for the cluster being replaced. The token needs permission to "
+    "take snapshots, to force a restore, and to read the Raft configuration."
 )
 
 
@@ -72,7 +72,7 @@ def generate_root(client: VaultClient, key_shares: Sequence[str], cancel_existin
     """Return a new root token, generated from a quorum of unseal or recovery key shares. The caller must revoke it.
 
     Args:
-        cancel_existing: cancel an attempt that is in progress. It may belong to another operator.
+        cancel_existing: cancel a root token generation that is in progress. Another operator may have started it.
 
     Raises:
         VaultConfigError: there are too few key shares, they are invalid, or the server refuses the request.
@@ -124,7 +124,10 @@ def generate_root(client: VaultClient, key_shares: Sequence[str], cancel_existin
 
 
 def _decode(encoded: str, otp: str) -> str:
-    """Decode the token. It is XORed with the one-time password, in base64 without padding (vault/generate_root.go)."""
+    """Decode the root token.
+
+    Vault XORs the token with the one-time password and encodes it as unpadded base64 (vault/generate_root.go).
+    """
     raw = base64.b64decode(encoded + "=" * (-len(encoded) % 4))
     if len(raw) != len(otp):
         raise VaultConfigError("Vault's encoded root token is not the same length as its one-time password.")

@@ -81,7 +81,7 @@ class NodeHealth:
 
 
 def read_health(client: VaultClient) -> NodeHealth:
-    """Read all state that a node returns without a token. With a token, also read autopilot.
+    """Read all state that a node returns without a token. If the client has a token, also read autopilot.
 
     Does not raise an error if the node is down, sealed or not initialized.
 
@@ -120,7 +120,7 @@ def read_health(client: VaultClient) -> NodeHealth:
         return NodeHealth(url=url, reachable=False, problem=str(error))
 
     def get_field(name: str) -> Any:
-        # A listener that redacts a value returns an empty one, or omits it.
+        # A listener that redacts a field either returns it empty or omits it.
         values = (value for value in (health.get(name), seal.get(name)) if value not in (None, ""))
         return next(values, None)
 

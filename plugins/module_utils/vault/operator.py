@@ -32,7 +32,7 @@ def initialize(
     pgp_keys: Optional[Sequence[str]] = None,
     root_token_pgp_key: Optional[str] = None,
 ) -> dict[str, Any]:
-    """Initialize the cluster. With an auto-unseal, the key shares are recovery key shares.
+    """Initialize the cluster. If it uses auto-unseal, the key shares are recovery key shares.
 
     Returns:
         The output of ``vault operator init -format=json``, without the hexadecimal copies of the keys.
@@ -101,8 +101,8 @@ def unseal(
     """Send key shares until the node is unsealed or all are used.
 
     Args:
-        key_shares: unseal key shares. With migrate, the recovery key shares of the old seal.
-        migrate: the key shares are for a seal migration, which the node's configuration has started.
+        key_shares: unseal key shares. If `migrate` is set, the key shares of the old seal.
+        migrate: whether the key shares are for a seal migration that was initiated in the node's configuration.
         reset: discard the key shares that were sent before.
 
     Returns:
@@ -132,7 +132,8 @@ def unseal(
             raise VaultConfigError(
                 f"{client.connection.url} refused key share {number} of {len(key_shares)} ({format_errors(error)}). "
                 "Check that the key shares belong to this cluster and to the node's current seal, and that you "
-                "supplied enough distinct shares. Restored data needs the shares from the time of its snapshot."
+                "supplied enough distinct shares. "
+                "After a restore, use the key shares that were valid when the snapshot was taken."
             ) from None
         # Vault resets the progress to 0 when it has enough key shares. A joining node stays sealed for another
         # second, and another key share would start a new round.

@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The differences between Vault and OpenBao, and between their versions, that this collection depends on.
 
-"Tested" marks versions on which a difference was observed. The others are from release notes and source code.
+"Tested" marks versions on which a difference was observed. The other facts come from release notes and source code.
 """
 
 from __future__ import annotations
@@ -30,11 +30,14 @@ and return 404 for some tokens (tested with 2.6.2).
 SEAL_TYPE_SINCE = {OPENBAO: (2, 4), VAULT: (1, 15)}
 """First versions in which ``sys/seal-status`` reports the seal type.
 
-In older versions, an initialized node with an auto-unseal reports the type of its recovery keys, ``shamir``.
+In older versions, an initialized node that uses auto-unseal reports the type of its recovery keys, ``shamir``.
 """
 
 DECLARATIVE_AUDIT_SINCE = {OPENBAO: (2, 4)}
-"""First versions with ``audit`` stanzas. The leader removes a device whose stanza it lacks (tested with 2.6, 2.7)."""
+"""First versions with ``audit`` stanzas.
+
+The leader removes a declared audit device if its own configuration has no stanza for it (tested with 2.6 and 2.7).
+"""
 
 COMPATIBLE_PRODUCTS = {((VAULT, (1, 14)), (OPENBAO, (2, 6)))}
 """Source and target versions of different products for which `make compat` tests a restore."""
@@ -42,7 +45,7 @@ COMPATIBLE_PRODUCTS = {((VAULT, (1, 14)), (OPENBAO, (2, 6)))}
 ROOT_NAMESPACE_PATH = re.compile(
     r"/?v1/sys/(audit|config/state|generate-root|health|init|leader|seal-status|step-down|storage|unseal)(/|$)"
 )
-"""Paths of the whole cluster. With a namespace header, OpenBao returns 400 for most of them (tested with 2.7.2)."""
+"""Cluster-wide API paths. OpenBao returns 400 for most of them if a namespace header is sent (tested with 2.7.2)."""
 
 _OPENBAO_WORDS = {
     r"\b((?:[Ss]t(?:art|op)|[Rr]estart|install|If|log of) )Vault\b(?! \d)": r"\1OpenBao",
@@ -62,20 +65,20 @@ def read_variable(environ: Mapping[str, str], suffix: str) -> Optional[str]:
 
 
 def common_product(products: Iterable[Optional[str]]) -> Optional[str]:
-    """Return the product of all nodes that report one, or None if there is not exactly one."""
+    """Return the product that the nodes run, or None if they report different products or none at all."""
     known = set(filter(None, products))
     return known.pop() if len(known) == 1 else None
 
 
 def name_product(message: str, product: Optional[str]) -> str:
-    """Return the message with the name and the commands of this product. Messages are written for Vault."""
+    """Adapt a message that was written for Vault to the name and the commands of the given product."""
     for pattern, replacement in _OPENBAO_WORDS.items() if product == OPENBAO else ():
         message = re.sub(pattern, replacement, message)
     return message
 
 
 def replication_problem(url: str, health: Mapping[str, Any]) -> Optional[str]:
-    """Return the reason to refuse a replication secondary of Vault Enterprise, from sys/health. Otherwise None."""
+    """Return an error message if sys/health shows a Vault Enterprise replication secondary, otherwise None."""
     for field, name in (("replication_dr_mode", "disaster recovery"), ("replication_performance_mode", "performance")):
         if health.get(field) == "secondary":
             return (
@@ -130,7 +133,7 @@ def reports_seal_type(version: Optional[str]) -> bool:
 
 
 def seal_type(response: Mapping[str, Any]) -> Optional[str]:
-    """Return the type of the seal from ``sys/seal-status``; None for an auto-unseal whose type is not reported."""
+    """Return the type of the seal from ``sys/seal-status``, or None if the auto-unseal type is not reported."""
     kind = response.get("type")
     return None if kind == "shamir" and response.get("recovery_seal") else kind
 

@@ -11,7 +11,7 @@ from typing import Any
 from ..times import parse_retry_after
 
 MAX_WAIT = 90.0
-"""Total seconds that one request waits. This covers a quota with an interval of one minute."""
+"""Maximum total wait for one request, in seconds. This covers a quota with an interval of one minute."""
 
 QUOTA_EXCEEDED = "rate limit quota exceeded"
 
@@ -26,7 +26,7 @@ def send_with_backoff(send: Callable[[], Any], sleep: Callable[[float], None], u
     while True:
         response = send()
         retry_after = response.headers.get("Retry-After", "")
-        # sys/health returns 429 for a standby, and Vault sends Retry-After only if the operator enabled it.
+        # sys/health returns 429 for a standby, and Vault sends Retry-After only if the operator enabled that header.
         if response.status_code != 429 or not (retry_after or QUOTA_EXCEEDED in response.text):
             return response
         if '"standby"' in response.text:

@@ -44,7 +44,7 @@ class SecretCheck:
 
 
 def check_secret(client: VaultClient, path: str, values: bool = False, revoke_lease: bool = True) -> SecretCheck:
-    """Read a path as an application does. Revoke a lease that this creates.
+    """Read a path as an application does. If the read creates a lease, revoke the lease.
 
     Args:
         path: path as for ``vault kv get`` or ``vault read``: ``secret/app/db``, ``database/creds/readonly``.

@@ -3,8 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Write the files of a Vault server on its host, after Vault and systemd have validated them.
 
-Vault validates the new configuration in a temporary directory, with an empty data directory and the new certificates. It runs
-as its own user, with the environment that has the seal's credentials. This does not affect the running server.
+Vault validates the new configuration in a temporary directory, with an empty data directory and the new certificates.
+The validation runs as Vault's user, with the seal's credentials in its environment. It does not affect the running
+server.
 """
 
 from __future__ import annotations
@@ -132,7 +133,8 @@ class ServerFiles:
     def apply(self, protect_data: bool = False) -> Outcome:
         """Validate everything, then write the files that differ. The systemd unit is written last.
 
-        With `protect_data`, refuse changes that harm a node with data. Raises VaultConfigError and FileError.
+        If `protect_data` is set, refuse changes that would harm a node with data.
+        Raises VaultConfigError and FileError.
         """
         files = list(self._files())
         before = {file.path: read(file.path, MAX_FILE_BYTES) for file in files}
@@ -158,7 +160,7 @@ class ServerFiles:
     def newer_than(self, started_file: str) -> bool:
         """Return whether the program, or a file that it reads only at startup, is newer than `started_file`.
 
-        The time of `started_file` only counts if root owns the file. Otherwise Vault's user could prevent restarts.
+        The timestamp of `started_file` is ignored unless root owns it. Otherwise Vault's user could prevent restarts.
         """
         desired = self._desired
         paths = (desired.program, desired.environment.path, desired.config.path, desired.unit.path)
@@ -203,7 +205,7 @@ class ServerFiles:
 
     @contextmanager
     def _stage(self) -> Iterator[str]:
-        """Create the temporary directory for the validation. Only root can write to it, and Vault's user can read it."""
+        """Create the temporary directory for the validation. Root can write to it; Vault's user can only read it."""
         desired, user = self._desired, self._desired.user
         stage = tempfile.mkdtemp(prefix="vault-check-")
         try:
@@ -250,7 +252,7 @@ class ServerFiles:
             )
 
     def _check_unit(self, stage: str) -> None:
-        # The file needs the same suffix, because systemd depends on it.
+        # Keep the file name, because systemd derives the unit type from its suffix.
         unit = f"{stage}/{os.path.basename(self._desired.unit.path)}"
         put(unit, Content(self._desired.unit.content.encode(), 0o644, *self._root))
         code, out, err = self._run(["systemd-analyze", "verify", unit])

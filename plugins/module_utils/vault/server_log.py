@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Recognize in a server's log why the server does not serve requests.
+"""Search a server's log for the reason why the server does not serve requests.
 
 The audit and seal patterns were tested with text logs of Vault 1.21 and OpenBao 2.6. The other patterns and the JSON
 format were not tested with a server.
@@ -21,7 +21,7 @@ _CAUSES = (
         "failed to create audit entry|sanity check failed|syslog",
         (
             "An audit device cannot be opened, so no node can become the leader. Make its target "
-            "available on every node. Do not disable the device."
+            "available on every node. Do not disable the audit device."
         ),
     ),
     (
@@ -29,7 +29,7 @@ _CAUSES = (
         "dial |no space left|broken pipe|i/o timeout",
         (
             "The audit devices cannot log, so Vault refuses every request. Make their targets available on every "
-            "node. Do not disable a device."
+            "node. Do not disable any audit device."
         ),
     ),
     (
@@ -40,7 +40,7 @@ _CAUSES = (
     (
         "failed to set up declarative plugins",
         "declarative plugins",
-        "A plugin stanza does not fit the snapshot's plugin catalog. Use the plugin stanzas of the origin cluster.",
+        "A plugin stanza does not match the snapshot's plugin catalog. Use the plugin stanzas of the source cluster.",
     ),
     ("no space left on device", "no space left", "A disk is full. Free up space."),
     (
@@ -66,10 +66,10 @@ def find_cause(log: str) -> dict[str, str]:
     """Return ``cause`` (one of ADVICE, or empty) and ``line`` (the evidence, or else the server's last error)."""
     lines: list[str] = []
     for record in reversed(_parse_records(log)):
-        # Errors before the last successful start are resolved.
+        # Ignore errors from before the last successful start, because they are already resolved.
         if re.match(r"\[INFO\] +core: post-unseal setup complete", record):
             break
-        # Any client can choose a request path, and the errors of secrets engines may contain secrets.
+        # Drop request paths, which any client can choose, and secrets engine errors, which may contain secrets.
         if _SERVER_ERROR.match(record):
             lines.append(_REQUEST_PATH.sub("", record))
     for pattern, details, advice in _CAUSES:

@@ -55,7 +55,7 @@ class Survey:
         return [f"{path}/{key}" for key in self.keys(f"sys/leases/lookup/{path}") if not key.endswith("/")]
 
     def lease(self, lease_id: str) -> dict[str, Any] | None:
-        """Return the times of a lease, or None if it no longer exists."""
+        """Return the timestamps and the TTL of a lease, or None if it no longer exists."""
         try:
             return self.write("sys/leases/lookup", lease_id=lease_id)
         except VaultApiError as error:

@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Check from outside whether Prometheus and Alertmanager can send alerts, and notify if not.
 
-Prometheus must be ready, and Alertmanager must receive the always-firing alert. Sources: Prometheus' documentation,
-"Management API"; Alertmanager's OpenAPI description of its API v2, GET /alerts.
+Prometheus must be ready, and Alertmanager must receive the always-firing alert. The requests are described in
+"Management API" in the Prometheus documentation, and under GET /alerts in the OpenAPI description of Alertmanager.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from ..host.run_lock import locked
 from ..notify import delivery, spool, transport
 
 MAX_STEP_SECONDS = 60.0
-"""Maximum seconds that one run adds to the duration of a failure, so that time when the host was off does not count."""
+"""Maximum seconds that one run adds to the duration of a failure. The limit excludes downtime of this host."""
 REPORTED = 1e9
 """Sentinel duration for a reported failure. It is kept until the target is healthy, even if the problem changes."""
 
@@ -69,8 +69,8 @@ class Settings(NamedTuple):
         alert: name of the alert that always fires.
         grace_period: seconds for which a server may be unavailable, so that a restart causes no alert.
         heartbeat_age: maximum age of the alert in seconds, since Prometheus last sent it. Prometheus sends it every
-            minute. After a restart the first attempt precedes Alertmanager discovery (tested), which may leave a
-            gap of more than two minutes.
+            minute. In tests, a restarted Prometheus made its first attempt before it had discovered Alertmanager.
+            A restart can therefore leave a gap of more than two minutes.
         timeout: request timeout in seconds.
         reminder_seconds: seconds after which an ongoing failure is reported again.
         delivery: webhooks to notify.
@@ -164,7 +164,7 @@ def check_target(target: Target, settings: Settings, now: float, fetch: Fetch = 
 
 
 def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) -> Health:
-    """Check that each Prometheus has recently sent the alert (by its label), and that the alert is not silenced."""
+    """Check that each Prometheus server has recently sent the heartbeat alert, and that the alert is not silenced."""
     try:
         alerts = [
             (alert["status"]["state"], _parse_timestamp(alert["updatedAt"]), alert.get("labels", {}).get("prometheus"))
@@ -174,7 +174,7 @@ def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) ->
         problem = f"{title} did not return a list of alerts ({type(error).__name__}). Check its URL."
         return Health(problem, settings.grace_period)
     labels = sorted({str(sender) for _state, _updated, sender in alerts if sender})
-    # Without the label, the alerts of several servers cannot be distinguished.
+    # If the alerts have no "prometheus" label, their senders cannot be distinguished.
     names: list[Optional[str]] = [target.name for target in settings.targets if labels and target.kind == "prometheus"]
     for sender in names or [None]:
         name = f"{settings.alert} alert" + (f" from Prometheus {sender}" if sender else "")
@@ -194,7 +194,7 @@ def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) ->
 
 
 def _parse_timestamp(stamp: str) -> float:
-    """Parse an RFC 3339 time. Ignore its fraction, because Python before 3.11 cannot parse nine digits."""
+    """Parse an RFC 3339 time. Ignore fractional seconds, because Python before 3.11 cannot parse nine digits."""
     match = re.fullmatch(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.\d+)?(Z|[+-]\d\d:\d\d)", stamp)
     if match is None:
         raise ValueError("not a time")
@@ -255,11 +255,11 @@ def run(
     fetch: Fetch = transport.fetch,
     post: Callable[..., transport.Response] = transport.post,
 ) -> dict[str, Any]:
-    """Check the targets, save the state, notify, and return the report. Its `problem` is None if everything succeeded.
+    """Check the targets, save the state, notify, and return the report. On success, `problem` is None.
 
-    An alert that a destination refused fails the run, because the alert is not resent to that destination.
+    If a destination refuses an alert, the run fails, because the alert is not sent to that destination again.
 
-    Raises BusyError if another run is in progress, ConfigError and FileError if the run could not start.
+    Raises BusyError if another run is in progress, and ConfigError or FileError if the run could not start.
     """
     start_time = time.monotonic()
     with locked(settings.state_directory, "watchdog run"):
@@ -291,7 +291,7 @@ def run(
         except FileError as error:
             problems.append(str(error))
         with suppress(FileError):
-            # This includes events from a killed run. The spool recognizes each event by its ID.
+            # The pending events include those of a killed run. The spool detects duplicates by event ID.
             report["delivery"] = delivery.deliver(
                 memory.pending, "unconfigured", memory.delivery, settings.delivery, save, clock, post=post
             )

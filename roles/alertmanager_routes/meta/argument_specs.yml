@@ -3,9 +3,8 @@ argument_specs:
   main:
     short_description: Configure Alertmanager receivers and routes
     description:
-      - Writes the entire Alertmanager configuration, checks it with amtool, reloads Alertmanager, and verifies that it
-        uses the configuration.
-      - Critical alerts go to every receiver in O(alertmanager_routes_critical). C(Watchdog) goes to an external dead
+      - Writes the entire Alertmanager configuration, checks it with amtool, reloads Alertmanager, and verifies that Alertmanager uses the new configuration.
+      - Critical alerts go to every receiver in O(alertmanager_routes_critical). The C(Watchdog) alert goes to an external dead
         man's switch.
       - C(docs/guides/alert-routes.md) has examples.
     options:
@@ -17,8 +16,8 @@ argument_specs:
       alertmanager_routes_receivers:
         description: >-
           Receivers, keyed by name, with the options of O(custodes.security_dr.alertmanager_config#module:receivers).
-          The C(type) is C(webhook), C(heartbeat), C(slack), C(pagerduty), C(opsgenie), C(jsm) or C(email). Each
-          C(*_secret) is a name in O(alertmanager_routes_secrets).
+          The C(type) is C(webhook), C(heartbeat), C(slack), C(pagerduty), C(opsgenie), C(jsm) or C(email). Each option that ends in C(_secret) names an entry
+          in O(alertmanager_routes_secrets).
         type: dict
         default: {}
       alertmanager_routes_default:
@@ -34,7 +33,7 @@ argument_specs:
         elements: str
         default: []
       alertmanager_routes_watchdog:
-        description: Names of the receivers that get C(Watchdog) once a minute. Their type must be C(heartbeat) or C(webhook).
+        description: Names of the receivers that get the C(Watchdog) alert once a minute. Their type must be C(heartbeat) or C(webhook).
         type: list
         elements: str
         default: []
@@ -55,9 +54,10 @@ argument_specs:
         default: false
       alertmanager_routes_peers:
         description: >-
-          C(HOST:9094) of every Alertmanager, including this one. If the list is empty, each Alertmanager sends every
-          notification. Requires O(alertmanager_routes_install), and is supported only on Debian and Ubuntu. A change
-          restarts Alertmanager. If it does not start, the role restores the previous peers.
+          Cluster address (C(HOST:9094)) of every Alertmanager instance, including this one. If the list is empty, the
+          instances do not form a cluster, and each instance sends every notification. This option requires
+          O(alertmanager_routes_install), and is supported only on Debian and Ubuntu. If the list changes, the role restarts
+          Alertmanager. If Alertmanager then fails to start, the role restores the previous peers.
         type: list
         elements: str
         default: []
@@ -70,11 +70,11 @@ argument_specs:
         type: str
         default: amtool
       alertmanager_routes_service:
-        description: Name of the systemd service, which the role starts and enables. If empty, the role does not manage it.
+        description: Name of the systemd service, which the role starts and enables. If empty, the role does not manage the service.
         type: str
         default: prometheus-alertmanager.service
       alertmanager_routes_group:
-        description: Group that Alertmanager runs as. It can read the configuration and the secrets.
+        description: Group that Alertmanager runs as. This group can read the configuration and the secrets.
         type: str
         default: prometheus
       alertmanager_routes_reload:

@@ -1,5 +1,5 @@
 ---
-# The role uses a drop-in, because the operator manages the package's arguments file.
+# The role sets the peers in a systemd drop-in, because the operator manages the package's file of command-line arguments.
 - name: Check whether the drop-in exists
   ansible.builtin.stat:
     path: "{{ __alertmanager_routes_drop_in }}"
@@ -60,7 +60,7 @@
       when: (__alertmanager_routes_peers_changed and not ansible_check_mode) or __alertmanager_routes_peers_stale # noqa: no-handler
       register: __alertmanager_routes_restarted
 
-    # systemd also reports success for a process that exits a moment later.
+    # systemd reports a successful start even if the process exits a moment later.
     - name: Wait until Alertmanager responds
       ansible.builtin.uri:
         url: "{{ alertmanager_routes_url }}/-/ready"
@@ -103,5 +103,5 @@
           {{ alertmanager_routes_peers | join(', ') | default('[]', true) }}: {{ ansible_failed_result.msg | default('unknown reason') }}
           See its log: journalctl -u {{ alertmanager_routes_service }}. The previous state of
           {{ __alertmanager_routes_drop_in }} was restored, and
-          {{ 'the service was restarted with it.' if __alertmanager_routes_restored.msg | default('') | length == 0
-          else 'the service does not start with it either: ' ~ __alertmanager_routes_restored.msg }}
+          {{ 'the service was restarted with the previous peers.' if __alertmanager_routes_restored.msg | default('') | length == 0
+          else 'the service does not start with the previous peers either: ' ~ __alertmanager_routes_restored.msg }}

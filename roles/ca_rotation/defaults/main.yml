@@ -1,23 +1,23 @@
 ---
-# vault_pki: Vault creates the new root. files: the operator creates it and provides it as a file.
+# Set this to vault_pki if Vault creates the new root, or to files if you create the root and provide it as a PEM file.
 ca_rotation_provider: vault_pki
 
 # Connection and login options of the Vault modules.
 ca_rotation_vault: {}
 ca_rotation_mount: pki
 
-# Names of the two roots: the issuers in Vault, and the files in the trust stores.
+# Names of the two roots. Each name identifies both the issuer in Vault and the file in the trust stores.
 ca_rotation_old: ""
 ca_rotation_new: ""
 ca_rotation_common_name: ""
 ca_rotation_ttl: 87600h
 ca_rotation_key_type: rsa
 
-# For the files provider: the roots as PEM files on the controller.
+# PEM files on the controller that contain the roots. Only the files provider uses them.
 ca_rotation_old_file: ""
 ca_rotation_new_file: ""
 
-# Hosts that must trust the root, and the file to verify their trust stores with.
+# Hosts that must trust the root, and the CA bundle that the role reads on each host to verify its trust store.
 ca_rotation_hosts: all
 ca_rotation_bundle: /etc/ssl/certs/ca-certificates.crt
 ca_rotation_trust_role: custodes.security_dr.trust_store
@@ -26,7 +26,7 @@ ca_rotation_trust_role: custodes.security_dr.trust_store
 ca_rotation_endpoints: []
 ca_rotation_wait: 60
 
-# Test certificates to request from Vault: role, name, and mount if it is not ca_rotation_mount.
+# Test certificates to request from Vault. Each entry has the keys role, name and, optionally, mount.
 ca_rotation_probes: []
 
 # Custom task files on the controller.
@@ -39,5 +39,5 @@ ca_rotation_cert_manager: []
 ca_rotation_retire: ""
 
 # Directory on the controller for the roots, copies of the hosts' trust stores, and the reissuance state. It contains no
-# secrets. Keep it until the rotation is complete.
+# secrets. Keep the directory until the rotation is complete.
 ca_rotation_directory: "{{ lookup('ansible.builtin.env', 'PWD') }}/ca-rotation"

@@ -13,13 +13,13 @@ argument_specs:
     options: &options
       ca_rotation_provider:
         description:
-          - With V(vault_pki), Vault creates, activates and retires the root.
+          - If set to V(vault_pki), Vault creates, activates and retires the root.
           - Use V(files) for any other CA, such as step-ca. You then create and activate the root yourself.
         type: str
         choices: [vault_pki, files]
         default: vault_pki
       ca_rotation_vault:
-        description: Connection and login options of M(custodes.security_dr.ca_issuer) for Vault. Encrypt them with
+        description: Vault connection and login options, as accepted by M(custodes.security_dr.ca_issuer). Encrypt them with
           Ansible Vault.
         type: dict
         default: {}
@@ -29,8 +29,8 @@ argument_specs:
         type: str
         default: pki
       ca_rotation_old:
-        description: Name of the old root. It is the name or ID of the issuer in Vault, and the name in the trust
-          stores.
+        description: Name of the old root. In Vault, this is the name or ID of the issuer. The trust stores use
+          the same name for the root.
         type: str
         default: ""
       ca_rotation_new:
@@ -51,11 +51,11 @@ argument_specs:
         choices: [rsa, ec]
         default: rsa
       ca_rotation_old_file:
-        description: PEM file of the old root on the controller. Used with V(files).
+        description: PEM file of the old root on the controller. Used only if C(ca_rotation_provider) is V(files).
         type: str
         default: ""
       ca_rotation_new_file:
-        description: PEM file of the new root on the controller. Used with V(files).
+        description: PEM file of the new root on the controller. Used only if C(ca_rotation_provider) is V(files).
         type: str
         default: ""
       ca_rotation_hosts:
@@ -69,7 +69,7 @@ argument_specs:
       ca_rotation_trust_role:
         description:
           - Role that updates the trust store of a host. It takes C(trust_store_roots) and C(trust_store_endpoint_scan).
-          - Set your own role if another tool distributes roots.
+          - If another tool distributes the roots, set this option to a role of your own.
         type: str
         default: custodes.security_dr.trust_store
       ca_rotation_endpoints:
@@ -102,8 +102,9 @@ argument_specs:
             required: true
       ca_rotation_activate_tasks:
         description: >-
-          Task file that makes the CA sign with the new root. It runs on the controller. With V(vault_pki) it runs after
-          Vault has activated the root, for example to re-sign an intermediate in another mount. It must be idempotent.
+          Task file that makes the CA sign with the new root. It runs on the controller. The tasks must be idempotent.
+          If the provider is V(vault_pki), they run after Vault has activated the root, so you can use them, for example,
+          to re-sign an intermediate CA in another mount.
         type: str
         default: ""
       ca_rotation_reissue_tasks:
@@ -143,7 +144,7 @@ argument_specs:
           it until the rotation is complete.
         type: path
   recover:
-    short_description: Read the root of a rebuilt authority
+    short_description: Read the root of a rebuilt certificate authority
     description: A step of C(playbooks/rotate_root_ca.yml) or C(playbooks/recover_ca.yml).
     options: *options
   prepare:

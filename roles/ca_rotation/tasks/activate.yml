@@ -25,7 +25,7 @@
   loop_control:
     label: "{{ item.role }}"
   register: __ca_rotation_probe_results
-  # This is only a test, and the private key is discarded.
+  # The certificate is only a test, and its private key is discarded.
   changed_when: false
 
 - name: Fail if a Vault role does not issue from the new root
@@ -34,7 +34,7 @@
     fail_msg: >-
       Vault's role {{ item.item.mount | default(ca_rotation_mount) }}/{{ item.item.role }} issues from
       {{ item.issuer }}, not from {{ ca_rotation_new }}. All hosts trust the new root, and the old root was not removed, so no connection is affected. Set
-      the role's issuer_ref to default, or have the new root sign the intermediate. Then run the playbook again.
+      the role's issuer_ref to default, or sign the intermediate CA with the new root. Then run the playbook again.
     quiet: true
   loop: "{{ __ca_rotation_probe_results.results }}"
   loop_control:

@@ -1,7 +1,7 @@
 ---
 # This file is separate because only these tasks need the kubernetes.core collection. cert-manager reissues a certificate
-# when its Secret is missing (see the cert-manager documentation, "Certificate resource"). Running pods keep the mounted
-# certificate meanwhile.
+# when its Secret is missing (see the cert-manager documentation, "Certificate resource"). In the meantime, running pods
+# keep the certificate that they have mounted.
 - name: Reissue the certificates unless the new root already issued them
   when: __ca_rotation_needs_reissue
   vars:
@@ -30,7 +30,7 @@
         state: absent
       no_log: true
 
-    # The revision increases with each issuance, so the new Secret need not be read.
+    # The revision increases with each issuance, so the role does not have to read the new Secret.
     - name: Wait until cert-manager has reissued the certificate
       kubernetes.core.k8s_info:
         <<: *certificate

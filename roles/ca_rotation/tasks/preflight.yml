@@ -7,7 +7,7 @@
       - ca_rotation_provider == 'vault_pki' or (ca_rotation_old_file | length > 0 and ca_rotation_new_file | length > 0)
     fail_msg: >-
       Options are missing, or both roots have the same name. Nothing was changed. Set ca_rotation_old and ca_rotation_new to two different names, and
-      ca_rotation_endpoints to all servers that use this CA. With ca_rotation_provider 'files', also set
+      ca_rotation_endpoints to all servers that use this CA. If ca_rotation_provider is 'files', also set
       ca_rotation_old_file and ca_rotation_new_file.
     quiet: true
 

@@ -6,7 +6,7 @@
       - ca_rotation_provider == 'vault_pki' or ca_rotation_new_file | length > 0
     fail_msg: >-
       Options are missing. Nothing was changed. Set ca_rotation_new to the name of the root (the issuer name in Vault),
-      and ca_rotation_endpoints to all servers that use this CA. With ca_rotation_provider 'files', also set
+      and ca_rotation_endpoints to all servers that use this CA. If ca_rotation_provider is 'files', also set
       ca_rotation_new_file.
     quiet: true
 

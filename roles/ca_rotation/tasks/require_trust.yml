@@ -3,7 +3,7 @@
   ansible.builtin.assert:
     that: __ca_rotation_unverified_hosts | length == 0
     fail_msg: >-
-      These hosts are not verified to trust {{ ca_rotation_new }}: {{ __ca_rotation_unverified_hosts | join(', ') }}. The
+      The playbook could not verify that these hosts trust {{ ca_rotation_new }}: {{ __ca_rotation_unverified_hosts | join(', ') }}. The
       CA and the server certificates were not changed. Make the hosts reachable, then run the playbook
       again without --limit.
     quiet: true

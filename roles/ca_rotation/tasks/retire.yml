@@ -3,8 +3,8 @@
   ansible.builtin.debug:
     msg: >-
       All hosts trust {{ ca_rotation_new }}, and all servers use it. The old root was not removed from any host. Client
-      certificates were not checked. When nothing else needs {{ ca_rotation_old }}, run the playbook again with its name
-      in ca_rotation_retire.
+      certificates were not checked. When nothing else needs {{ ca_rotation_old }}, run the playbook again with
+      ca_rotation_retire set to that name.
   when: ca_rotation_retire | length == 0
 
 - name: Retire the old root

@@ -6,7 +6,7 @@
     flat: true
     fail_on_missing: false
   register: __ca_rotation_initial_bundle
-  # The host is not changed.
+  # Fetching a file does not change the host.
   changed_when: false
   check_mode: false
   when: __ca_rotation_skip_old
@@ -16,7 +16,7 @@
     name: "{{ ca_rotation_trust_role }}"
   vars:
     trust_store_roots: "{{ __ca_rotation_other_roots + __ca_rotation_desired_roots | rejectattr('name', 'in', __ca_rotation_excluded_names) | list }}"
-  # When the old root is being removed, hosts that have the new root need no changes. Only hosts that were added later need
-  # this step. If an interrupted run removed the old root from some stores only, the last steps of the playbook remove
-  # the rest.
+  # When the old root is being removed, hosts that have the new root need no changes. Only hosts that were added
+  # during the rotation need this step. If an interrupted run removed the old root from only some trust stores, the last
+  # steps of the playbook remove it from the others.
   when: not (__ca_rotation_retiring and __ca_rotation_has_new)

@@ -5,7 +5,7 @@
     dest: "{{ __ca_rotation_directory }}/{{ inventory_hostname }}.bundle.pem"
     flat: true
   register: __ca_rotation_fetched_bundle
-  # The host is not changed.
+  # Fetching a file does not change the host.
   changed_when: false
 
 - name: Verify that this host trusts every required root

@@ -1,6 +1,6 @@
 ---
 __ca_rotation_directory: "{{ ca_rotation_directory | custodes.security_dr.controller_path }}"
-# Resolve relative paths against the operator's working directory. A lookup would search the role instead.
+# Resolve relative paths against the operator's working directory. A lookup would search the role's directories instead.
 __ca_rotation_old_path: "{{ ca_rotation_old_file | custodes.security_dr.controller_path }}"
 __ca_rotation_new_path: "{{ ca_rotation_new_file | custodes.security_dr.controller_path }}"
 # Names of the issuers in Vault, for messages.
@@ -12,7 +12,7 @@ __ca_rotation_retiring: >-
   {{ ca_rotation_retire | length > 0
   and (hostvars['localhost'].__ca_rotation_initial_scan.certificates | selectattr('serial', 'defined') | rejectattr('valid') | length == 0
   or hostvars['localhost'].__ca_rotation_old_issuer | default([]) | selectattr('state', 'eq', 'retired') | length > 0) }}
-# An old root that is being removed or has expired is neither added to more hosts nor verified.
+# If the old root is being removed or has expired, the role does not add it to more hosts or verify that hosts trust it.
 __ca_rotation_skip_old: "{{ __ca_rotation_retiring or hostvars['localhost'].__ca_rotation_old_expired }}"
 __ca_rotation_base64_values: >-
   {{ hostvars['localhost'].__ca_rotation_pem.values()
@@ -23,8 +23,8 @@ __ca_rotation_bundle_text: >-
 __ca_rotation_has_old: "{{ __ca_rotation_base64.old is defined and __ca_rotation_base64.old in __ca_rotation_bundle_text }}"
 __ca_rotation_has_new: "{{ __ca_rotation_base64.new in __ca_rotation_bundle_text }}"
 __ca_rotation_excluded_names: "{{ [ca_rotation_old] if __ca_rotation_skip_old and not __ca_rotation_has_old else [] }}"
-# Records the root under which a host's certificates were reissued. The endpoint scan is not sufficient: a host may have
-# certificates without an endpoint.
+# This file records which root issued a host's new certificates. The endpoint scan cannot replace the file, because a host
+# may have certificates that no endpoint presents.
 __ca_rotation_state_file: "{{ __ca_rotation_directory }}/{{ inventory_hostname }}.reissued"
 __ca_rotation_needs_reissue: >-
   {{ hostvars['localhost'].__ca_rotation_initial_scan.problems | length > 0 or __ca_rotation_state_file is not ansible.builtin.file

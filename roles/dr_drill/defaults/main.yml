@@ -1,18 +1,18 @@
 ---
-# Parts to run. --tags and --skip-tags reduce this list further.
+# Drill parts to run. --tags and --skip-tags reduce this list further.
 dr_drill_parts: [vault, logs, certificates, alerting, host_detection, monitoring]
-# rehearsal stops nothing and checks that a drill is possible. drill stops services and measures the recovery.
+# The mode "rehearsal" stops nothing and only checks that a drill is possible. The mode "drill" stops services and measures the recovery.
 dr_drill_mode: rehearsal
 dr_drill_operator: ""
 dr_drill_reason: ""
-# Name of the environment, such as production, and the same name again as a confirmation.
+# Name of the environment, such as production. To confirm a drill, repeat the name in dr_drill_confirm.
 dr_drill_environment: ""
 dr_drill_confirm: ""
-# {begin: "2026-11-27T20:00Z", end: "2026-11-27T22:00Z"}. A drill does not start outside this maintenance window.
+# Maintenance window, such as {begin: "2026-11-27T20:00Z", end: "2026-11-27T22:00Z"}. A drill does not start outside this window.
 dr_drill_window: {}
 # Directory on the controller that stores the drill records. Each drill has one record.
 dr_drill_records: "{{ lookup('ansible.builtin.env', 'PWD') }}/dr-drills"
-# Whether the drill aborts if a part fails.
+# Whether the drill aborts if one of its parts fails.
 dr_drill_stop_on_failure: false
 # Seconds until the rollback timer on the host rolls a fault back.
 dr_drill_rollback_after: 600
@@ -25,7 +25,7 @@ dr_drill_finding_days: 30
 dr_drill_closed_findings: []
 # Path on the controller to the metrics file for the node_exporter textfile collector.
 dr_drill_metrics_file: ""
-# Webhook requests for the start and the end: {start: {url: …, body: …}, end: {…}}. See docs/guides/dr-drill.md.
+# Webhook requests to send when a drill starts and ends: {start: {url: …, body: …}, end: {…}}. See docs/guides/dr-drill.md.
 dr_drill_hooks: {}
 # Key that signs the records: {method: ssh, key: …} or {method: vault_transit, key: …}. See docs/guides/dr-drill-records.md.
 dr_drill_signature: {}
@@ -36,7 +36,7 @@ dr_drill_alertmanagers: []
 dr_drill_alertmanager_options: {}
 dr_drill_abort_labels: {severity: critical}
 dr_drill_abort_ignore: [Watchdog, DR_DRILL_TEST]
-# Seconds to wait for alerts caused by the drill to resolve before the next part starts.
+# Seconds to wait for alerts caused by the drill to resolve before the next drill part starts.
 dr_drill_alert_resolve_wait: 180
 # Options for the alert_receiver_info module, which checks that an alert arrived.
 dr_drill_receiver: {}
@@ -76,7 +76,7 @@ dr_drill_monitoring_fault: {}
 dr_drill_monitoring_labels: {alertname: PrometheusDown}
 dr_drill_monitoring_objective: 120
 
-# schedule_dr_drill.yml: schedule, user and command of the rehearsal on the controller. The command is a list of arguments.
+# Schedule, user and command for the rehearsal that schedule_dr_drill.yml sets up on the controller. The command is a list of arguments.
 dr_drill_schedule_on_calendar: Mon *-*-* 06:00
 dr_drill_schedule_user: root
 dr_drill_schedule_command: []

@@ -1,9 +1,9 @@
 ---
-# Alerts for the metrics of the drills (dr_drill_metrics_file), from the textfile collector of node_exporter.
+# Alerts on the drill metrics. The node_exporter textfile collector reads these metrics from dr_drill_metrics_file.
 groups:
   - name: dr-drill
     rules:
-      # The metric is 0 for a part that has never passed. A quarter has up to 92 days.
+      # The metric is 0 for a drill part that has never passed. A quarter has up to 92 days.
       - alert: DrillOverdue
         expr: time() - max by (part) (custodes_drill_last_passed_timestamp_seconds) > 100 * 86400
         labels:
@@ -14,7 +14,7 @@ groups:
             {{ $labels.part }} of the disaster recovery drill has never passed.{{ else }}The part {{ $labels.part }} of the
             disaster recovery drill last passed {{ $value | humanizeDuration }} ago.{{ end }}
           description: >-
-            Each part should pass every quarter. Without a recent drill, it is not proven that this recovery works.
+            Each drill part should pass every quarter. Until it passes, there is no recent proof that this recovery procedure works.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/drill-overdue.md
 
       - alert: DrillFindingsOpen

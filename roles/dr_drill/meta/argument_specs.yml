@@ -1,9 +1,9 @@
 ---
 argument_specs:
   main:
-    short_description: Fail, because a playbook runs this role
+    short_description: Fail if the role is run directly instead of through its playbook
     description:
-      - This entry point always fails. Use the playbook, which runs the role's steps in order. The options are
+      - This entry point always fails. Use C(playbooks/dr_drill.yml), which runs the role's steps in order. The options are
         documented under the other entry points.
     options: {}
   preflight:
@@ -13,13 +13,13 @@ argument_specs:
     options: &options
       dr_drill_parts:
         description:
-          - Parts to run. To narrow this list, pass part names to C(--tags) or C(--skip-tags).
+          - Drill parts to run. To narrow this list, pass part names to C(--tags) or C(--skip-tags).
         type: list
         elements: str
         default: ["vault", "logs", "certificates", "alerting", "host_detection", "monitoring"]
       dr_drill_mode:
         description:
-          - V(rehearsal) stops nothing and checks that a drill is possible. V(drill) stops services and measures the recovery.
+          - Run mode. V(rehearsal) stops nothing and only checks that a drill is possible. V(drill) stops services and measures the recovery.
         type: str
         choices: [rehearsal, drill]
         default: "rehearsal"
@@ -40,8 +40,7 @@ argument_specs:
         default: ""
       dr_drill_confirm:
         description:
-          - Repeat the environment name here to confirm the drill. Required for O(dr_drill_mode=drill), unless you run
-            only the V(vault) part.
+          - Repeat the environment name here to confirm the drill. Required if O(dr_drill_mode=drill), unless V(vault) is the only drill part that you run.
         type: str
         default: ""
       dr_drill_window:
@@ -56,7 +55,7 @@ argument_specs:
         type: path
       dr_drill_stop_on_failure:
         description:
-          - Whether the drill aborts if a part fails.
+          - Whether the drill aborts if one of its parts fails.
         type: bool
         default: false
       dr_drill_rollback_after:
@@ -97,7 +96,7 @@ argument_specs:
         default: {}
       dr_drill_signature:
         description:
-          - Options of M(custodes.security_dr.drill_signature) to sign the records, such as C(method) and C(key). If
+          - Options for M(custodes.security_dr.drill_signature), such as C(method) and C(key). That module signs the records. If
             empty, the records are not signed.
         type: dict
         default: {}
@@ -119,7 +118,7 @@ argument_specs:
         default: {}
       dr_drill_abort_labels:
         description:
-          - Labels that identify real alerts. If an alert with these labels is firing before a part, the drill aborts.
+          - Labels that identify real alerts. If an alert with these labels is firing when a drill part is about to start, the drill aborts.
         type: dict
         default: {"severity": "critical"}
       dr_drill_abort_ignore:
@@ -130,13 +129,13 @@ argument_specs:
         default: ["Watchdog", "DR_DRILL_TEST"]
       dr_drill_alert_resolve_wait:
         description:
-          - Seconds to wait for alerts caused by the drill to resolve before the next part starts. An alert that keeps
-            firing aborts the drill.
+          - Seconds to wait for alerts caused by the drill to resolve before the next drill part starts.
+            If an alert is still firing after this time, the drill aborts.
         type: int
         default: 180
       dr_drill_receiver:
         description:
-          - Options of M(custodes.security_dr.alert_receiver_info) to check that an alert arrived, such as C(type) and C(token).
+          - Options for M(custodes.security_dr.alert_receiver_info), such as C(type) and C(token). That module checks that an alert arrived.
         type: dict
         default: {}
       dr_drill_vault_hosts:
@@ -153,12 +152,12 @@ argument_specs:
         default: []
       dr_drill_vault_objective:
         description:
-          - Maximum number of seconds until the canaries are readable on every node.
+          - Maximum number of seconds until the canary secrets are readable on every node.
         type: int
         default: 300
       dr_drill_vault_data_path:
         description:
-          - Vault data directory on the DR cluster. The drill deletes C(vault.db) and C(raft) in it.
+          - Vault data directory on the DR cluster. The drill deletes C(vault.db) and C(raft) in this directory.
           - The default is C(/opt/vault/data), or C(/opt/openbao/data) if C(vault_product) is V(openbao).
         type: path
       dr_drill_logs_fault:
@@ -197,7 +196,7 @@ argument_specs:
         default: 30
       dr_drill_logs_backlog_wait:
         description:
-          - Maximum number of seconds until the primary backend has received the missed lines after its restart.
+          - Maximum number of seconds for the restarted primary backend to receive the log lines that it missed.
         type: int
         default: 120
       dr_drill_certificates_fault:
@@ -208,7 +207,7 @@ argument_specs:
       dr_drill_certificates_endpoints:
         description:
           - TLS endpoints that must stay valid, in the same format as the C(endpoints) option of
-            M(custodes.security_dr.tls_endpoint_info). One of them gets the renewed certificate.
+            M(custodes.security_dr.tls_endpoint_info). One of these endpoints must serve the certificate that the drill renews.
         type: list
         elements: dict
         default: []
@@ -219,7 +218,8 @@ argument_specs:
         default: ""
       dr_drill_certificates_renew:
         description:
-          - C(host) and C(command) that renew a certificate and reload the server. The command is a list of arguments. It must fail if the CA is unavailable.
+          - The C(command) that renews a certificate and reloads the server, and the C(host) to run it on. The command is a list of
+            arguments. It must fail if the CA is unavailable.
         type: dict
         default: {}
       dr_drill_certificates_objective:
@@ -249,12 +249,12 @@ argument_specs:
         default: 120
       dr_drill_host_detection_host:
         description:
-          - Host that simulates the intrusion. Host detection must be installed on it.
+          - Host on which the drill simulates an intrusion. Host detection must be installed on this host.
         type: str
         default: ""
       dr_drill_host_detection_fault:
         description:
-          - Fault that disconnects this host from its log store, in the same format as O(dr_drill_logs_fault).
+          - Fault that disconnects O(dr_drill_host_detection_host) from its log store, in the same format as O(dr_drill_logs_fault).
         type: dict
         default: {}
       dr_drill_host_detection_command:
@@ -265,7 +265,7 @@ argument_specs:
         default: ["systemctl", "start", "custodes-detection.service"]
       dr_drill_host_detection_directory:
         description:
-          - Directory for the simulated miner's executable.
+          - Directory for the executable of the simulated crypto miner.
         type: path
         default: "/var/tmp"
       dr_drill_host_detection_receiver:
@@ -284,7 +284,7 @@ argument_specs:
         default: {}
       dr_drill_monitoring_labels:
         description:
-          - Labels of the alert that the secondary Prometheus server sends.
+          - Labels of the alert that the secondary Prometheus server sends when the primary server is down.
         type: dict
         default: {"alertname": "PrometheusDown"}
       dr_drill_monitoring_objective:

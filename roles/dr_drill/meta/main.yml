@@ -1,7 +1,7 @@
 ---
 galaxy_info:
   author: the custodes.security_dr authors
-  description: Stops services on purpose, measures the recovery, and writes a record, in six parts that a playbook runs
+  description: Runs a disaster recovery drill that stops services on purpose, measures the recovery, and records the result
   license: GPL-3.0-or-later
   min_ansible_version: "2.19"
   platforms:

@@ -33,7 +33,7 @@
       {{ __dr_drill_delivery.problem }} Check Alertmanager's log and routes (docs/guides/alert-routes.md).
   when: not __dr_drill_rehearsal and not __dr_drill_delivery.arrived
 
-- name: Record the result of the alerting part
+- name: Record the result of the alerting drill
   custodes.security_dr.drill_part:
     result: "{{ 'alert' | custodes.security_dr.drill_result(since=__dr_drill_sent.sent, delivery=__dr_drill_delivery, description='DR_DRILL_TEST') }}"
   when: not __dr_drill_rehearsal

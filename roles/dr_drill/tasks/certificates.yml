@@ -19,7 +19,7 @@
     __dr_drill_new_serials: >-
       {{ __dr_drill_served_serials | difference(__dr_drill_old_serials) if __dr_drill_after.problems | default(['none']) | length == 0 else [] }}
   block:
-    - name: Try to renew the certificate without the CA
+    - name: Try to renew the certificate while the CA is down
       ansible.builtin.command:
         argv: "{{ dr_drill_certificates_renew.command }}"
       delegate_to: "{{ dr_drill_certificates_renew.host }}"
@@ -28,11 +28,11 @@
       changed_when: true
       failed_when: false
 
-    - name: Fail if the renewal succeeded without the CA
+    - name: Fail if the renewal succeeded while the CA was down
       ansible.builtin.fail:
         msg: >-
-          Either {{ dr_drill_certificates_renew.host }} is unreachable, or the renewal succeeded while the CA was stopped. In the latter case, the command in
-          dr_drill_certificates_renew does not use this CA, and the drill cannot detect that the CA is unavailable. Correct the host or the command.
+          Either {{ dr_drill_certificates_renew.host }} is unreachable, or the renewal succeeded while the CA was stopped. If the renewal succeeded, the command
+          in dr_drill_certificates_renew does not use this CA, and the drill cannot detect that the CA is unavailable. Correct the host or the command.
       when: __dr_drill_failed_renewal.rc | default(0) == 0
 
     - name: Start the CA again
@@ -65,12 +65,13 @@
     - name: Fail if no endpoint serves the new certificate
       ansible.builtin.fail:
         msg: >-
-          {{ dr_drill_certificates_renew.host }} renewed its certificate, but after {{ dr_drill_certificates_objective }} s no endpoint has a new certificate,
-          or an endpoint has an invalid one. {{ (__dr_drill_after.problems | default([__dr_drill_after.msg | default('')])) | join(' ') }} Check that the
+          {{ dr_drill_certificates_renew.host }} renewed its certificate, but after {{ dr_drill_certificates_objective }} s either no endpoint has a new
+          certificate, or at least one endpoint has an invalid certificate.
+          {{ (__dr_drill_after.problems | default([__dr_drill_after.msg | default('')])) | join(' ') }} Check that the
           command in dr_drill_certificates_renew reloads the server.
       when: __dr_drill_new_serials | length == 0
 
-    - name: Record the result of the certificates part
+    - name: Record the result of the certificate drill
       custodes.security_dr.drill_part:
         result: "{{ 'certificates' | custodes.security_dr.drill_result(**__dr_drill_values) }}"
       vars:

@@ -5,7 +5,7 @@
   delegate_to: "{{ dr_drill_host_detection_host }}"
   become: "{{ dr_drill_host_detection_fault.become | default(true) }}"
   changed_when: true
-  # The process does not exist if the part failed early.
+  # The process does not exist if this drill part failed early.
   failed_when: false
   ignore_unreachable: true
   when: __dr_drill_miner_directory.path is defined
@@ -20,7 +20,8 @@
   ignore_unreachable: true
   when: __dr_drill_miner_directory.path is defined
 
-# Without a new scan, the alert fires until the next scheduled scan. The next part would mistake it for a real alert.
+# Scan now to resolve the alert. Otherwise, it would keep firing until the next scheduled scan, and the next drill part would
+# mistake it for a real alert.
 - name: Scan the host again
   ansible.builtin.command:
     argv: "{{ dr_drill_host_detection_command }}"

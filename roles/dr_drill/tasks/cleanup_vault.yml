@@ -1,6 +1,7 @@
 ---
-# The restored data contains production secrets and must be deleted. A killed drill may have run long ago, and another cluster may
-# have been initialized on these hosts since. These tasks therefore delete data only from clusters that a drill created.
+# The restored data contains production secrets and must be deleted. These tasks also clean up after a drill that was killed,
+# possibly long ago. Another cluster may have been initialized on these hosts since then, so the tasks delete data only from
+# clusters that a drill created.
 - name: Start Vault on the DR cluster in case a killed drill has stopped it
   ansible.builtin.raw: "{{ hostvars[item].vault_recovery_start_command | default('systemctl start ' ~ hostvars[item].vault_product | default('vault')) }}"
   delegate_to: "{{ item }}"
@@ -96,8 +97,9 @@
       {{ __dr_drill_uncleaned_nodes | map(attribute='item') | zip(__dr_drill_uncleaned_ids) | map('join', ' in cluster ') | join(', ') }}.
       Clusters that a drill has created here: {{ __dr_drill_drill_cluster_ids | join(', ') or 'not known' }}.
       {{ __dr_drill_reasons if __dr_drill_owns_data else 'Nothing was stopped or deleted.' }}
-      Unseal sealed nodes, and compare the cluster IDs with 'vault status'. A node that reports a drill cluster's ID has a copy of the production
-      data: delete it. Other data does not belong to a drill. When no node has a copy, remove the file {{ __dr_drill_state_file }}.
+      Unseal sealed nodes, and compare the cluster IDs with 'vault status'. If a node reports the ID of a drill cluster, it has a copy of the
+      production data. Delete that copy. Data on the other nodes does not belong to a drill.
+      When no node has a copy, remove the file {{ __dr_drill_state_file }}.
     __dr_drill_uncleaned_ids: "{{ __dr_drill_uncleaned_nodes | map(attribute='cluster_id', default='') | map('default', 'not reported', true) | list }}"
     __dr_drill_closed_db_hosts: >-
       {{ __dr_drill_raft_info.results | default([]) | selectattr('in_use', 'defined') | rejectattr('in_use') | map(attribute='item') | list }}

@@ -1,5 +1,5 @@
 ---
-# Input: __dr_drill_state, injected or rolled_back.
+# Input: __dr_drill_state, which is either injected or rolled_back.
 - name: Roll back any fault left by a killed drill
   ansible.builtin.include_tasks: fault_module.yml
   vars:

@@ -15,6 +15,6 @@
   vars:
     __dr_drill_options: "{{ __dr_drill_faults[dr_drill_part] }}"
   register: __dr_drill_fault_task
-  # fault.yml handles errors, which must not prevent the record from being written.
+  # An error must not prevent the drill from writing its record. fault.yml handles the errors of this task.
   ignore_unreachable: true
   failed_when: false

@@ -34,7 +34,7 @@
     __dr_drill_text: "{{ dr_drill_mode }} of {{ dr_drill_environment }} {{ __dr_drill_record.record.outcome }}, {{ __dr_drill_record.record.verdict }}"
   when: __dr_drill_hook | length > 0 and not __dr_drill_rehearsal
 
-- name: Show the verdict of each part
+- name: Show the verdict of each drill part
   ansible.builtin.debug:
     msg: "{{ [__dr_drill_verdicts | zip(__dr_drill_titles) | map('join', ': '), __dr_drill_record.record_file] | flatten }}"
   vars:

@@ -1,5 +1,5 @@
 ---
-# Input: __dr_drill_hook, an entry of dr_drill_hooks, and __dr_drill_text.
+# Input: __dr_drill_hook (an entry of dr_drill_hooks) and __dr_drill_text (the message to send).
 - name: Send the request to the webhook
   ansible.builtin.uri:
     url: "{{ __dr_drill_hook.url }}"

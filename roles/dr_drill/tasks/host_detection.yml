@@ -21,7 +21,7 @@
         prefix: "{{ __dr_drill_marker }}-"
       register: __dr_drill_miner_directory
 
-    - name: Copy sleep under the name of a crypto miner
+    - name: Copy /bin/sleep to a file that is named like a crypto miner
       ansible.builtin.copy:
         src: /bin/sleep
         dest: "{{ __dr_drill_miner_directory.path }}/xmrig"
@@ -40,7 +40,7 @@
       ansible.builtin.set_fact:
         __dr_drill_start_time: "{{ now().timestamp() }}"
 
-    - name: Scan the host, as its timer does every five minutes
+    - name: Scan the host without waiting for the next scheduled scan
       ansible.builtin.command:
         argv: "{{ dr_drill_host_detection_command }}"
       changed_when: true
@@ -61,7 +61,7 @@
           custodes detect --last and of journalctl -u custodes-detection.service.
       when: not __dr_drill_delivery.arrived
 
-    - name: Record the result of the host detection part
+    - name: Record the result of the host detection drill
       custodes.security_dr.drill_part:
         result: "{{ 'alert' | custodes.security_dr.drill_result(**__dr_drill_values) }}"
       vars:

@@ -10,7 +10,7 @@
   loop_control:
     loop_var: __dr_drill_host
 
-- name: Record the result of the logs part
+- name: Record the result of the log drill
   custodes.security_dr.drill_part:
     result: "{{ 'logs' | custodes.security_dr.drill_result(markers=__dr_drill_markers, searches=__dr_drill_search_results, backend=__dr_drill_backend) }}"
   vars:

@@ -1,6 +1,7 @@
 ---
-# Input: __dr_drill_host. Adds to __dr_drill_markers and __dr_drill_search_results. The hosts run one after another, each with its own start
-# time. With a common start time, the last host's measurement would include the time spent on all other hosts.
+# Input: __dr_drill_host. These tasks append to __dr_drill_markers and __dr_drill_search_results.
+# The drill tests one host after another, and each host has its own start time. If all hosts shared one start time,
+# the last host's measurement would include the time spent on all other hosts.
 - name: Start timing log delivery on the controller
   ansible.builtin.set_fact:
     __dr_drill_start_time: "{{ now().timestamp() }}"

@@ -1,5 +1,5 @@
 ---
-# The playbook runs the steps in the correct order. Without this task, the role alone would succeed and do nothing.
+# The playbook runs the role's steps in the correct order. If this task did not fail, running the role directly would succeed and do nothing.
 - name: Fail because this role needs a playbook
   ansible.builtin.fail:
     msg: >-

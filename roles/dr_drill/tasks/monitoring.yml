@@ -21,7 +21,8 @@
   ansible.builtin.fail:
     msg: >-
       {{ dr_drill_monitoring_labels.alertname }} is already firing, or the {{ dr_drill_receiver.type }} receiver still has an earlier alert with this name.
-      The drill cannot distinguish that alert from its own. Nothing was injected. Wait until the alert has resolved, and delete old alerts from the receiver.
+      The drill cannot distinguish that alert from the alert that the drill causes. No fault was injected.
+      Wait until the alert has resolved, and delete old alerts from the receiver.
   when: __dr_drill_already_firing.alerts | length > 0 or __dr_drill_earlier_alert.arrived
 
 - name: Stop the primary Prometheus server (dry run in a rehearsal)
@@ -65,7 +66,7 @@
           {{ dr_drill_monitoring_objective }} s. {{ __dr_drill_delivery.problem }} Check Alertmanager's log and routes (docs/guides/alert-routes.md).
       when: not __dr_drill_delivery.arrived
 
-    - name: Record the result of the monitoring part
+    - name: Record the result of the monitoring drill
       custodes.security_dr.drill_part:
         result: "{{ 'alert' | custodes.security_dr.drill_result(**__dr_drill_values) }}"
       vars:

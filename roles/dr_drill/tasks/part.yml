@@ -1,6 +1,6 @@
 ---
-# PART.yml records its result with drill_part, or fails with a message. fault.yml and cleanup_PART.yml then roll back its changes. Both
-# are safe to run twice.
+# Each drill part has a task file, such as logs.yml, which either records a result with the drill_part module or fails with a
+# message. Afterward, fault.yml and cleanup_<part>.yml roll back the changes. Both of these files are safe to run twice.
 - name: Check whether a real alert is firing
   custodes.security_dr.alertmanager_alert_info:
     urls: "{{ dr_drill_alertmanagers }}"
@@ -16,7 +16,7 @@
   failed_when: false
   when: dr_drill_alertmanagers | length > 0
 
-- name: Start the part, unless the window has ended or a real alert is firing
+- name: Start the drill part, unless the maintenance window has ended or a real alert is firing
   custodes.security_dr.drill_part:
     directory: "{{ __dr_drill_directory }}"
     name: "{{ dr_drill_part }}"
@@ -29,13 +29,13 @@
     firing: "{{ __dr_drill_firing }}"
   register: __dr_drill_part_start
 
-- name: Run the part, roll back its changes, and record its result
+- name: Run the drill part, roll back its changes, and record its result
   module_defaults:
     custodes.security_dr.drill_part:
       directory: "{{ __dr_drill_directory }}"
       name: "{{ dr_drill_part }}"
   block:
-    - name: Run this part's tasks
+    - name: Run the tasks of this drill part
       ansible.builtin.include_tasks: "{{ dr_drill_part }}.yml"
       when: __dr_drill_part_start.should_run
   rescue:
@@ -43,13 +43,13 @@
       custodes.security_dr.drill_part:
         failed_task: "{{ ansible_failed_result }}"
   always:
-    - name: Roll back this part's fault
+    - name: Roll back the fault of this drill part
       ansible.builtin.include_tasks: fault.yml
       vars:
         __dr_drill_state: rolled_back
       when: __dr_drill_faults[dr_drill_part] is defined and not __dr_drill_rehearsal and __dr_drill_part_start.should_run
 
-    - name: Clean up after the part
+    - name: Clean up after the drill part
       ansible.builtin.include_tasks: "cleanup_{{ dr_drill_part }}.yml"
       when:
         - dr_drill_part in ['vault', 'alerting', 'host_detection']
@@ -57,8 +57,8 @@
         # If the DR cluster failed the preflight checks, its data does not belong to the drill and must be kept.
         - dr_drill_part != 'vault' or __dr_drill_state_file_written is defined
 
-    # Unlock the cluster after its data is deleted. Otherwise, a drill from another controller could find production secrets there,
-    # or lose its own data.
+    # Unlock the cluster only after its data is deleted. Otherwise, a drill from another controller could find production secrets
+    # on the cluster, or this cleanup could delete the data of that drill.
     - name: Unlock the DR cluster
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery
@@ -67,7 +67,7 @@
         __vault_recovery_keeps_lock: false
       when: dr_drill_part == 'vault' and __vault_recovery_lock is defined
 
-    - name: Record this part's verdict
+    - name: Record the verdict of this drill part
       custodes.security_dr.drill_part:
         state: finished
         result:
@@ -76,6 +76,6 @@
         stop_on_failure: "{{ dr_drill_stop_on_failure }}"
       register: __dr_drill_part_finish
 
-    - name: Show this part's verdict
+    - name: Show the verdict of this drill part
       ansible.builtin.debug:
         msg: "{{ __dr_drill_part_finish.summary }}"

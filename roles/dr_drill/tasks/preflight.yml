@@ -18,8 +18,8 @@
     - setting: parts
       valid: "{{ __dr_drill_scope | length > 0 and __dr_drill_scope | difference(__dr_drill_all_parts) | length == 0 }}"
       msg: >-
-        No part is selected, or a selected part does not exist: {{ __dr_drill_scope }}. Select from {{ __dr_drill_all_parts | join(', ') }} with dr_drill_parts
-        and --tags.
+        No part is selected, or a selected part does not exist: {{ __dr_drill_scope }}. The drill parts are {{ __dr_drill_all_parts | join(', ') }}.
+        Select them with dr_drill_parts and --tags.
     - setting: confirmation
       valid: "{{ not __dr_drill_affects_production or (dr_drill_environment | length > 0 and dr_drill_confirm == dr_drill_environment) }}"
       msg: >-
@@ -32,7 +32,7 @@
         {{ dr_drill_window.end | default('(no end)') }}. Set dr_drill_window, in UTC.
     - setting: abort condition
       valid: "{{ not __dr_drill_affects_production or dr_drill_alertmanagers | length > 0 }}"
-      msg: "Set dr_drill_alertmanagers. The drill queries them for real alerts, and aborts if one fires."
+      msg: "Set dr_drill_alertmanagers. The drill queries these Alertmanager instances, and aborts if a real alert is firing."
     - setting: DR cluster
       valid: "{{ 'vault' not in __dr_drill_scope or dr_drill_vault_hosts | intersect(groups['vault'] | default([])) | length == 0 }}"
       msg: >-
@@ -40,13 +40,13 @@
     - setting: addresses of the DR cluster
       valid: "{{ 'vault' not in __dr_drill_scope or __dr_drill_vault_nodes | intersect(__dr_drill_vault_addresses) | length == 0 }}"
       msg: >-
-        Hosts in dr_drill_vault_hosts share addresses with the production cluster (inventory group vault). The drill would destroy its data. Correct
+        Hosts in dr_drill_vault_hosts share addresses with the production cluster (inventory group vault). The drill would destroy production data. Correct
         vault_api_addr.
     - setting: format of the maintenance window
       valid: "{{ not __dr_drill_affects_production or dr_drill_window.values() | reject('match', __dr_drill_time_format) | length == 0 }}"
       msg: "dr_drill_window has an invalid time. Use UTC times such as 2026-11-27T20:00Z."
 
-- name: Check that each part has its required variables
+- name: Check that each drill part has its required variables
   ansible.builtin.assert:
     that: __dr_drill_missing_vars | length == 0
     fail_msg: >-
@@ -59,7 +59,7 @@
     __dr_drill_defined_vars: "{{ __dr_drill_values | zip(__dr_drill_required_vars[item]) | selectattr(0) | map(attribute=1) | list }}"
   loop: "{{ __dr_drill_scope }}"
 
-- name: Check that each fault has a host and one type
+- name: Check that each fault has a host and exactly one fault type
   ansible.builtin.assert:
     that: __dr_drill_options.host | default('') | length > 0 and __dr_drill_types | length == 1
     fail_msg: >-
@@ -71,7 +71,7 @@
     __dr_drill_types: "{{ ['systemd_unit', 'kubernetes', 'commands'] | intersect(__dr_drill_options.keys() | list) }}"
   loop: "{{ __dr_drill_scope | intersect(__dr_drill_faults.keys() | list) }}"
 
-- name: Take the lock, and start the record
+- name: Take the drill lock, and start the drill record
   custodes.security_dr.drill_record:
     directory: "{{ __dr_drill_directory }}"
     state: started

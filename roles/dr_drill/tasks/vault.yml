@@ -1,5 +1,5 @@
 ---
-# The production Vault must be unreachable too. The nodes of a restored copy contact the leader recorded in the snapshot, and
+# The DR cluster must not reach the production Vault cluster either. The nodes of a restored copy contact the leader recorded in the snapshot, and
 # leave the cluster if that leader does not know them.
 - name: Check whether the DR cluster can reach production
   ansible.builtin.wait_for:
@@ -38,7 +38,7 @@
       {{ __dr_drill_connections | map('first') | zip(__dr_drill_connections | map('last') | map(attribute='host')) | map('join', ' reaches ') }}
   when: __dr_drill_connections | length > 0
 
-# An extra variable would override the variables of the blocks below.
+# If vault_recovery_nodes were passed with -e, it would override the value that the blocks below set.
 - name: Check that vault_recovery_nodes is the DR cluster
   ansible.builtin.assert:
     that: vault_recovery_nodes | sort == __dr_drill_vault_nodes | sort
@@ -93,8 +93,8 @@
     msg: >-
       A killed drill left production secrets on {{ __dr_drill_saved_state.hosts }}, and the DR cluster is now {{ dr_drill_vault_hosts | join(' ') }}.
       Nothing was restored or deleted. Run 'vault status' on the previous hosts. If the cluster ID is
-      {{ __dr_drill_saved_state.cluster_id or 'that of the production cluster' }}, the host has a copy of the production data:
-      delete it. When no host has a copy, remove the file {{ __dr_drill_state_file }}.
+      {{ __dr_drill_saved_state.cluster_id or 'that of the production cluster' }}, the host has a copy of the production data.
+      Delete that copy. When no host has a copy, remove the file {{ __dr_drill_state_file }}.
   when: __dr_drill_state_file_stat.stat.exists and __dr_drill_saved_state.hosts != dr_drill_vault_hosts | join(' ')
 
 - name: Restore the newest snapshot
@@ -169,7 +169,8 @@
         name: custodes.security_dr.vault_recovery
         tasks_from: initialize
 
-    # A node that has production's cluster ID before this point has joined production. Its data must not be deleted.
+    # The ID is saved only now. If a node reports the production cluster ID before this point, it has joined the production
+    # cluster, and the cleanup must not delete its data.
     - name: Add the cluster ID of the snapshot to the state file
       ansible.builtin.copy:
         content: "{{ __dr_drill_initial_state | combine({'cluster_id': (__dr_drill_snapshot.manifest or {}).cluster_id | default('', true)}) | to_json }}\n"
@@ -235,7 +236,7 @@
         __dr_drill_recovery_prefix: "{{ (__dr_drill_directory ~ '/recovery-') | regex_escape }}"
       failed_when: false
 
-- name: Record the result of the vault part
+- name: Record the result of the Vault drill
   custodes.security_dr.drill_part:
     result: "{{ 'vault' | custodes.security_dr.drill_result(record=__vault_recovery_record.record, file=__dr_drill_file, attempts=__dr_drill_attempts) }}"
   vars:

@@ -4,7 +4,7 @@ __dr_drill_tagged_parts: >-
   {{ dr_drill_parts if 'all' in ansible_run_tags else dr_drill_parts | select('in', ansible_run_tags) | list }}
 __dr_drill_scope: "{{ __dr_drill_tagged_parts | reject('in', ansible_skip_tags) | list }}"
 __dr_drill_rehearsal: "{{ dr_drill_mode == 'rehearsal' }}"
-# The vault part changes only the isolated DR cluster. It needs no window and no confirmation.
+# The Vault drill changes only the isolated DR cluster, so it needs neither a maintenance window nor a confirmation.
 __dr_drill_affects_production: "{{ __dr_drill_scope | difference(['vault']) | length > 0 and dr_drill_mode == 'drill' }}"
 # The timestamps are strings with minute precision, so they sort chronologically.
 __dr_drill_window: ["{{ (dr_drill_window.begin | default('~'))[:16] }}", "{{ (dr_drill_window.end | default(''))[:16] }}"]
@@ -20,7 +20,7 @@ __dr_drill_initial_state:
   cluster_id: ""
   recovery: "recovery-{{ __dr_drill_start_result.drill.id }}"
 __dr_drill_snapshot: "{{ __vault_recovery_found if __vault_recovery_fetched is skipped else __vault_recovery_fetched }}"
-# IDs of the clusters that the drill has created: the temporary one, and the restored copy.
+# IDs of the clusters that the drill has created: the temporary cluster and the restored copy.
 __dr_drill_drill_cluster_ids: >-
   {{ [__dr_drill_saved_state.cluster_id, (__vault_recovery_restored | default({})).cluster_id | default(''),
   __dr_drill_temporary_cluster.nodes[0].cluster_id if __dr_drill_temporary_cluster.peers | default(none, true) is not none else ''] | select | unique | list }}
@@ -47,7 +47,7 @@ __dr_drill_faults:
   certificates: "{{ dr_drill_certificates_fault }}"
   host_detection: "{{ dr_drill_host_detection_fault }}"
   monitoring: "{{ dr_drill_monitoring_fault }}"
-# Required variables of each part.
+# Required variables of each drill part.
 __dr_drill_required_vars:
   vault: [dr_drill_vault_hosts, dr_drill_vault_unreachable, vault_recovery_canaries, vault_recovery_snapshot]
   logs: [dr_drill_logs_fault, dr_drill_logs_hosts, dr_drill_logs_primary, dr_drill_logs_secondary]

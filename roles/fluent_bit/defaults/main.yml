@@ -1,5 +1,5 @@
 ---
-# absent stops Fluent Bit and removes its configuration. The queues and the local log file are kept.
+# If set to absent, the role stops Fluent Bit and removes its configuration. The queues and the local log file are kept.
 fluent_bit_state: present
 
 # Log sources: [{type: journal, read_from_tail: false}, {type: files, path: "/var/log/nginx/*.log,/var/log/app/*.log"}, {type: containers}]
@@ -19,7 +19,7 @@ fluent_bit_bytes_per_second: 100000
 fluent_bit_queue_max_bytes: 5000000000
 fluent_bit_storage_directory: /var/lib/fluent-bit/storage
 
-# Local copy of all lines, all.log: its directory, its maximum size, and the number of rotated files.
+# The file all.log is a local copy of all log lines. These options set its directory, its maximum size, and the number of rotated files to keep.
 fluent_bit_local_directory: /var/log/fluent-bit-local
 fluent_bit_local_max_bytes: 100000000
 fluent_bit_local_keep: 10
@@ -31,17 +31,17 @@ fluent_bit_metrics_port: 2020
 # Configuration format: yaml or classic.
 fluent_bit_format: yaml
 
-# Whether to install the package. If fluent_bit_repository is empty, it comes from the repositories configured on the host.
+# Whether to install the package. If fluent_bit_repository is empty, the package comes from the repositories configured on the host.
 fluent_bit_install: false
 fluent_bit_repository: ""
 fluent_bit_binary: /opt/fluent-bit/bin/fluent-bit
 fluent_bit_config_directory: /etc/fluent-bit
-# systemd kills and restarts Fluent Bit if it needs more memory.
+# Memory limit. If Fluent Bit exceeds this limit, systemd kills and restarts it.
 fluent_bit_memory_max: 512M
 # Fluent Bit needs one file descriptor for each file that it reads, and about 200 more.
 fluent_bit_open_files: 65536
 
-# Path on the controller for a ConfigMap with the configuration. If it is set, the role does not change any host.
+# Path on the controller where the role writes the configuration as a ConfigMap. If this option is set, the role does not change any host.
 fluent_bit_manifest: ""
 # Whether to also apply the ConfigMap from the controller, using the kubernetes.core collection.
 fluent_bit_manifest_apply: false

@@ -4,11 +4,11 @@ argument_specs:
     short_description: Ship every log line to two backends
     description:
       - Configures Fluent Bit on hosts with systemd, or writes its configuration as a ConfigMap for Kubernetes.
-      - Rejects settings that would silently drop log lines. The running configuration then stays unchanged.
+      - Rejects settings that would silently drop log lines. In that case, the running configuration stays unchanged.
       - C(docs/guides/log-pipeline.md) describes the keys of the dictionary options. Unknown keys are rejected.
     options:
       fluent_bit_state:
-        description: V(absent) stops Fluent Bit and removes its configuration. The queues and the local log file are kept.
+        description: If V(absent), the role stops Fluent Bit and removes its configuration. The queues and the local log file are kept.
         type: str
         choices: [present, absent]
         default: present
@@ -36,11 +36,11 @@ argument_specs:
         type: float
         default: 4
       fluent_bit_bytes_per_second:
-        description: Maximum average log volume, in bytes per second.
+        description: Highest average log volume that you expect, in bytes per second.
         type: int
         default: 100000
       fluent_bit_queue_max_bytes:
-        description: Maximum size of each backend's queue on disk, in bytes. When it is full, the oldest lines are dropped.
+        description: Maximum size of each backend's queue on disk, in bytes. When a queue is full, the oldest lines are dropped.
         type: int
         default: 5000000000
       fluent_bit_storage_directory:
@@ -78,7 +78,7 @@ argument_specs:
         default: false
       fluent_bit_repository:
         description: >-
-          Base URL of the package repository, as in Fluent Bit's installation instructions. If empty, the package comes
+          Base URL of the package repository, as given in Fluent Bit's installation instructions. If empty, the package comes
           from the repositories configured on the host.
         type: str
         default: ""
@@ -93,7 +93,7 @@ argument_specs:
         type: path
         default: /etc/fluent-bit
       fluent_bit_memory_max:
-        description: Memory limit. Sets the systemd option C(MemoryMax). systemd kills and restarts Fluent Bit if it needs more.
+        description: Memory limit. Sets the systemd option C(MemoryMax). If Fluent Bit exceeds the limit, systemd kills and restarts it.
         type: str
         default: 512M
       fluent_bit_open_files:
@@ -101,7 +101,7 @@ argument_specs:
         type: int
         default: 65536
       fluent_bit_manifest:
-        description: Path on the controller for a ConfigMap with the configuration. If it is set, no host is changed.
+        description: Path on the controller where the role writes the configuration as a ConfigMap. If this option is set, no host is changed.
         type: str
         default: ""
       fluent_bit_manifest_apply:

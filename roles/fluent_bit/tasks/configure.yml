@@ -9,7 +9,7 @@
   loop: "{{ [fluent_bit_storage_directory, fluent_bit_local_directory] }}"
   when: fluent_bit_state == 'present'
 
-# The module refuses options that would lose lines, validates the configuration, and rolls back if Fluent Bit does not start.
+# The module rejects settings that would lose log lines, validates the configuration, and rolls back if Fluent Bit does not start.
 - name: Configure and restart Fluent Bit, and verify that it runs
   custodes.security_dr.fluent_bit_config:
     inputs: "{{ fluent_bit_inputs }}"

@@ -7,8 +7,8 @@
   ansible.builtin.import_tasks: configure.yml
   when: __fluent_bit_on_hosts
 
-# This task uses include_tasks. With import_tasks and run_once, a `when` on the role that skips the first host would
-# skip all hosts.
+# Do not use import_tasks here, because manifest.yml uses run_once. If a `when` condition on the role skipped the first host,
+# Ansible would skip the imported tasks for all hosts.
 - name: Write the configuration for Kubernetes
   ansible.builtin.include_tasks: manifest.yml
   when: not __fluent_bit_on_hosts

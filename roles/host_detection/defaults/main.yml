@@ -1,13 +1,13 @@
 ---
-# absent removes host detection. It keeps the findings unless host_detection_purge is true.
+# Set to "absent" to remove host detection. The findings are kept unless host_detection_purge is true.
 host_detection_state: present
 host_detection_purge: false
 
-# What the scan checks. docs/guides/host-detection.md describes every option.
+# Scanner settings. docs/guides/host-detection.md describes every option.
 host_detection_processes: {}
 host_detection_listeners: {}
 host_detection_persistence: {}
-# Report a change that matches dpkg's checksums with severity info only.
+# If a changed file matches its dpkg checksum, lower the severity of the finding to "info".
 host_detection_accept_package_changes: true
 # Findings to ignore: [{rule: "process.*", subject: "/opt/x*", reason: "…", expires: "2027-01-01"}]
 host_detection_allow: []
@@ -16,23 +16,24 @@ host_detection_infrastructure: {}
 # Webhooks that receive findings while the log store is not ready:
 # {destinations: [{name: …, type: slack, url_credential: …}]}
 host_detection_delivery: {}
-# Secrets, keyed by name. The options above refer to them as X_credential: NAME. Keep them in ansible-vault.
+# Secrets, keyed by name. The options above refer to a secret by its name, for example url_credential: NAME.
+# Encrypt the secrets with ansible-vault.
 host_detection_credentials: {}
 
 # Hours after which an open finding is reported again.
 host_detection_reminder_hours: 24
 
 host_detection_on_calendar: "*:0/5"
-# Spreads the load on the log store.
+# Maximum random delay before each run, so that the hosts do not all contact the log store simultaneously.
 host_detection_randomized_delay: 30s
-# systemd stops a run that takes longer and marks it as failed.
+# If a run exceeds this time limit, systemd stops the run and marks it as failed.
 host_detection_timeout: 2min
 # The kernel kills a run that exceeds this memory limit.
 host_detection_memory_max: 128M
 # Run the agent to verify each change.
 host_detection_verify: true
 
-# Baseline, recorded findings and queued webhook events.
+# Directory for the baseline, the recorded findings and the queued webhook events.
 host_detection_state_directory: /var/lib/custodes/detection
 # Directory for alerts.log and degraded-mode.log, the size at which alerts.log is rotated, and the number of rotated
 # files to keep.

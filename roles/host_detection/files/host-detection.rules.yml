@@ -1,6 +1,6 @@
 ---
-# Alerts for host detection that runs every five minutes. The metrics come through node_exporter's textfile collector.
-# Add your own alert on up{job="node"} == 0: these alerts do not cover a host or node_exporter that is down.
+# These alerts expect host detection to run every five minutes. node_exporter's textfile collector exposes the metrics.
+# They do not fire if a host or its node_exporter is down, so add your own alert on up{job="node"} == 0.
 groups:
   - name: host-detection
     rules:
@@ -11,13 +11,13 @@ groups:
         annotations:
           summary: Host detection on {{ $labels.instance }} has stopped.
           description: >-
-            Its last run was {{ $value | humanizeDuration }} ago; it should run every five minutes. An intruder may have
-            stopped the timer.
+            The last scan ran {{ $value | humanizeDuration }} ago, but a scan should run every five minutes. An intruder
+            may have stopped the timer.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-silent.md
 
-      # A host without metrics has no series that could be too old, and absent() does not return the host's label.
-      # This rule therefore expects the metrics on every host with node_exporter. Set your job's name, and exclude
-      # hosts without host detection.
+      # HostDetectionSilent cannot fire for a host that has no metrics, and absent() does not return the host's label.
+      # This rule therefore expects the metrics on every host that runs node_exporter. Replace "node" with the name of
+      # your job, and exclude the hosts that do not run host detection.
       - alert: HostDetectionMissing
         expr: up{job="node"} == 1 unless on (instance) host_detection_last_run_timestamp_seconds
         for: 15m
@@ -26,8 +26,8 @@ groups:
         annotations:
           summary: Host detection on {{ $labels.instance }} exposes no metrics.
           description: >-
-            node_exporter answers but exposes no metrics of host detection. Host detection was never installed, its
-            metrics file was removed, or node_exporter does not read that directory.
+            node_exporter is up but exposes no host detection metrics. Either host detection was never installed, its
+            metrics file was removed, or node_exporter does not read the metrics directory.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-missing.md
 
       - alert: HostDetectionFailed
@@ -36,9 +36,10 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Host detection on {{ $labels.instance }} fails.
+          summary: Host detection on {{ $labels.instance }} is failing.
           description: >-
-            Its runs start but fail. The journal of custodes-detection.service on {{ $labels.instance }} has the reason.
+            Scans start but fail. For the reason, see the journal of custodes-detection.service on
+            {{ $labels.instance }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
 
       - alert: HostDetectionFinding
@@ -48,7 +49,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.rule }}, {{ $value }} critical."
           description: >-
-            Host detection has found signs of an intruder. For details run "custodes detect --last" on
+            Host detection has found signs of an intruder. For details, run "custodes detect --last" on
             {{ $labels.instance }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-finding.md
 
@@ -59,7 +60,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $labels.rule }}, {{ $value }} high."
           description: >-
-            Host detection has found a change that an administrator or an intruder may have made. For details run
+            Host detection has found a change that an administrator or an intruder may have made. For details, run
             "custodes detect --last" on {{ $labels.instance }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-finding.md
 
@@ -71,7 +72,7 @@ groups:
         annotations:
           summary: Host detection on {{ $labels.instance }} cannot scan everything.
           description: >-
-            Places that the scan cannot read: {{ $value }}. An intruder may hide something there. To list them run
+            The scan cannot read {{ $value }} location(s), where an intruder could hide something. To list them, run
             "custodes detect --last" on {{ $labels.instance }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-blind-spots.md
 
@@ -85,7 +86,7 @@ groups:
         annotations:
           summary: Webhooks do not accept the findings of {{ $labels.instance }}.
           description: >-
-            Findings that were queued for half an hour, refused or dropped: {{ $value }}. All findings are in
+            {{ $value }} finding(s) were refused, dropped, or queued for at least 30 minutes. All findings are in
             /var/log/security/alerts.log on {{ $labels.instance }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-undelivered.md
 
@@ -96,6 +97,6 @@ groups:
         annotations:
           summary: The baseline of host detection on {{ $labels.instance }} was replaced.
           description: >-
-            Host detection now treats everything that was on the host at that moment as legitimate. If no administrator
-            replaced the baseline, treat it as the act of an intruder.
+            Everything that was on the host when the baseline was replaced now counts as legitimate. If no administrator
+            replaced the baseline, assume that an intruder did.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-rebaselined.md

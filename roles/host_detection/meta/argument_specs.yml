@@ -3,7 +3,7 @@ argument_specs:
   main:
     short_description: Scan a host for signs of an intruder every five minutes
     description:
-      - Installs the agent and a systemd timer that runs C(custodes detect), with one task per host.
+      - Installs the agent and a systemd timer that runs C(custodes detect). The role needs only one task per host.
       - C(docs/guides/host-detection.md) describes the keys of the dictionary options. Unknown keys are rejected.
     options:
       host_detection_state:
@@ -35,7 +35,7 @@ argument_specs:
         type: dict
         default: {}
       host_detection_accept_package_changes:
-        description: Whether a change that matches an installed package is reported with severity C(info) only.
+        description: Whether to lower the severity of a finding to C(info) if the changed file matches an installed package.
         type: bool
         default: true
       host_detection_allow:
@@ -45,7 +45,7 @@ argument_specs:
         default: []
         options:
           rule:
-            description: The rule, such as V(process.*).
+            description: Name of the detection rule, such as V(process.*).
             type: str
             required: true
           subject:
@@ -68,8 +68,8 @@ argument_specs:
       host_detection_delivery:
         description: >-
           Webhooks that receive findings while the log store is not ready. The keys are C(when), C(to), C(min_severity),
-          C(hold_seconds), C(spool_max), C(destinations). To keep a destination option X (such as the URL) secret, set
-          C(X_credential) to the name of an entry in O(host_detection_credentials).
+          C(hold_seconds), C(spool_max), C(destinations). To keep a destination option secret, add C(_credential) to its
+          name (for example, C(url_credential)) and set it to the name of an entry in O(host_detection_credentials).
         type: dict
         default: {}
       host_detection_credentials:
@@ -86,7 +86,7 @@ argument_specs:
         type: str
         default: "*:0/5"
       host_detection_randomized_delay:
-        description: Maximum random delay. Sets the systemd option C(RandomizedDelaySec).
+        description: Maximum random delay before each run. Sets the systemd option C(RandomizedDelaySec).
         type: str
         default: 30s
       host_detection_timeout:
@@ -110,7 +110,7 @@ argument_specs:
         type: path
         default: /var/log/security
       host_detection_log_max_bytes:
-        description: Size at which C(alerts.log) is rotated.
+        description: Size in bytes at which C(alerts.log) is rotated.
         type: int
         default: 10485760
       host_detection_log_keep:

@@ -1,6 +1,6 @@
 ---
-# One module call does everything: check the host, install, configure, start the service, verify.
-- name: Install, configure, run and verify host detection, or remove it
+# A single module call checks the host, installs and configures the agent, and verifies the service with a test run.
+- name: Install or remove host detection
   custodes.security_dr.agent_service:
     command: detect
     path: "{{ __host_detection_agent }}"

@@ -1,12 +1,12 @@
 ---
-# absent removes the rules and the scrape configuration, and reloads Prometheus. The package is not uninstalled.
+# If set to absent, the role removes the rules and the scrape configuration, and reloads Prometheus. The package is not uninstalled.
 monitoring_rules_state: present
 
 # Whether to install Prometheus from the distribution's packages. If true, the role manages the whole prometheus.yml. If
 # false, it adds only the rules, and optionally a file with scrape jobs, to an existing Prometheus.
 monitoring_rules_install: false
 
-# Components that this Prometheus monitors, in addition to Prometheus itself. A secondary that monitors the primary needs
+# Components that this Prometheus monitors, in addition to Prometheus itself. A secondary server that only monitors the primary needs
 # only [alertmanager].
 monitoring_rules_components: [alertmanager, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill]
 # Name of this Prometheus server. It is added as a label to the Watchdog alert. Each Prometheus has its own heartbeat.
@@ -23,10 +23,10 @@ monitoring_rules_targets: {}
 monitoring_rules_scrape_options: {}
 # HOST:PORT of a blackbox_exporter, for the jobs vault-health and loki-ready. The targets of these jobs are URLs.
 monitoring_rules_blackbox: ""
-# File with the scrape jobs for an existing Prometheus. Its scrape_config_files must include this file (Prometheus 2.43
+# File with the scrape jobs for an existing Prometheus. The scrape_config_files setting must include this file (Prometheus 2.43
 # or newer). If empty, the role configures no scrape jobs.
 monitoring_rules_scrape_file: ""
-# HOST:PORT of the Alertmanagers that receive the alerts. This option and the next require monitoring_rules_install.
+# HOST:PORT of the Alertmanagers that receive the alerts. This option and monitoring_rules_config require monitoring_rules_install.
 monitoring_rules_alertmanagers: []
 # Additional options for prometheus.yml, such as {global: {external_labels: {region: eu}}, remote_write: […]}.
 monitoring_rules_config: {}
@@ -47,7 +47,8 @@ monitoring_rules_ca_cert: ""
 monitoring_rules_username: ""
 monitoring_rules_password: ""
 
-# For tasks_from: kubernetes. Path to the manifest on the controller, relative to the directory where you run ansible-playbook.
+# The remaining options apply only to `tasks_from: kubernetes`.
+# Path to the manifest on the controller, relative to the directory where you run ansible-playbook.
 monitoring_rules_kubernetes_manifest: monitoring-health.prometheusrule.yml
 monitoring_rules_kubernetes_namespace: monitoring
 # Labels that the Prometheus Operator uses to select rules.

@@ -4,15 +4,15 @@
 # the PrometheusRule for Kubernetes.
 #
 # Each alert reaches a receiver within two minutes, if targets are scraped every 10 s (timeout 5 s) and group_wait is 10 s.
-# `for` covers at least three evaluations, so that neither a missed scrape nor a short restart fires an alert.
-# `up == 0` does not match a target that disappeared, and absent(up) does not match one that is down: rules use both.
+# The `for` duration covers at least three evaluations, so that neither a missed scrape nor a short restart fires an alert.
+# `up == 0` does not match a target that disappeared, and absent(up) does not match one that is down, so the rules use both.
 groups:
   - name: monitoring-health
     interval: 10s
     rules:
-      # Seconds until expiry, for certificates that should have been renewed by now. Where the exporter reports the planned
-      # renewal, a short-lived certificate is not included before that time. Endpoints do not report it: give those with
-      # short-lived certificates the target label short_lived="true".
+      # Seconds until expiry, for certificates that should have been renewed by now. If the exporter reports the planned
+      # renewal time, the rule ignores a certificate until that time. Endpoint probes do not report a renewal time. If an endpoint
+      # has a short-lived certificate, give it the target label short_lived="true".
       - record: security:certificate_left:seconds
         expr: >-
           (certmanager_certificate_expiration_timestamp_seconds{name!~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"} > 0) - time()
@@ -24,8 +24,8 @@ groups:
           or probe_ssl_earliest_cert_expiry{short_lived!="true"} - time()
         labels: {component: certificates}
 
-      # The same for certificate authorities. The rule detects them by the name of the certificate, the file, the Secret or
-      # its key.
+      # Seconds until expiry, for CA certificates. The rule recognizes a CA by the name of the certificate, the file, the Secret or
+      # the key in the Secret.
       - record: security:ca_left:seconds
         expr: >-
           (certmanager_certificate_expiration_timestamp_seconds{name=~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"} > 0) - time()
@@ -35,15 +35,14 @@ groups:
           or x509_cert_not_after{secret_key=~"(?i)(.*[-_./])?(root-?ca|ca|root|ca-?certs?)([-_.].*)?"}) - time()
         labels: {component: certificates}
 
-      # Always fires. Its receiver alarms when the alert stops, which tests the whole path from a rule to a receiver.
+      # This alert always fires, and its receiver raises an alarm if it stops arriving. This tests the whole path from a rule to a receiver.
       - alert: Watchdog
         expr: vector(1)
         labels: {severity: none, component: prometheus}
         annotations:
-          summary: Prometheus evaluates its rules, and Alertmanager delivers.
+          summary: Prometheus evaluates its rules, and Alertmanager delivers alerts.
           description: >-
-            This alert always fires. Route it to a dead man's switch outside of this infrastructure, which alarms when
-            the alert stops.
+            This alert always fires. Route it to a dead man's switch outside of this infrastructure, which raises an alarm if the alert stops arriving.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/watchdog.md
 
       - alert: PrometheusDown
@@ -59,7 +58,7 @@ groups:
             reports it.{{ end }}
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-down.md
 
-      # Targets that have no alert of their own.
+      # This alert covers the targets that have no dedicated alert.
       - alert: MonitoringTargetDown
         expr: up{job=~"node|vault-health|loki-ready|cert-manager|spire-server|spire-agent|x509-certificate-exporter"} == 0
         for: 30s
@@ -67,8 +66,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }} on {{ $labels.instance }} cannot be scraped."
           description: >-
-            Its metrics are missing, and alerts based on them cannot fire: backups, host detection, certificates or
-            Vault's health, depending on the job {{ $labels.job }}.
+            The metrics of this target are missing, so the alerts that use them cannot fire. This affects the alerts for backups, host detection, certificates
+            or Vault health, depending on the job {{ $labels.job }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-down.md
 
       # A target that disappeared has no `up` series to compare. The alert ends one hour after the target disappeared.
@@ -81,8 +80,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }} on {{ $labels.instance }} is no longer a scrape target."
           description: >-
-            It was scraped within the last hour. Unless it was decommissioned, service discovery or the scrape
-            configuration no longer lists it, and its other alerts cannot fire.
+            The target was scraped within the last hour, but service discovery or the scrape configuration no longer lists it. Its other alerts cannot fire.
+            This is expected only if the target was decommissioned.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-vanished.md
 
       - alert: MonitoringConfigRejected
@@ -94,7 +93,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} on {{ $labels.instance }} rejected its configuration."
           description: >-
-            It keeps running with the previous configuration. The change is not in effect, and the next restart will
+            The service keeps running with the previous configuration. The change is not in effect, and the next restart will
             fail.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-config-rejected.md
 
@@ -122,7 +121,7 @@ groups:
           summary: "Prometheus {{ $labels.instance }} cannot send its alerts{{ with $labels.alertmanager }} to {{ . }}{{ end }}."
           description: >-
             {{ if $labels.alertmanager }}Notifications to {{ $labels.alertmanager }} fail repeatedly.{{ else }}It has no
-            Alertmanager to send them to.{{ end }} This alert was delivered by another path.
+            Alertmanager to send alerts to.{{ end }} This alert was delivered by another path.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-notifications-failing.md
 
       - alert: AlertmanagerDown
@@ -134,11 +133,11 @@ groups:
             {{ with $labels.instance }}Alertmanager {{ . }} is down.{{ else }}No Alertmanager is monitored.{{ end }}
           description: >-
             {{ with $labels.instance }}{{ . }} cannot be scraped. If it is the only Alertmanager, no alert is delivered,
-            and only the dead man's switch outside can report that.{{ else }}There is no target in the job {{
+            and only the external dead man's switch can report the outage.{{ else }}There is no target in the job {{
             $labels.job }}.{{ end }}
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-down.md
 
-      # If several Alertmanagers are separate on purpose, give each its own label `cluster`.
+      # If you run several independent Alertmanagers on purpose, give each one a different value for the `cluster` label.
       - alert: AlertmanagerClusterOutOfSync
         expr: >-
           alertmanager_cluster_members{job="alertmanager"}
@@ -149,9 +148,9 @@ groups:
         annotations:
           summary: "The Alertmanagers are out of sync{{ with $labels.instance }}: {{ . }} sees {{ $value }} members{{ end }}."
           description: >-
-            {{ if $labels.instance }}More Alertmanagers are up than it sees.{{ else }}They run with {{ $value }}
-            different configurations.{{ end }} Notifications may be duplicated, and a silence may apply to one of them
-            only.
+            {{ if $labels.instance }}This instance sees fewer cluster members than there are running Alertmanagers.{{ else }}The
+            Alertmanagers run with {{ $value }}
+            different configurations.{{ end }} Notifications may be duplicated, and a silence may apply to only one instance.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-cluster-out-of-sync.md
 
       - alert: AlertmanagerDeliveryFailing
@@ -161,11 +160,10 @@ groups:
         annotations:
           summary: "Alertmanager {{ $labels.instance }} cannot deliver to {{ $labels.integration }}."
           description: >-
-            Requests to receivers of the type {{ $labels.integration }} fail repeatedly. Alertmanager retries each alert
-            for as long as it fires.
+            Requests to receivers of the type {{ $labels.integration }} fail repeatedly. Alertmanager keeps retrying for as long as the alert fires.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-delivery-failing.md
 
-      # Code 0 is a probe without an answer. Standbys answer 429, 472 or 473, and are up.
+      # Status code 0 means that the probe got no response. Standby nodes return 429, 472 or 473, and count as up.
       - alert: VaultDown
         expr: >-
           up{job="vault"} == 0
@@ -180,9 +178,9 @@ groups:
             for Vault exists.{{ end }} If quorum is lost, no client can read or renew a secret.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-down.md
 
-      # A sealed node omits the metric after prometheus_retention_time, and answers scrapes only with
-      # unauthenticated_metrics_access. Therefore the rule uses the last known value. A node that starts sealed has none, and
-      # is detected by the probe of sys/health.
+      # A sealed node stops exporting the metric after prometheus_retention_time, so the rule uses the last known value. A sealed
+      # node also answers scrapes only if unauthenticated_metrics_access is enabled. A node that starts sealed has no last known
+      # value, but the sys/health probe detects it.
       - alert: VaultSealed
         expr: >-
           last_over_time(vault_core_unsealed{job="vault"}[1d]) == 0 and on (job, instance) up{job="vault"} == 1
@@ -192,12 +190,12 @@ groups:
         annotations:
           summary: Vault on {{ $labels.instance }} is sealed.
           description: >-
-            It runs, but serves no requests. With auto-unseal, the KMS is unreachable. Without auto-unseal, an operator
-            sealed it or it was restarted.
+            The node is running, but serves no requests. If it uses auto-unseal, the KMS is unreachable. Otherwise, the node was restarted
+            or an operator sealed it.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-sealed.md
 
-      # Only some of Vault's metrics have its own label `cluster`, so the rule uses the target's label. 472 is the active node
-      # of a disaster recovery secondary, 474 a standby that cannot reach its leader.
+      # Vault adds a `cluster` label to only some of its metrics, so the rule uses the label of the scrape target. Status 472 means
+      # the active node of a disaster recovery secondary. Status 474 means a standby node that cannot reach its leader.
       - alert: VaultNoLeader
         expr: >-
           count by (cluster) (up{job="vault"} == 1)
@@ -223,7 +221,7 @@ groups:
           summary: Vault on {{ $labels.instance }} is not a member of its cluster.
           description: >-
             The health endpoint returns {{ $value }}. 501 means that the node was never initialized or has lost its
-            data, 530 that it was removed from the cluster.
+            data. 530 means that the node was removed from the cluster.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-node-lost.md
 
       # A former leader exports its last values for a day, so only the active node counts.
@@ -247,9 +245,10 @@ groups:
             Reported by the leader, {{ $labels.instance }}. If one more node fails, quorum is lost.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-no-failure-tolerance.md
 
-      # Matches Fluent Bit itself, and each output. Inputs and outputs have different names, so the rule compares them per
-      # instance. It subtracts the records that filters drop: on a quiet host with an unavailable backend, the only input may
-      # be Fluent Bit's own messages, which are dropped. One record per minute is 0.017 per second; less is a rounding error.
+      # This alert fires if Fluent Bit is down, or if an output delivers nothing. Inputs and outputs have different names, so the
+      # rule compares them per instance. The rule subtracts the records that filters drop. On a quiet host with an unavailable
+      # backend, the only input may be Fluent Bit's own messages, which a filter drops. One record per minute is 0.017 per second,
+      # so a rate below 0.01 is a rounding error.
       - alert: LogPipelineDown
         expr: >-
           up{job="fluent-bit"} == 0
@@ -266,8 +265,8 @@ groups:
             if $labels.instance }}Fluent Bit on {{ $labels.instance }} is down.{{ else }}No Fluent Bit is monitored.{{
             end }}
           description: >-
-            {{ if $labels.name }}Fluent Bit reads records, but this output has delivered none for a minute. They are
-            queued on disk up to its limit, and the other outputs continue.{{ else if $labels.instance }}No log line
+            {{ if $labels.name }}Fluent Bit reads records, but this output has delivered none for a minute. The records are queued on disk until the queue is
+            full. The other outputs continue.{{ else if $labels.instance }}No log line
             leaves {{ $labels.instance }}. Once Fluent Bit runs again, it ships the lines that are in files, unless the
             files were rotated away.{{ else }}There is no target in the job {{ $labels.job }}.{{ end }}
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
@@ -281,7 +280,7 @@ groups:
         annotations:
           summary: Fluent Bit on {{ $labels.instance }} does not ship every line to two backends.
           description: >-
-            It runs, but the output with the alias primary or secondary is missing.
+            Fluent Bit is running, but the output with the alias primary or secondary is missing.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-output-missing.md
 
       - alert: LogPipelineRecordsDropped
@@ -290,11 +289,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has dropped log records for {{ $labels.name }}."
           description: >-
-            About {{ $value | printf "%.0f" }} records in five minutes: the queue on disk is full and the oldest are
-            dropped, or the backend rejected them permanently. The other outputs may have delivered them.
+            About {{ $value | printf "%.0f" }} records were dropped in five minutes. Either the queue on disk is full, which drops the oldest records,
+            or the backend rejected the records permanently. The other outputs may have delivered these records.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-records-dropped.md
 
-      # Compares with the primary and with the input: a primary that catches up is faster than both.
+      # The rule compares the secondary output with both the primary output and the input. Comparing only the outputs would fire
+      # the alert whenever the primary output catches up on a backlog.
       - alert: LogPipelineSecondaryLagging
         expr: >-
           (rate(fluentbit_output_proc_records_total{job="fluent-bit", name="secondary"}[1m]) > 0)
@@ -305,8 +305,8 @@ groups:
         annotations:
           summary: The secondary log output of {{ $labels.instance }} lags behind the primary.
           description: >-
-            It accepts {{ $value | humanize }} records a second, less than half of the primary's rate and of the input
-            rate. Its queue on disk grows.
+            The secondary output delivers {{ $value | humanize }} records a second, which is less than half of both the primary output's rate and the input
+            rate. Its queue on disk is growing.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-secondary-lagging.md
 
       - alert: LokiNotReady
@@ -320,8 +320,8 @@ groups:
             records on disk.{{ else }}No scrape target for Loki exists.{{ end }}
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/loki-not-ready.md
 
-      # cert-manager reports the planned renewal, or 0 if there is no certificate yet. For a file, only the lifetime is known.
-      # Most tools renew when a third of it is left.
+      # cert-manager reports the planned renewal time, or 0 if there is no certificate yet. For a file, only the lifetime is known.
+      # Most tools renew when a third of the lifetime is left.
       - alert: CertificateRenewalFailing
         expr: >-
           time() - (certmanager_certificate_renewal_timestamp_seconds > 0) > 15 * 60
@@ -344,8 +344,8 @@ groups:
           description: >-
             {{ if $labels.name }}Its renewal is overdue by {{ $value | humanizeDuration }}.{{ else if or
             $labels.filepath $labels.secret_name }}Only {{ $value | humanizePercentage }} of its lifetime is left.{{
-            else }}It failed to rotate its certificate authority or an SVID in the last two minutes.{{ end }} When it
-            expires, connections that use it fail.
+            else }}It failed to rotate its certificate authority or an SVID in the last two minutes.{{ end }} When the certificate expires,
+            connections that use it fail.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
 
       - alert: CertificateExpiring
@@ -356,7 +356,7 @@ groups:
           summary: >-
             Certificate {{ or $labels.name $labels.filepath $labels.secret_name $labels.instance }} expires in {{ $value | humanizeDuration }}.
           description: >-
-            It should have been renewed by now. {{ with or $labels.secret_namespace $labels.namespace }}Namespace {{ . }}. {{ end }}Seen by
+            The certificate should have been renewed by now. {{ with or $labels.secret_namespace $labels.namespace }}Namespace {{ . }}. {{ end }}Seen by
             {{ $labels.job }} on {{ $labels.instance }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
 
@@ -369,7 +369,7 @@ groups:
             Certificate {{ or $labels.name $labels.filepath $labels.secret_name $labels.instance }} {{ if lt $value 0.0 }}has expired.{{ else
             }}expires in {{ $value | humanizeDuration }}.{{ end }}
           description: >-
-            It should have been renewed by now. {{ with or $labels.secret_namespace $labels.namespace }}Namespace {{ . }}. {{ end }}Seen by
+            The certificate should have been renewed by now. {{ with or $labels.secret_namespace $labels.namespace }}Namespace {{ . }}. {{ end }}Seen by
             {{ $labels.job }} on {{ $labels.instance }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
 
@@ -381,11 +381,11 @@ groups:
           summary: >-
             Certificate authority {{ or $labels.name $labels.filepath $labels.secret_name }} expires in {{ $value | humanizeDuration }}.
           description: >-
-            Distribute its successor to every trust store before the successor signs its first certificate. Seen by {{
+            Distribute the new CA certificate to every trust store before the new CA signs its first certificate. Seen by {{
             $labels.job }} on {{ $labels.instance }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
 
-      # SPIRE's own authority is valid for a day, and is replaced hours before it expires.
+      # SPIRE's own CA is valid for a day, and is replaced hours before it expires.
       - alert: CertificateAuthorityExpiring
         expr: security:ca_left:seconds < 14 * 86400 or spire_server_manager_x509_ca_rotate_expiration - time() < 3600
         for: 30s
@@ -395,6 +395,6 @@ groups:
             Certificate authority {{ or $labels.name $labels.filepath $labels.secret_name $labels.trust_domain_id }} {{ if lt $value 0.0 }}has
             expired.{{ else }}expires in {{ $value | humanizeDuration }}.{{ end }}
           description: >-
-            Every certificate that it signed becomes invalid with it. Seen by {{ $labels.job }} on {{ $labels.instance
+            When this CA expires, every certificate that it signed becomes invalid. Seen by {{ $labels.job }} on {{ $labels.instance
             }}.
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md

@@ -3,11 +3,11 @@ argument_specs:
   main:
     short_description: Install alerts for Prometheus, Alertmanager, Vault, the log pipeline and certificates
     description:
-      - Installs the rule group C(monitoring-health), reloads Prometheus, and verifies that it evaluates the rules.
-      - With C(tasks_from) V(kubernetes), the role writes a C(PrometheusRule) instead.
+      - Installs the rule group C(monitoring-health), reloads Prometheus, and verifies that Prometheus evaluates the rules.
+      - If you set C(tasks_from) to V(kubernetes), the role writes a C(PrometheusRule) instead.
     options: &options
       monitoring_rules_state:
-        description: V(absent) removes the rules and scrape jobs, and reloads Prometheus. The package is not uninstalled.
+        description: If V(absent), the role removes the rules and scrape jobs, and reloads Prometheus. The package is not uninstalled.
         type: str
         choices: [present, absent]
         default: present
@@ -19,7 +19,7 @@ argument_specs:
         default: false
       monitoring_rules_components:
         description: >-
-          Components that this Prometheus monitors, in addition to Prometheus itself. A secondary that monitors the primary
+          Components that this Prometheus monitors, in addition to Prometheus itself. A secondary server that monitors the primary
           needs only V(alertmanager).
         type: list
         elements: str
@@ -45,7 +45,7 @@ argument_specs:
         type: dict
         default: {}
       monitoring_rules_scrape_options:
-        description: Additional scrape options by job. Secrets must be in files, such as C(credentials_file).
+        description: Additional scrape options by job. Store secrets in files, and refer to them with options such as C(credentials_file).
         type: dict
         default: {}
       monitoring_rules_blackbox:
@@ -54,7 +54,7 @@ argument_specs:
         default: ""
       monitoring_rules_scrape_file:
         description: >-
-          File with the scrape jobs for an existing Prometheus. Its C(scrape_config_files) must include this file
+          File with the scrape jobs for an existing Prometheus. The C(scrape_config_files) setting must include this file
           (Prometheus 2.43 or newer). If empty, the role configures no scrape jobs.
         type: str
         default: ""
@@ -95,7 +95,7 @@ argument_specs:
         type: str
         default: http://127.0.0.1:9090
       monitoring_rules_ca_cert:
-        description: Path to the CA certificates on the host that verify Prometheus. Defaults to the system trust store.
+        description: Path on the host to the CA certificates used to verify the Prometheus server. Defaults to the system trust store.
         type: str
         default: ""
       monitoring_rules_username:

@@ -1,5 +1,5 @@
 ---
-# Runs on the controller and needs no host: the Prometheus operator loads the rules.
+# These tasks run on the controller. They need no managed host, because the Prometheus Operator loads the rules.
 - name: Write the PrometheusRule manifest
   ansible.builtin.template:
     src: prometheusrule.yml.j2

@@ -8,7 +8,7 @@
   failed_when: false
   when: not monitoring_rules_install | bool
 
-# Evaluating the first item also makes the filter reject unknown components, jobs and labels.
+# The first item also runs the monitoring_rules filter, which rejects unknown components, jobs and labels.
 - name: Fail if a requirement is missing
   ansible.builtin.fail:
     msg: "{{ item.message }} Nothing was changed."
@@ -38,8 +38,8 @@
         {{ (monitoring_rules_scrape_options | to_json ~ monitoring_rules_config | to_json)
         is not search(__monitoring_rules_inline_secret) }}
       message: >-
-        monitoring_rules_scrape_options or monitoring_rules_config contains a secret. Write the secret to a file with mode
-        0640 and Prometheus' group, and set password_file, credentials_file or client_secret_file.
+        monitoring_rules_scrape_options or monitoring_rules_config contains a secret. Write the secret to a file that has mode
+        0640 and belongs to the Prometheus group. Then set password_file, credentials_file or client_secret_file.
   loop_control:
     label: "{{ item.name }}"
 

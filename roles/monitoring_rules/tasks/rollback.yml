@@ -23,7 +23,7 @@
     state: absent
   when: __monitoring_rules_config_backup is defined and __monitoring_rules_config_backup is changed
 
-# If another file causes the error, Prometheus rejects the reload again, and keeps running with its loaded configuration.
+# If the error is in a file that this role did not change, Prometheus rejects the reload again, and keeps running with its loaded configuration.
 - name: Reload Prometheus with the previous files
   custodes.security_dr.prometheus_reload: "{{ __monitoring_rules_reload | combine({'force': true}) }}"
   failed_when: false

@@ -63,7 +63,7 @@ __monitoring_rules_base_config:
       - static_configs:
           - targets: "{{ monitoring_rules_alertmanagers }}"
   scrape_configs: "{{ (lookup('ansible.builtin.template', 'scrape.yml.j2') | from_yaml).scrape_configs }}"
-# The alert delivery deadline is based on these intervals.
+# The two-minute objective for alert delivery depends on these intervals.
 __monitoring_rules_scrape_interval: 10s
 __monitoring_rules_scrape_timeout: 5s
 # Scrape options of jobs that do not serve their metrics at /metrics.
@@ -78,7 +78,7 @@ __monitoring_rules_probe_relabeling:
   - {source_labels: [__address__], target_label: __param_target}
   - {source_labels: [__param_target], target_label: instance}
   - {target_label: __address__, replacement: "{{ monitoring_rules_blackbox }}"}
-# Every reader of Prometheus' configuration could read these values. They belong in files.
+# These secrets belong in separate files. Otherwise, anyone who can read the Prometheus configuration could read them.
 __monitoring_rules_inline_secret: '"(password|credentials|bearer_token|client_secret|secret_key)":'
 __monitoring_rules_scrape_jobs: "{{ monitoring_rules_targets | dict2items | selectattr('value') | map(attribute='key') | sort }}"
 __monitoring_rules_reload:

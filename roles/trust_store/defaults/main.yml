@@ -1,7 +1,7 @@
 ---
 # [{name: example-2026, content: "{{ lookup('ansible.builtin.file', 'example-2026.pem') }}", state: present}, …]
-# List both roots during a rotation. A root that is removed from the list stays trusted; state absent removes it from
-# the host.
+# List both roots during a rotation. A root that is removed from the list stays trusted. To remove a root from the
+# host, set its state to absent.
 trust_store_roots: []
 
 # Destinations: the system trust store, Java keystores, application CA bundles, a ConfigMap in Kubernetes.
@@ -11,13 +11,15 @@ trust_store_java_keystores: []
 trust_store_keytool: keytool
 # [{path: /etc/app/ca.pem, system: false, owner: root, group: app, mode: "0640"}, …]
 trust_store_bundles: []
-# {name: internal-ca, namespace: default, key: ca.crt}; written by the controller with the kubernetes.core collection.
+# {name: internal-ca, namespace: default, key: ca.crt}
+# The controller writes this ConfigMap with the kubernetes.core collection.
 trust_store_configmap: {}
 
 # systemd units to reload after a change, or to restart if they cannot be reloaded.
 trust_store_reload_services: []
 
-# Proof that no server needs the absent roots: 'certificates' of tls_endpoint_info for all endpoints.
+# The 'certificates' value that tls_endpoint_info returns for all endpoints. It proves that no server still needs a root
+# that you want to remove.
 trust_store_endpoint_scan: []
 # Maximum age of the endpoint scan, in seconds.
 trust_store_endpoint_scan_max_age: 3600

@@ -4,12 +4,12 @@ argument_specs:
     short_description: Manage the root certificates that a host trusts
     description:
       - Adds root certificates to the system trust store, Java keystores, application CA bundles and a ConfigMap.
-        Removes them if an endpoint scan shows that no server needs them.
-      - Rolls back all changes on a host if one of them fails. docs/guides/trust-store.md has examples.
+        Removes a root only if an endpoint scan shows that no server needs it.
+      - Rolls back all changes on a host if any change fails. See docs/guides/trust-store.md for examples.
     options:
       trust_store_roots:
-        description: Root certificates. A root that is removed from this list stays trusted. Set its state to V(absent)
-          instead.
+        description: Root certificates. A root that is removed from this list stays trusted. To remove it from the host,
+          set its state to V(absent).
         type: list
         elements: dict
         default: []
@@ -19,7 +19,7 @@ argument_specs:
             type: str
             required: true
           content:
-            description: The certificate in PEM format, without a private key. Also required for V(absent).
+            description: The certificate in PEM format, without a private key. Required even if the state is V(absent).
             type: str
             required: true
           state:
@@ -32,7 +32,7 @@ argument_specs:
         type: bool
         default: true
       trust_store_java_keystores:
-        description: Java keystores to manage. Each entry takes C(path) and C(password_file), which is a file on the host.
+        description: Java keystores to manage. Each entry takes C(path) and C(password_file). The password file must be on the host.
         type: list
         elements: dict
         default: []
@@ -42,8 +42,8 @@ argument_specs:
         default: keytool
       trust_store_bundles:
         description: >-
-          PEM files that contain exactly the listed roots. Each entry takes C(path), C(system), C(owner), C(group),
-          C(mode).
+          PEM files that contain exactly the listed roots. Each entry takes C(path), C(system), C(owner), C(group)
+          and C(mode).
         type: list
         elements: dict
         default: []
@@ -61,8 +61,8 @@ argument_specs:
         default: []
       trust_store_endpoint_scan:
         description: >-
-          Endpoint scan results. Pass the C(certificates) value that C(tls_endpoint_info) returns for all endpoints,
-          verified against a bundle of all roots. Required to remove a trusted root.
+          Endpoint scan results. Pass the C(certificates) value that C(tls_endpoint_info) returns when it verifies
+          all endpoints against a bundle of all roots. Required to remove a trusted root.
         type: list
         elements: dict
         default: []

@@ -2,9 +2,10 @@
 # Names of the hosts that are permanently lost. The operator sets them for each recovery.
 vault_quorum_lost: []
 
-# For each host: Vault's node_id, if it differs from the name of the host and the address does not identify the node.
+# Vault's node_id on this host. Set it only if the node_id differs from the inventory hostname and the node cannot be
+# identified by its address.
 vault_quorum_node_id: ""
-# The defaults are the values for recover-vault.yml.
+# These options default to the corresponding options of recover-vault.yml.
 vault_quorum_data_path: "{{ vault_recovery_data_path | default('/opt/' ~ vault_product | default('vault') ~ '/data') }}"
 vault_quorum_stop_command: "{{ vault_recovery_stop_command | default('systemctl stop ' ~ vault_product | default('vault')) }}"
 vault_quorum_start_command: "{{ vault_recovery_start_command | default('systemctl start ' ~ vault_product | default('vault')) }}"

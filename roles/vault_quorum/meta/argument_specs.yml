@@ -21,13 +21,14 @@ argument_specs:
         elements: str
         default: []
       vault_quorum_node_id:
-        description: Vault's C(node_id), if it differs from the name of the host and the address does not identify the node.
+        description: Vault's C(node_id) on this host. Set it only if the node ID differs from the inventory hostname and
+          the node cannot be identified by its address.
         type: str
         default: ""
       vault_quorum_data_path:
         description: >-
-          Vault's data directory on the host. Defaults to C(vault_recovery_data_path) if set, otherwise V(/opt/vault/data),
-          or V(/opt/openbao/data) if C(vault_product) is V(openbao).
+          Vault's data directory on the host. Defaults to C(vault_recovery_data_path). If that is not set, the default
+          is V(/opt/vault/data), or V(/opt/openbao/data) if C(vault_product) is V(openbao).
         type: str
       vault_quorum_stop_command:
         description: >-

@@ -2,7 +2,7 @@
 - name: Start Vault
   ansible.builtin.import_tasks: start.yml
 
-# Two nodes that start with old data from another directory could elect their own leader.
+# If Vault reads old data from another directory, two such nodes could elect their own leader.
 - name: Check that Vault uses the empty directory
   when: not ansible_check_mode
   block:
@@ -25,7 +25,7 @@
     - name: Fail if Vault does not use vault_quorum_data_path
       ansible.builtin.fail:
         msg: >-
-          Vault was started on {{ inventory_hostname }}, but has no database open in {{ vault_quorum_data_path }} after 30 s. It was stopped again,
+          Vault was started on {{ inventory_hostname }}, but has no database open in {{ vault_quorum_data_path }} after 30 s. The playbook stopped Vault again,
           because old data in another directory could create a second cluster. The survivors are serving requests. Check Vault's log on this host, and
           compare 'path' in Vault's storage stanza with vault_quorum_data_path. Then run the playbook again.
       when: not __vault_quorum_raft_data.in_use | default(false)

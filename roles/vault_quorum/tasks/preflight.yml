@@ -27,14 +27,14 @@
     __vault_quorum_no_steps: [Every node is serving requests. There is nothing to recover.]
     __vault_quorum_rejoin_steps: >-
       {{ __vault_quorum_plan.follow_ups
-      + ['Rejoin these lost nodes: ' ~ (__vault_quorum_plan.to_rejoin | join(', ') or 'none, their hosts are unreachable')] }}
+      + ['Rejoin these lost nodes: ' ~ (__vault_quorum_plan.to_rejoin | join(', ') or 'none, because their hosts are unreachable')] }}
     __vault_quorum_recover_steps: >-
-      {{ ['Move the data aside on these lost nodes: ' ~ (__vault_quorum_plan.to_reset | join(', ') or 'none, their hosts are unreachable'),
+      {{ ['Move the data aside on these lost nodes: ' ~ (__vault_quorum_plan.to_reset | join(', ') or 'none, because their hosts are unreachable'),
       'Create a cluster of these survivors: ' ~ (__vault_quorum_plan.survivors | join(', '))] + __vault_quorum_rejoin_steps }}
 
-# This is the last play that can ask the operator. With Shamir, the shares unseal the nodes. Without vault_recovery_auth,
-# they generate the root token that reads the canaries.
-- name: Ask for the key shares
+# This is the last play that can prompt the operator. If the seal type is Shamir, the key shares unseal the nodes. If
+# vault_recovery_auth is not set, they are used to generate the root token that reads the canaries.
+- name: Prompt for the key shares
   ansible.builtin.pause:
     prompt: Key shares of this cluster, separated by spaces (they are not shown)
     echo: false
@@ -48,8 +48,9 @@
 - name: Fail if the required key shares are missing
   ansible.builtin.fail:
     msg: >-
-      No key shares: vault_recovery_key_shares is not set, and none were entered at the prompt. A Shamir seal needs them to unseal
-      the nodes. With auto-unseal, they are needed to read the canaries, unless vault_recovery_auth is set. Nothing was changed.
+      No key shares: vault_recovery_key_shares is not set, and none were entered at the prompt. A Shamir seal needs key
+      shares to unseal the nodes. They are also needed to read the canaries, unless vault_recovery_auth is set. Nothing
+      was changed.
   when:
     - __vault_recovery_prompt is not skipped
     - __vault_recovery_prompt.user_input | default('') | length == 0

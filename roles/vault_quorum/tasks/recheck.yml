@@ -1,6 +1,6 @@
 ---
-# The prompt for key shares can take minutes, and the nodes were not locked then. A lost node may have returned, or
-# another operator may have recovered the cluster.
+# The prompt for key shares can take minutes, and the nodes were not locked during that time. A lost node may have
+# returned, or another operator may have recovered the cluster.
 - name: Confirm the plan before the first change
   block:
     - name: Check that the quorum is still lost

@@ -1,5 +1,5 @@
 ---
-# With Shamir, Vault reads peers.json when it is unsealed.
+# If the seal type is Shamir, Vault reads peers.json only after the node is unsealed.
 - name: Unseal every survivor
   custodes.security_dr.vault_unseal:
     url: "{{ item }}"

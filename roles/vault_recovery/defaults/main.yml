@@ -5,41 +5,43 @@ vault_recovery_nodes: >-
 vault_recovery_ca_cert: "{{ lookup('ansible.builtin.env', 'BAO_CACERT', default=lookup('ansible.builtin.env', 'VAULT_CACERT')) }}"
 vault_recovery_namespace: ""
 
-# Path to a snapshot or directory, or a snapshot in vault_recovery_store: "latest", "previous", its name, or
-# a time. A time selects the newest snapshot that was taken at or before it.
+# Path to a snapshot or to a directory of snapshots. If vault_recovery_store is set, the value can also be "latest",
+# "previous", a snapshot name or a timestamp. A timestamp selects the newest snapshot that was taken at or before it.
 vault_recovery_snapshot: ""
-# Snapshot store: the store options of the vault_snapshot_fetch module, such as type, bucket and prefix.
+# Snapshot store. It takes the same options as a store in the vault_snapshot_fetch module, such as type, bucket and
+# prefix.
 vault_recovery_store: {}
 vault_recovery_snapshot_candidates: 3
-# Seal type of the snapshots to consider: "shamir" for escrow snapshots, which need no KMS. The nodes need
-# the same seal type.
+# Seal type of the snapshots to consider. "shamir" selects escrow snapshots, which need no KMS. The nodes must use the
+# same seal type.
 vault_recovery_seal: ""
 
 # Set to true to restore a Vault snapshot on OpenBao, or vice versa. Test that pair of versions first.
 vault_recovery_allow_other_product: false
-# Set to true to restore even if OpenBao would remove audit devices, because the nodes lack their stanzas.
+# Set to true to restore even if OpenBao would remove audit devices that have no audit stanza in the node configuration.
 vault_recovery_allow_audit_removal: false
-# Address of the cluster that holds the key of a transit seal. The preflight checks that it is unsealed.
+# Address of the cluster that holds the key of a transit seal. The preflight checks that this cluster is unsealed.
 vault_recovery_transit_url: >-
   {{ __vault_recovery_node_hosts | map('extract', hostvars) | selectattr('vault_server_seal_type', 'defined')
   | selectattr('vault_server_seal_type', '==', 'transit') | map(attribute='vault_server_seal_options.address', default='') | first | default('') }}
 
-# Name of the cluster whose data may be replaced. Confirms that the operator wants to replace it.
+# Name of the cluster whose data may be replaced. Setting it confirms that you want to replace that data.
 vault_recovery_confirm: ""
 
-# Set to true if the origin cluster, which the snapshot was taken from, may keep running because the nodes to recover
-# cannot reach it.
+# Set to true if the nodes to recover cannot reach the source cluster (the cluster that the snapshot was taken from).
+# The source cluster may then keep running.
 vault_recovery_origin_isolated: false
 
-# Key shares of the origin cluster: recovery key shares with auto-unseal, unseal key shares with Shamir. Keep them in
-# Ansible Vault.
+# Key shares of the source cluster: recovery key shares for auto-unseal, or unseal key shares for a Shamir seal. Keep
+# them in Ansible Vault.
 vault_recovery_key_shares: []
 # Authentication options for the restored cluster, such as auth_method, role_id and secret_id.
 vault_recovery_auth: {}
 # Set to true if the node configuration allows generating a root token from key shares. Vault 2 and newer
-# and OpenBao 2.5.3 and newer refuse it by default. The recovery needs it if vault_recovery_auth is empty.
+# and OpenBao 2.5.3 and newer do not allow this by default. The recovery needs such a token if vault_recovery_auth is
+# empty.
 vault_recovery_generate_root_enabled: false
-# Credentials for a cluster that holds data and is replaced: its token, or its key shares.
+# Token or key shares of the cluster to replace. Only needed if that cluster holds data.
 vault_recovery_target_token: ""
 vault_recovery_target_key_shares: []
 
@@ -59,8 +61,8 @@ vault_recovery_redundancy_timeout: 120
 vault_recovery_directory: "{{ lookup('ansible.builtin.env', 'PWD') }}/vault-recovery"
 # Lock on each node, which prevents a simultaneous recovery from another controller. A reboot removes it.
 vault_recovery_lock_path: /run/vault-recovery.lock
-# ID of another controller's recovery whose locks are replaced. Set it only if you know that its ansible-playbook
-# process is no longer running.
+# ID of another recovery whose locks you want to take over. Set it only if you know that the other recovery's
+# ansible-playbook process is no longer running.
 vault_recovery_force_unlock: ""
 # Commands that restart Vault on all nodes after the restore, if necessary. They run as root. Host variables override
 # them.
@@ -72,9 +74,10 @@ vault_recovery_data_path: /opt/{{ __vault_recovery_product }}/data
 vault_recovery_accept_risks: []
 # Missing log directories of audit devices that the playbook may create. The preflight lists them.
 vault_recovery_create_directories: []
-# Directories below which the playbook may create log directories.
+# Directories under which the playbook may create audit log directories.
 vault_recovery_directory_prefixes: [/var/log]
 # Name of the server's systemd unit. The default is vault or openbao. A host variable overrides it.
 vault_recovery_service: "{{ __vault_recovery_product }}"
-# Command that prints the server's log instead of journalctl. It runs on each node, or on the controller without an inventory.
+# Command that prints the server log, if you do not use journalctl. It runs on each node, or on the controller if the
+# nodes are not in the inventory.
 vault_recovery_log_command: ""

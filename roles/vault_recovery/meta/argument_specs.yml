@@ -3,7 +3,7 @@ argument_specs:
   main:
     short_description: Run the steps of a Vault recovery
     description:
-      - This entry point always fails, because a playbook runs the steps of this role. All other entry points have the
+      - This entry point always fails, because only a playbook can run the steps of this role. All other entry points have the
         same options.
     options: {}
   begin:
@@ -34,7 +34,7 @@ argument_specs:
         description:
           - Snapshot store, in the same format as an entry in the C(stores) option of
             M(custodes.security_dr.vault_snapshot_fetch). The snapshot is downloaded to O(vault_recovery_directory). If
-            a snapshot is invalid, the recovery uses the previous one, and the record lists the rejected one.
+            a snapshot is invalid, the recovery uses the previous snapshot, and the recovery record lists the rejected snapshot.
         type: dict
         default: {}
         no_log: true
@@ -45,7 +45,7 @@ argument_specs:
       vault_recovery_seal:
         description:
           - Seal type of the snapshots to consider, as recorded in their manifests. V(shamir) selects escrow snapshots,
-            which nodes without a seal stanza can use if the KMS is unavailable.
+            which need no KMS. Restore them on nodes that have no seal stanza.
         type: str
         default: ""
       vault_recovery_allow_other_product:
@@ -58,19 +58,19 @@ argument_specs:
         default: ""
       vault_recovery_origin_isolated:
         description:
-          - Whether the origin cluster, which the snapshot was taken from, may keep running because the nodes to recover
-            cannot reach it.
+          - Whether the nodes to recover are isolated from the source cluster (the cluster that the snapshot was taken
+            from). If V(true), the source cluster may keep running.
           - If V(false), the preflight refuses the recovery if a node outside O(vault_recovery_nodes) reports the
-            cluster ID of the origin cluster. It queries the node in the snapshot's manifest and the hosts of the
+            cluster ID of the source cluster. The preflight queries the node named in the snapshot's manifest and the hosts of the
             inventory group C(vault). The queries run on the nodes to recover, or on the controller if no node can run
             them.
         type: bool
         default: false
       vault_recovery_key_shares:
         description:
-          - Key shares of the origin cluster (recovery key shares for auto-unseal, or unseal key shares for a Shamir seal).
-          - With Shamir, they unseal the nodes. If O(vault_recovery_auth) is empty, they also generate the root token
-            that reads the canaries.
+          - Key shares of the source cluster (recovery key shares for auto-unseal, or unseal key shares for a Shamir seal).
+          - If the cluster uses a Shamir seal, the key shares unseal the nodes. If O(vault_recovery_auth) is empty, they
+            are also used to generate the root token that reads the canaries.
         type: list
         elements: str
         default: []
@@ -85,9 +85,9 @@ argument_specs:
       vault_recovery_generate_root_enabled:
         description:
           - Whether the node configuration allows generating a root token from key shares. Vault 2 and newer and OpenBao
-            2.5.3 and newer refuse it by default.
-          - The recovery needs such a token if O(vault_recovery_auth) is empty. On these versions the preflight then
-            refuses the recovery, unless this option is V(true). Before the restore, the playbook checks the setting
+            2.5.3 and newer do not allow this by default.
+          - The recovery needs such a token if O(vault_recovery_auth) is empty. In that case, the preflight refuses to
+            recover these versions unless this option is V(true). Before the restore, the playbook checks the setting
             again on the temporary cluster.
         type: bool
         default: false
@@ -116,15 +116,15 @@ argument_specs:
         default: []
       vault_recovery_rto:
         description: >-
-          Recovery time objective in seconds. The record shows whether the objective was met. Missing it does not fail
-          the recovery.
+          Recovery time objective in seconds. The recovery record shows whether the objective was met. A missed
+          objective does not fail the recovery.
         type: int
         default: 900
       vault_recovery_rpo:
         description:
           - Recovery point objective in seconds. This is the maximum acceptable age of the snapshot when the recovery
             starts. The default is 26 hours, the threshold of the C(VaultSnapshotStale) alert.
-          - The record shows whether the objective was met. Missing it does not fail the recovery.
+          - The recovery record shows whether the objective was met. A missed objective does not fail the recovery.
         type: int
         default: 93600
       vault_recovery_wait_timeout:
@@ -145,7 +145,7 @@ argument_specs:
       vault_recovery_lock_path:
         description:
           - Path to the lock on each node, which prevents a simultaneous recovery of the same cluster from another
-            controller. Only root may have write access to its directory, and a reboot must empty the directory. Two clusters
+            controller. The parent directory must be writable only by root, and must be cleared at reboot. Two clusters
             on the same hosts need two paths.
         type: str
         default: /run/vault-recovery.lock
@@ -158,7 +158,7 @@ argument_specs:
         default: ""
       vault_recovery_stop_command:
         description:
-          - Command that stops Vault on a node. If the restore requires a restart, it runs on all nodes, with C(become).
+          - Command that stops Vault on a node. If the restore requires a restart, the command runs on all nodes, with C(become).
             Each address in O(vault_recovery_nodes) must be the C(vault_api_addr) of a host in the C(vault) inventory
             group.
           - The default is C(systemctl stop vault) or C(systemctl stop openbao).
@@ -172,12 +172,14 @@ argument_specs:
           C(/opt/openbao/data) if C(vault_product) is V(openbao).
         type: str
       vault_recovery_allow_audit_removal:
-        description: Whether to restore even if OpenBao would remove audit devices, because the nodes lack their C(audit) stanzas.
+        description: Whether to restore even if OpenBao would remove audit devices that have no C(audit) stanza in the
+          node configuration.
         type: bool
         default: false
       vault_recovery_transit_url:
         description:
-          - Address of the cluster that holds the key of a transit seal. The preflight checks from the controller that it is unsealed.
+          - Address of the cluster that holds the key of a transit seal. The preflight checks from the controller that
+            this cluster is unsealed.
           - The default is C(address) in the nodes' C(vault_server_seal_options). An empty string skips the check.
         type: str
       vault_recovery_accept_risks:
@@ -191,7 +193,7 @@ argument_specs:
         elements: str
         default: []
       vault_recovery_directory_prefixes:
-        description: Directories below which the playbook may create log directories.
+        description: Directories under which the playbook may create audit log directories.
         type: list
         elements: str
         default: [/var/log]
@@ -199,11 +201,12 @@ argument_specs:
         description: Name of the server's systemd unit. The default is vault or openbao. A host variable overrides it.
         type: str
       vault_recovery_log_command:
-        description: Command that prints the server's log instead of journalctl. It runs on each node, or on the controller without an inventory.
+        description: Command that prints the server log, if you do not use journalctl. It runs on each node, or on the
+          controller if the nodes are not in the inventory.
         type: str
         default: ""
   check_risks:
-    short_description: Compare the dependencies of the snapshot with the nodes
+    short_description: Check that the nodes meet the requirements of the snapshot
     description: A step of the rehearsal in C(playbooks/dr_drill.yml).
     options: *options
   lock:
@@ -227,7 +230,7 @@ argument_specs:
     description: A step of C(playbooks/recover-vault.yml).
     options: *options
   plan:
-    short_description: Plan the recovery without a prompt or a record
+    short_description: Plan the recovery without prompting or writing a recovery record
     description: A step of the rehearsal in C(playbooks/dr_drill.yml).
     options: *options
   initialize:
@@ -255,7 +258,7 @@ argument_specs:
     description: A step of C(playbooks/recover-vault.yml).
     options: *options
   finish:
-    short_description: Write the record
+    short_description: Write the recovery record
     description: A step of C(playbooks/recover-vault.yml).
     options: *options
   fail:

@@ -15,5 +15,5 @@
       Cannot initialize {{ __vault_recovery_nodes | first }}: the node was empty during the preflight, but now belongs
       to an initialized cluster. Either it joined a running cluster (retry_join in its configuration), or another run
       initialized it. Nothing was restored, and no data was changed. Find out which cluster the node belongs to. If that
-      cluster works, it needs no recovery. Otherwise isolate the node from that cluster, stop Vault, empty the node's
+      cluster works, it needs no recovery. Otherwise isolate the node from that cluster, stop Vault, wipe the node's
       data directory, start Vault, and run the playbook again.

@@ -20,7 +20,7 @@
           {{ __vault_recovery_hosts | zip(__vault_recovery_addresses) | rejectattr(1) | map('first') | join(', ') }}.
           Set vault_api_addr (https://HOST:PORT) for each of them, or list the nodes in vault_recovery_nodes.
       - violated: "{{ not vault_recovery_snapshot }}"
-        msg: vault_recovery_snapshot is not set. Set it to the path of a snapshot or a directory, or to 'latest' with vault_recovery_store.
+        msg: vault_recovery_snapshot is not set. Set it to the path of a snapshot or a directory, or set it to 'latest' and set vault_recovery_store.
       - violated: "{{ vault_recovery_snapshot in ['latest', 'previous'] and not vault_recovery_store }}"
         msg: >-
           The snapshot '{{ vault_recovery_snapshot }}' needs vault_recovery_store. Set the store, or set vault_recovery_snapshot to the path of a
@@ -28,7 +28,7 @@
       - violated: "{{ not vault_recovery_directory }}"
         msg: vault_recovery_directory is empty. Set it to a directory on the controller.
       - violated: "{{ __vault_recovery_string_vars | length > 0 }}"
-        msg: "{{ __vault_recovery_string_vars | join(' and ') }} must be a list. -e NAME=VALUE always sets a string, so use a file of variables or JSON."
+        msg: "{{ __vault_recovery_string_vars | join(' and ') }} must be a list. -e NAME=VALUE always sets a string, so use a variables file or JSON."
       - violated: "{{ __vault_recovery_unknown_options | length > 0 }}"
         msg: >-
           vault_recovery_auth has unknown options: {{ __vault_recovery_unknown_options | join(', ') }}.

@@ -7,7 +7,7 @@
     create_directories: "{{ vault_recovery_create_directories }}"
     directory_prefixes: "{{ vault_recovery_directory_prefixes }}"
   delegate_to: "{{ item }}"
-  # The play runs with the connection and the interpreter of localhost.
+  # Without this, the task would inherit the local connection and the Python interpreter of the play.
   connection: ssh
   become: true
   vars:
@@ -15,7 +15,7 @@
   loop: "{{ __vault_recovery_node_hosts }}"
   ignore_unreachable: true
   register: __vault_recovery_node_checks
-  # A node that cannot be checked is a note in the next task.
+  # If a node cannot be checked, the next task reports that as a note.
   failed_when: false
   # failed_when does not cover a missing sudo password.
   ignore_errors: true

@@ -1,5 +1,5 @@
 ---
-# Otherwise, the next run would take a sealed node for a restored one.
+# Without this journal entry, the next run would mistake a sealed node for a restored node.
 - name: Record that the snapshot was not restored
   custodes.security_dr.vault_recovery_record:
     state: step
@@ -10,7 +10,7 @@
       snapshot: null
   when:
     - __vault_recovery_restored.msg | default('') is search('^The leader refused the snapshot|No snapshot was sent')
-    # A proxy can return these after the leader has received the snapshot.
+    # A proxy can return these status codes after the leader has received the snapshot.
     - __vault_recovery_restored.msg is not search('HTTP 50[234]')
 
 # After the restore, the failed task may only show a symptom. The state of each node shows the cause.
@@ -34,7 +34,7 @@
     - __vault_recovery_state is not skipped
     - __vault_recovery_state.msg is defined or __vault_recovery_failure is search('internal error|failed to audit')
 
-- name: Write the record of a recovery that failed
+- name: Write the record of the failed recovery
   custodes.security_dr.vault_recovery_record:
     state: failed
     directory: "{{ __vault_recovery_directory }}"

@@ -18,8 +18,9 @@
     output_file: "{{ __vault_recovery_plan.init_file }}"
   register: __vault_recovery_initialized
   vars:
-    # With Shamir, the nodes keep the temporary cluster's threshold after the restore. Therefore, the threshold must be the
-    # number of key shares that the operator provides. It may be higher than the threshold of the origin cluster.
+    # If the seal type is Shamir, the nodes keep the temporary cluster's threshold after the restore. Therefore, the
+    # threshold must be the number of key shares that the operator provides. It may be higher than the threshold of the
+    # source cluster.
     __vault_recovery_share_count: "{{ [__vault_recovery_key_shares | length, 1] | max }}"
     __vault_recovery_shares: "{{ __vault_recovery_share_count if __vault_recovery_plan.seal_type == 'shamir' else 1 }}"
 
@@ -28,7 +29,7 @@
   when: __vault_recovery_plan.action == 'initialize' and __vault_recovery_initialized is not changed
 
 # Only the first node is unsealed with the temporary keys. Any other node could miss the key change during the restore, and
-# its data directory would have to be emptied. The other nodes join after the restore, with the key shares of the origin
+# its data directory would have to be wiped. The other nodes join after the restore, with the key shares of the source
 # cluster.
 - name: Unseal the first node with the temporary keys
   custodes.security_dr.vault_unseal:
@@ -38,8 +39,8 @@
 
 - name: Wait until the temporary cluster has a leader
   custodes.security_dr.vault_cluster_info:
-    # The first node leads a cluster that was just initialized. In a resumed run, another node may be the leader. With
-    # Shamir, no other node is unsealed yet.
+    # The first node leads a cluster that was just initialized. In a resumed run, another node may be the leader. If the
+    # seal type is Shamir, no other node is unsealed yet.
     nodes: >-
       {{ __vault_recovery_nodes[:1] if __vault_recovery_plan.action == 'initialize' or __vault_recovery_plan.seal_type == 'shamir'
       else __vault_recovery_nodes }}

@@ -1,13 +1,13 @@
 ---
-# The origin cluster is the one that the snapshot was taken from. If it is still running, the restored copy is a second
-# cluster with the same ID, and the running cluster removes the nodes that can reach it. The requests come from the
-# nodes to recover, because their network decides which clusters they can reach.
-- name: Query the origin cluster from every node
+# The source cluster is the cluster that the snapshot was taken from. If it is still running, the restored copy is a
+# second cluster with the same ID, and the running cluster removes the nodes that can reach it. The requests come from
+# the nodes to recover, because these nodes may be able to reach a cluster that the controller cannot.
+- name: Query the source cluster from every node
   custodes.security_dr.vault_origin_info:
     urls: "{{ __vault_recovery_origin_urls }}"
     ca_certificates: "{{ __vault_recovery_ca | default(omit, true) }}"
   delegate_to: "{{ item }}"
-  # The play runs with the connection and the interpreter of localhost.
+  # Without this, the task would inherit the local connection and the Python interpreter of the play.
   connection: ssh
   vars:
     ansible_python_interpreter: "{{ hostvars[item].ansible_python_interpreter | default('auto') }}"
@@ -16,7 +16,7 @@
   ignore_unreachable: true
   failed_when: false
 
-- name: Query the origin cluster from the controller if no node could
+- name: Query the source cluster from the controller if no node could run the query
   custodes.security_dr.vault_origin_info:
     urls: "{{ __vault_recovery_origin_urls }}"
     ca_certificates: "{{ __vault_recovery_ca | default(omit, true) }}"

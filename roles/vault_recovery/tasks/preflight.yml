@@ -1,5 +1,5 @@
 ---
-- name: Check whether the origin cluster is still running
+- name: Check whether the source cluster is still running
   ansible.builtin.include_tasks: origin.yml
   when: __vault_recovery_origin_urls | length > 0
 
@@ -22,8 +22,9 @@
     detail:
       action: "{{ __vault_recovery_plan.action }}"
 
-# The playbook asks now, so that the rest of the recovery needs no operator. With Shamir, the key shares unseal the
-# nodes. Without vault_recovery_auth, they generate the root token that reads the canaries.
+# The playbook prompts now, so that the rest of the recovery needs no operator. If the seal type is Shamir, the key
+# shares unseal the nodes. If vault_recovery_auth is not set, they are used to generate the root token that reads the
+# canaries.
 - name: Get the key shares from the operator
   ansible.builtin.include_tasks: prompt.yml
   when:

@@ -1,5 +1,5 @@
 ---
-- name: Prompt for the key shares of the origin cluster
+- name: Prompt for the key shares of the source cluster
   ansible.builtin.pause:
     prompt: >-
       Enter at least {{ __vault_recovery_plan.key_threshold }} key shares of the cluster that the snapshot was taken from, on one line, separated by spaces
@@ -15,7 +15,7 @@
     msg: >-
       Cannot recover with {{ __vault_recovery_distinct_shares }} distinct key shares: the snapshot needs at least {{ __vault_recovery_plan.key_threshold }}.
       Run the playbook again and enter all of them on one line, or set vault_recovery_key_shares.{{
-      '' if __vault_recovery_plan.seal_type == 'shamir' else ' With a login in vault_recovery_auth, you need no key shares.' }}
+      '' if __vault_recovery_plan.seal_type == 'shamir' else ' If you set vault_recovery_auth, you need no key shares.' }}
   vars:
     __vault_recovery_distinct_shares: "{{ __vault_recovery_key_shares | length }}"
   when: __vault_recovery_distinct_shares < __vault_recovery_plan.key_threshold

@@ -1,9 +1,9 @@
 ---
-- name: Search the log of every node for the cause
+- name: Search the log of every node for the cause of the failure
   custodes.security_dr.vault_server_log_info:
     command: "{{ __vault_recovery_log_command | default(__vault_recovery_journalctl, true) }}"
   delegate_to: "{{ item }}"
-  # The play runs with the connection and the interpreter of localhost.
+  # Without this, the task would inherit the local connection and the Python interpreter of the play.
   connection: ssh
   become: true
   vars:

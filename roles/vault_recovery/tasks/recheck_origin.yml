@@ -1,12 +1,12 @@
 ---
-# The prompt for key shares can take minutes. Meanwhile, the network of the origin cluster may be repaired.
-- name: Query the origin cluster again
+# The prompt for key shares can take minutes. Meanwhile, the network of the source cluster may be repaired.
+- name: Query the source cluster again
   ansible.builtin.import_tasks: origin.yml
 
-- name: Fail if the origin cluster has returned
+- name: Fail if the source cluster is reachable again
   ansible.builtin.fail:
     msg: >-
-      Cannot restore: the origin cluster, which the snapshot was taken from, answers again at
+      Cannot restore: the source cluster, which the snapshot was taken from, responds again at
       {{ __vault_recovery_live_origins | map(attribute='url') | list | unique | join(', ') }}. Nothing was restored. If that cluster works, it needs no
       recovery. To restore a copy, isolate the new nodes from it and set vault_recovery_origin_isolated to true.
   vars:

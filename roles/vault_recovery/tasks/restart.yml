@@ -1,8 +1,8 @@
 ---
 # There are three reasons to restart Vault after a restore:
 # - A standby that is a Raft peer during the restore can miss the restored keys, because of a race condition in Vault.
-# - A node that was left out joins later. Nodes that still have the temporary cluster's Raft keys in memory refuse it with
-#   `tls: unrecognized name`.
+# - A node that is not part of this recovery joins later. Nodes that still have the temporary cluster's Raft keys in
+#   memory reject that node with `tls: unrecognized name`.
 # - Standbys of OpenBao 2.5 and newer serve reads, and use the mounts from before the restore until they restart.
 # All nodes restart simultaneously. In a cluster less than a day old, a node that restarts alone loses its Raft connection.
 - name: Check that every node has the restored keys and a leader
@@ -12,8 +12,8 @@
     wait_timeout: "{{ vault_recovery_wait_timeout }}"
   register: __vault_recovery_key_check
   failed_when: __vault_recovery_key_check.error_type | default('') not in ['', 'VaultMissedRestoreError']
-  # With Shamir, no node can miss the restored keys, and the nodes are still sealed. In other cases the check would cost
-  # half a second of every recovery.
+  # If the seal type is Shamir, no node can miss the restored keys, and the nodes are still sealed. For other seals, the
+  # check runs only when needed, because it takes half a second.
   when:
     - __vault_recovery_plan.seal_type | default('shamir') != 'shamir'
     - __vault_recovery_plan.action == 'verify' or __vault_recovery_read_failed | default(false)
@@ -50,7 +50,7 @@
   ansible.builtin.fail:
     msg: >-
       The recovery is not complete: the snapshot is restored, but standby nodes may serve cached data, and the playbook cannot
-      restart nodes that are not in the inventory. Stop Vault on all nodes, then start it on all nodes. Keep their data.
+      restart nodes that are not in the inventory. Stop Vault on all nodes, then start it on all nodes. Do not delete their data.
   when:
     - __vault_recovery_plan.action == 'replace' and __vault_recovery_plan.standby_reads
     - __vault_recovery_node_hosts | length < __vault_recovery_nodes | length

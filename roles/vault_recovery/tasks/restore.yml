@@ -1,12 +1,12 @@
 ---
-- name: Check that the origin cluster has not returned since the preflight
+- name: Check that the source cluster has not become reachable since the preflight
   ansible.builtin.include_tasks: recheck_origin.yml
   when:
     - __vault_recovery_origin_urls | length > 0 and not vault_recovery_origin_isolated | bool
-    # A cluster that is replaced with its own snapshot is the origin.
+    # If a cluster is restored from its own snapshot, it is the source cluster and is expected to respond.
     - __vault_recovery_origin_id not in ['', __vault_recovery_plan.cluster_id]
 
-- name: Check that the nodes have the audit stanzas of the origin cluster
+- name: Check that the nodes have the audit stanzas of the source cluster
   custodes.security_dr.vault_raft_restore:
     url: "{{ __vault_recovery_leader }}"
     token: "{{ __vault_recovery_restore_token }}"
@@ -34,7 +34,7 @@
     url: "{{ __vault_recovery_leader }}"
     token: "{{ __vault_recovery_restore_token }}"
     path: "{{ __vault_recovery_chosen_snapshot.path }}"
-    # Without force, the server first checks that its seal key decrypts the snapshot.
+    # If force is false, the server first checks that its seal key decrypts the snapshot.
     force: "{{ __vault_recovery_plan.seal_type not in ['static', 'transit'] }}"
     allow_audit_removal: "{{ vault_recovery_allow_audit_removal }}"
     lock: "{{ __vault_recovery_run.lock | default(omit) }}"

@@ -39,7 +39,7 @@
   when: not __vault_recovery_run.journal.restore | default(false) or __vault_recovery_run.journal.safety_snapshot is not defined
 
 # A restore replaces all tokens. If the cluster rejects a token that was valid before, the restore has happened.
-- name: Check whether the token is still valid if a previous run started the restore
+- name: Check whether the token is still valid after an interrupted restore
   custodes.security_dr.vault_cluster_info:
     nodes: "{{ __vault_recovery_nodes }}"
     token: "{{ __vault_recovery_replace_token }}"
@@ -49,9 +49,9 @@
 - name: Fail if the token is no longer valid
   ansible.builtin.fail:
     msg: >-
-      Cannot restore: a previous run started a restore, and the cluster no longer accepts its token. A restore replaces
-      all tokens, so the snapshot is probably already restored. This run has changed nothing. Read a secret that exists
-      only in the snapshot. If it is there, the recovery is done: move journal.json in {{ __vault_recovery_directory }}
+      Cannot restore: a previous run started a restore, and the cluster no longer accepts the token from that run. A
+      restore replaces all tokens, so the snapshot is probably already restored. This run has changed nothing. Read a
+      secret that exists only in the snapshot. If the secret exists, the recovery is complete, and you can move journal.json in {{ __vault_recovery_directory }}
       to another directory. Otherwise set a valid vault_recovery_target_token and run the playbook again. The safety
       snapshot of the cluster is {{ __vault_recovery_run.journal.safety_snapshot | default('not taken yet') }}.
   when: __vault_recovery_target_state is not skipped and __vault_recovery_target_state.peers is none

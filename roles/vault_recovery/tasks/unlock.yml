@@ -2,8 +2,8 @@
 - name: Unlock the nodes unless the next run has to resume this recovery
   when: __vault_recovery_locked | default({}) is failed or not __vault_recovery_keeps_lock
   block:
-    # The name of the lock file is the ID of this recovery, so the lock of another recovery stays. A raw command is
-    # faster than the module.
+    # The name of the lock file is the ID of this recovery, so this command cannot remove the lock of another recovery.
+    # A raw command is faster than the module.
     - name: Remove this recovery's lock from every node
       ansible.builtin.raw: "rm -f {{ (__vault_recovery_path ~ '/' ~ __vault_recovery_holder.id) | quote }} && rmdir {{ __vault_recovery_path | quote }}"
       delegate_to: "{{ item.item }}"

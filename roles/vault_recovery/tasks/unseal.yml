@@ -1,5 +1,5 @@
 ---
-- name: Unseal every node with the key shares of the origin cluster
+- name: Unseal every node with the key shares of the source cluster
   custodes.security_dr.vault_unseal:
     url: "{{ item }}"
     key_shares: "{{ __vault_recovery_key_shares }}"
@@ -12,20 +12,21 @@
     break_when: __vault_recovery_unsealed is failed
   when: __vault_recovery_plan.seal_type == 'shamir'
 
-# A node that has all key shares and is still joining is not a failure: the next task waits for it.
+# A node that has received enough key shares may still be joining. That is not a failure, and the next task waits for
+# the node.
 - name: Fail if a node needs more key shares
   ansible.builtin.fail:
     msg: >-
       Cannot unseal {{ __vault_recovery_sealed | map(attribute='item') | join(', ') }}: Vault needs
       {{ (__vault_recovery_sealed | first).threshold }} key shares and got {{ __vault_recovery_key_shares | length }}.
-      Provide the missing key shares and run the playbook again. If your cluster needs fewer key shares, restart Vault on
-      that node first: it still has the threshold of the temporary cluster.
+      Provide the missing key shares and run the playbook again. If your cluster needs fewer key shares, restart Vault
+      on that node first, because the node still has the threshold of the temporary cluster.
   vars:
     __vault_recovery_sealed: >-
       {{ __vault_recovery_unsealed.results | default([]) | selectattr('sealed', 'defined') | selectattr('sealed') | selectattr('progress') }}
   when: __vault_recovery_sealed | length > 0
 
-- name: Wait until every node serves requests with one leader
+- name: Wait until every node serves requests and reports the same leader
   custodes.security_dr.vault_cluster_info:
     nodes: "{{ __vault_recovery_nodes }}"
     wait_for: serving

@@ -56,7 +56,7 @@
           vault_recovery_auth and run the playbook again: it continues with the canaries.
       when: __vault_recovery_canaries.error_type | default('') == 'VaultAuthError'
 
-    - name: Check whether a node missed the key change if a canary could not be read
+    - name: Check whether a failed canary read requires a restart
       ansible.builtin.include_tasks: restart.yml
       when: __vault_recovery_read_failed
 
@@ -75,7 +75,8 @@
       ansible.builtin.fail:
         msg: >-
           The recovery is not complete: {{ __vault_recovery_canaries_retry.stale_nodes | join(' ') }} Stop Vault on all
-          nodes, then start it on all nodes. Keep their data. Then run the playbook again: it continues with the canaries.
+          nodes, then start it on all nodes. Do not delete their data. Then run the playbook again: it continues with
+          the canaries.
       when: __vault_recovery_canaries_retry.stale_nodes | default([]) | length > 0
 
     - name: Record the results of the canaries
@@ -113,7 +114,7 @@
         started_at: "{{ __vault_recovery_canary_step.journal.started_at }}"
         check_databases: "{{ not __vault_recovery_is_drill }}"
       register: __vault_recovery_postcheck
-      # The record lists a failure as a check that did not run.
+      # If this task fails, the recovery record lists the checks as not run.
       failed_when: false
 
     - name: Record the parts of the cluster that do not work

@@ -1,20 +1,21 @@
 ---
-# An address with a trailing slash is the same node.
+# Trailing slashes are removed, so that addresses can be compared.
 __vault_recovery_nodes: "{{ vault_recovery_nodes | map('regex_replace', '/+$', '') | list }}"
 __vault_recovery_auth_options:
   [auth_method, mount_point, token, token_path, token_file, role_id, secret_id, username, password, jwt, cert_auth_public_key,
    cert_auth_private_key, aws_profile, aws_access_key, aws_secret_key, aws_security_token, aws_iam_server_id, region, namespace]
 __vault_recovery_hosts: "{{ groups['vault'] | default([]) }}"
-# The address of each of these hosts, empty if a host has none.
+# The API address of each host in the group `vault`, or an empty string if the host has no address.
 __vault_recovery_addresses: >-
   {{ __vault_recovery_hosts | map('extract', hostvars) | map(attribute='vault_api_addr', default='') | map('regex_replace', '/+$', '') | list }}
-# The hosts that are nodes of this cluster. If vault_recovery_nodes is set, the group may belong to another cluster.
+# The hosts that are nodes of this cluster. If vault_recovery_nodes is set, the group `vault` may belong to another
+# cluster.
 __vault_recovery_node_hosts: >-
   {{ __vault_recovery_hosts | zip(__vault_recovery_addresses) | selectattr(1, 'in', __vault_recovery_nodes) | map(attribute=0) | list }}
 # The key shares from the variable, or from the prompt.
 __vault_recovery_key_shares: >-
   {{ vault_recovery_key_shares | default((__vault_recovery_prompt | default({})).user_input | default('') | split, true) | unique(case_sensitive=true) }}
-# A path overrides the store, so one variables file covers both cases.
+# A path overrides the store, so the same variables file works for a restore from a file and from the store.
 __vault_recovery_from_store: "{{ vault_recovery_store | length > 0 and '/' not in vault_recovery_snapshot }}"
 # The chosen snapshot, with the snapshots that were rejected before it.
 __vault_recovery_chosen_snapshot: "{{ __vault_recovery_fetched if __vault_recovery_from_store else __vault_recovery_found }}"
@@ -24,13 +25,13 @@ __vault_recovery_accepted_risks: >-
   {{ [vault_recovery_accept_risks, 'leases' if __vault_recovery_is_drill else ''] | flatten | join(',') | split(',') | select | list }}
 # The nodes of a drill cannot reach the databases, so they can neither revoke leases nor open connections.
 __vault_recovery_is_drill: false
-# Relative paths are relative to the directory in which ansible-playbook was started. Modules would use the playbook's
-# directory.
+# Relative paths are relative to the directory in which ansible-playbook was started. By default, modules would resolve
+# them against the playbook's directory.
 __vault_recovery_directory: "{{ vault_recovery_directory | custodes.security_dr.controller_path }}"
 __vault_recovery_snapshot: "{{ vault_recovery_snapshot | custodes.security_dr.controller_path }}"
 __vault_recovery_ca_cert: "{{ vault_recovery_ca_cert | custodes.security_dr.controller_path }}"
 __vault_recovery_origin_id: "{{ (__vault_recovery_chosen_snapshot.manifest or {}).cluster_id | default('', true) }}"
-# Addresses at which the origin cluster may still run: the node that the snapshot was taken from, and every host in the
+# Addresses at which the source cluster may still run: the node that the snapshot was taken from, and every host in the
 # group `vault`.
 __vault_recovery_origin_urls: >-
   {{ ([(__vault_recovery_chosen_snapshot.manifest | default({}, true)).node | default('', true)]
@@ -38,19 +39,19 @@ __vault_recovery_origin_urls: >-
   | map('regex_replace', '/+$', '') | select | unique | difference(__vault_recovery_nodes) }}
 # The leader, as listed in vault_recovery_nodes. The leader address that a node reports may belong to another cluster.
 __vault_recovery_leader: "{{ __vault_recovery_plan.leader or __vault_recovery_nodes | first }}"
-# Token of the cluster that is replaced: the operator's, or one that was generated from key shares.
+# Token for the cluster to replace. The operator provides it, or the playbook generates it from key shares.
 __vault_recovery_replace_token: "{{ vault_recovery_target_token | default(__vault_recovery_target_root.token, true) }}"
 __vault_recovery_restore_token: "{{ __vault_recovery_replace_token if __vault_recovery_plan.action == 'replace' else __vault_recovery_init.root_token }}"
-# With Shamir, the other nodes join after the restore, when they are unsealed.
+# If the seal type is Shamir, all nodes except the first join after the restore, when they are unsealed.
 __vault_recovery_restore_nodes: "{{ __vault_recovery_nodes[:1] if __vault_recovery_plan.seal_type == 'shamir' else __vault_recovery_nodes }}"
 # Keys of the temporary cluster.
 __vault_recovery_init: "{{ lookup('ansible.builtin.file', __vault_recovery_plan.init_file) | from_json }}"
-# Root token of the temporary cluster. Empty if this recovery initialized none.
+# Root token of the temporary cluster. Empty if this recovery did not initialize a cluster.
 __vault_recovery_temporary_token: >-
   {{ __vault_recovery_init.root_token if __vault_recovery_plan.init_file | default('') is file
   and (__vault_recovery_plan.action in ['initialize', 'continue'] or __vault_recovery_run.journal.temporary_cluster_id | default(none)) else '' }}
 __vault_recovery_has_stale_node: "{{ __vault_recovery_canaries.stale_nodes | default([]) | length > 0 }}"
-# `vault` or `openbao`, from the inventory, or else as the nodes report it.
+# `vault` or `openbao`. If the inventory does not set the product, the value that the nodes report is used.
 __vault_recovery_product: >-
   {{ hostvars[__vault_recovery_hosts | first | default('localhost')].vault_product | default(__vault_recovery_plan.product) | default('vault', true) | lower }}
 # ID of the cluster that this recovery initialized, as its leader reports it.
@@ -58,7 +59,7 @@ __vault_recovery_temporary_id: >-
   {{ __vault_recovery_temporary_cluster.nodes | selectattr('http_status', 'eq', 200) | map(attribute='cluster_id') | first | default('', true) }}
 # Nodes of the cluster that are not part of this recovery and join later.
 __vault_recovery_excluded_nodes: "{{ __vault_recovery_addresses | select | difference(__vault_recovery_nodes) }}"
-# Whether a node missed the restored keys.
+# Whether a node failed to load the encryption keys of the restored snapshot.
 __vault_recovery_missed_keys: >-
   {{ __vault_recovery_restored.missed_restore | default(false) or __vault_recovery_key_check.error_type | default('') == 'VaultMissedRestoreError' }}
 __vault_recovery_has_late_joiners: "{{ __vault_recovery_excluded_nodes | length > 0 and __vault_recovery_plan.seal_type | default('shamir') != 'shamir' }}"

@@ -22,7 +22,8 @@ argument_specs:
         choices: [package, archive, binary]
         default: package
       vault_server_package:
-        description: Name of the package, with a version if the package manager supports it. The default is V(vault) or V(openbao).
+        description: Name of the package, optionally with a version if the package manager supports that.
+          The default is V(vault) or V(openbao).
         type: str
       vault_server_archive:
         description: >-
@@ -44,9 +45,9 @@ argument_specs:
         default: ""
       vault_server_releases_directory:
         description:
-          - Directory on the host with a subdirectory for each release that was installed from an archive or a binary.
+          - Directory on the host for releases that are installed from an archive or a binary. Each release gets its own subdirectory.
           - Only root may have write access to the directory and its parent directories, because root runs the programs in it.
-            Otherwise the role fails.
+            The role fails if any other user has write access.
           - The default is C(/usr/local/lib/vault-releases) or C(/usr/local/lib/openbao-releases).
         type: path
       vault_server_user:
@@ -55,7 +56,7 @@ argument_specs:
       vault_server_service:
         description:
           - Name of the systemd unit. The default is V(vault) or V(openbao).
-          - With another name, also set C(vault_recovery_stop_command) and C(vault_recovery_start_command).
+          - If you use a different name, also set C(vault_recovery_stop_command) and C(vault_recovery_start_command).
         type: str
       vault_server_config_directory:
         description: Directory on the host for the configuration and the certificates. The default is C(/etc/vault.d) or C(/etc/openbao).
@@ -86,9 +87,9 @@ argument_specs:
         type: str
       vault_server_http_read_timeout:
         description:
-          - C(http_read_timeout) of the listener, such as V(15m) or V(900s). Vault aborts a request whose upload takes
-            longer.
-          - It must be long enough to upload the largest snapshot during a restore. Vault's default is 30 seconds.
+          - Value of the listener's C(http_read_timeout), such as V(15m) or V(900s). Vault aborts a request if its upload
+            takes longer than this.
+          - The timeout must be long enough to upload the largest snapshot during a restore. Vault's default is 30 seconds.
         type: str
         default: 15m
       vault_server_raft:
@@ -112,7 +113,7 @@ argument_specs:
         description:
           - PEM file on the controller with the CA certificates of the nodes. The role copies it to the hosts, because
             the nodes verify each other when they join.
-          - The default is C(vault_recovery_ca_cert), E(BAO_CACERT) or E(VAULT_CACERT). If they are empty, the system trust store is used.
+          - The default is C(vault_recovery_ca_cert), E(BAO_CACERT) or E(VAULT_CACERT). If all three are empty, the system trust store is used.
         type: str
       vault_server_tls_cert:
         description: File on the controller with the node's certificate. Leave it empty if another tool writes
@@ -131,7 +132,7 @@ argument_specs:
         description: Path to the private key on the host. The default is C(tls/server.key) in O(vault_server_config_directory).
         type: path
       vault_server_seal_type:
-        description: Seal type. Only OpenBao has V(static).
+        description: Seal type. Only OpenBao supports V(static).
         type: str
         choices: [shamir, awskms, gcpckms, azurekeyvault, transit, static]
         default: shamir
@@ -143,18 +144,20 @@ argument_specs:
         type: dict
         default: {}
       vault_server_protect_data:
-        description: Whether to refuse to drop the static seal key, or to change or remove an C(audit) stanza, on a node with data.
+        description: Whether to protect a node that already holds data. If enabled, the role refuses to remove the static seal
+          key, and refuses to change or remove an C(audit) stanza.
         type: bool
         default: true
       vault_server_kms_plugin:
         description:
-          - KMS plugin, which OpenBao 2.7 and newer need for a cloud seal.
+          - KMS plugin, which OpenBao 2.7 and newer need for a cloud KMS seal.
           - C(archive) is a URL or a path on the controller. C(checksum) is the archive's checksum, prefixed with C(sha256:).
             C(command) is the path of the plugin in the archive.
         type: dict
         default: {}
       vault_server_plugin_directory:
-        description: C(plugin_directory), if O(vault_server_kms_plugin) is set. The default is C(/usr/local/lib/openbao-plugins).
+        description: Value of the server's C(plugin_directory) setting. Used only if O(vault_server_kms_plugin) is set.
+          The default is C(/usr/local/lib/openbao-plugins).
         type: path
       vault_server_environment:
         description:
@@ -174,23 +177,23 @@ argument_specs:
       vault_server_audit_file:
         description:
           - Audit log file on each node. Use a path in O(vault_server_log_directory).
-          - With Vault, the role enables the audit device once the cluster is serving requests. This needs O(vault_server_auth).
-          - With OpenBao, the role writes an C(audit) stanza. The path cannot change afterward.
+          - If the product is Vault, the role enables the audit device once the cluster is serving requests. This needs O(vault_server_auth).
+          - If the product is OpenBao, the role writes an C(audit) stanza. You cannot change the path afterward.
         type: str
         default: ""
       vault_server_auth:
         description:
           - Vault credentials. Accepts the authentication options of the Vault modules. If set, the leader steps down
             before its restart, and the role restarts the next node only when the cluster can tolerate the loss of a node.
-          - The credentials need C(update) and C(sudo) on C(sys/step-down), C(read) on C(sys/storage/raft/configuration) and
-            C(sys/storage/raft/autopilot/state), and for the audit device C(read), C(update) and C(sudo) on C(sys/audit) and
+          - The credentials need C(update) and C(sudo) on C(sys/step-down), and C(read) on C(sys/storage/raft/configuration) and
+            C(sys/storage/raft/autopilot/state). To enable the audit device, they also need C(read), C(update) and C(sudo) on C(sys/audit) and
             C(sys/audit/file).
         type: dict
         default: {}
         no_log: true
       vault_server_unseal_keys:
-        description: Key shares that unseal a node after its restart, for a V(shamir) seal. Without them, the role fails
-          after the first restart.
+        description: Key shares that unseal a restarted node if the seal type is V(shamir). If you use this seal
+          type and do not set the key shares, the role fails after it restarts the first node.
         type: list
         elements: str
         default: []

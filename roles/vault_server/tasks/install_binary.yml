@@ -26,7 +26,7 @@
       ansible.builtin.fail:
         msg: >-
           Cannot install {{ vault_server_binary }}: the file {{ 'does not exist' if __vault_server_sum | length == 0
-          else 'has the checksum ' ~ __vault_server_sum ~ ', not vault_server_checksum, ' ~ vault_server_checksum }}. Nothing was changed.
+          else 'has the checksum ' ~ __vault_server_sum ~ ', but vault_server_checksum is ' ~ vault_server_checksum }}. Nothing was changed.
           Correct vault_server_binary or vault_server_checksum.
       when: >-
         __vault_server_sum | length == 0

@@ -9,7 +9,7 @@
 - name: Install Vault
   ansible.builtin.include_tasks: "install_{{ vault_server_install_method }}.yml"
 
-- name: Configure Vault, or roll back the release
+- name: Configure Vault, and roll back the release on failure
   block:
     - name: Configure Vault
       ansible.builtin.include_tasks: configure.yml

@@ -14,8 +14,8 @@
     quiet: true
     fail_msg: >-
       Cannot deploy Vault: a required option is missing or invalid. Nothing was changed. Each host has to be in the
-      group {{ vault_server_group }} and needs vault_api_addr (https://HOST:PORT). The installation method archive needs
-      vault_server_archive and vault_server_checksum (sha256:…), binary needs vault_server_binary. Set both
+      group {{ vault_server_group }} and needs vault_api_addr (https://HOST:PORT). The installation method 'archive' needs
+      vault_server_archive and vault_server_checksum (sha256:…). The method 'binary' needs vault_server_binary. Set both
       vault_server_tls_cert and vault_server_tls_key, or neither.
 
 # Each node's configuration contains the addresses of all nodes. The role also queries all nodes before and after each
@@ -23,10 +23,10 @@
 - name: Fail if a node of the cluster has no address
   ansible.builtin.fail:
     msg: >-
-      Cannot reach the whole cluster: {{ __vault_server_unknown | join(', ') }} of the group {{ vault_server_group }}
+      Cannot reach the whole cluster: {{ __vault_server_unknown | join(', ') }} in the group {{ vault_server_group }}
       has no vault_api_addr (https://HOST:PORT). Nothing was changed. Set the address in the inventory. If
-      vault_api_addr uses facts, gather the facts of the whole group first: with --limit, serial or gather_facts, the
-      facts of some hosts may be missing.
+      vault_api_addr uses facts, gather the facts of the whole group first. The facts of some hosts may be missing if you use
+      --limit or serial, or if gather_facts is disabled.
   vars:
     __vault_server_unknown: >-
       {{ __vault_server_hosts | zip(__vault_server_hosts | map('extract', hostvars) | map(attribute='vault_api_addr', default=''))
@@ -41,7 +41,7 @@
       Cannot write the seal stanza: vault_server_seal_options contains
       {{ __vault_server_exposed_options | join(', ') }}, which is secret.
       Nothing was changed. Put secrets into vault_server_environment (AWS_SECRET_ACCESS_KEY, AZURE_CLIENT_SECRET,
-      VAULT_TOKEN for transit, …). The role writes it to a file that only root can read. For a static seal, refer to
+      VAULT_TOKEN for transit, …). The role writes these variables to a file that only root can read. For a static seal, refer to
       the variable with current_key: env://NAME.
 
 - name: Fail if the product does not support the seal or its plugin
@@ -54,7 +54,7 @@
     quiet: true
     fail_msg: >-
       Cannot configure the {{ vault_server_seal_type }} seal for {{ __vault_server_traits.title }}. Nothing was changed. The static
-      seal and vault_server_kms_plugin need vault_product: openbao. The plugin is only for cloud seals, and needs archive, checksum
+      seal and vault_server_kms_plugin need vault_product: openbao. The plugin is only for cloud KMS seals, and needs the keys archive, checksum
       (sha256:…) and command.
 
 - name: Read the existing configuration
@@ -75,11 +75,11 @@
 - name: Fail if the data directory or node ID of an existing node would change
   ansible.builtin.fail:
     msg: >-
-      Cannot configure {{ inventory_hostname }}: it has Raft data in {{ __vault_server_holding | join(' and ') }}, as
-      node '{{ __vault_server_old_id | default('(unknown)', true) }}' according to {{ __vault_server_config_file }}.
-      With vault_server_node_id={{ vault_server_node_id }} and vault_server_data_path={{ vault_server_data_path }}, it
-      would lose its data or its place in the cluster. Nothing was changed. Set both options to the existing values. To
-      create a new node instead, remove the old one from the cluster ('{{ __vault_server_traits.command }} operator raft remove-peer') and empty its
+      Cannot configure {{ inventory_hostname }}: it has Raft data in {{ __vault_server_holding | join(' and ') }}, and
+      its node ID in {{ __vault_server_config_file }} is '{{ __vault_server_old_id | default('(unknown)', true) }}'.
+      If the role applied vault_server_node_id={{ vault_server_node_id }} and vault_server_data_path={{ vault_server_data_path }},
+      the node would lose its data or its cluster membership. Nothing was changed. Set both options to the existing values. To
+      create a new node instead, remove the old node from the cluster ('{{ __vault_server_traits.command }} operator raft remove-peer') and wipe its
       data directory yourself.
   vars:
     __vault_server_holding: "{{ __vault_server_data.results | selectattr('stat.exists') | map(attribute='item') | list }}"

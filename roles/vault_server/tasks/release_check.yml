@@ -7,7 +7,7 @@
   register: __vault_server_release_owners
   changed_when: false
   check_mode: false
-  # Exit code 1: some paths do not exist yet.
+  # Exit code 1 means that some paths do not exist yet.
   failed_when: __vault_server_release_owners.rc not in [0, 1]
 
 - name: Fail if another user could replace the program
@@ -23,7 +23,8 @@
 - name: Verify the checksum of the release, if it exists
   ansible.builtin.command:
     argv: [sha256sum, -c, "{{ __vault_server_release_record }}"]
-    # If sha256sum reads a file, it may exit before Ansible writes the input, and the task would fail with a broken pipe.
+    # Omit stdin if sha256sum reads the checksum from a file. It could exit before Ansible writes to stdin, and the task
+    # would fail with a broken pipe.
     stdin: "{{ __vault_server_sum ~ '  ' ~ __vault_server_release_file if __vault_server_release_record == '-' else omit }}"
   register: __vault_server_release
   changed_when: false

@@ -17,7 +17,7 @@
     mode: "0755"
   when: not ansible_check_mode
 
-# The file has the format of sha256sum. The checksum of the archive does not verify the program on the host.
+# Later runs verify the installed program with this file (in sha256sum format), because the archive's checksum cannot do that.
 - name: Record the checksum of the program
   ansible.builtin.copy:
     content: "{{ __vault_server_program_sum }}  {{ __vault_server_release_file }}\n"

@@ -1,5 +1,5 @@
 ---
-# Restarts one node, __vault_server_node. The tasks run once for all hosts, and those for the node are delegated to it.
+# Restarts one node, __vault_server_node. The tasks run once per play. Tasks that act on the node are delegated to it.
 - name: "Wait until the cluster tolerates a restart of {{ __vault_server_node }}"
   custodes.security_dr.vault_cluster_info:
     # All other nodes must serve requests, even if this node does not.
@@ -51,4 +51,4 @@
           {{ __vault_server_node }} was restarted but does not serve requests:
           {{ ansible_failed_result.msg | default('') }} No other node was restarted after it. If the node is sealed,
           unseal it or set vault_server_unseal_keys. Otherwise read 'journalctl -u {{ vault_server_service }}' on the node. Then run the
-          playbook again: it continues with the next node.
+          playbook again to continue with the next node.

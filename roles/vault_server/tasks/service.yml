@@ -16,7 +16,7 @@
     - not __vault_server_was_running
     - __vault_server_unit.status is defined
 
-# This must happen before the first query, because the old certificates may have expired.
+# This must happen before the role first connects to Vault, because the old certificates may have expired.
 - name: Reload Vault's certificates
   ansible.builtin.systemd_service:
     name: "{{ vault_server_service }}"
@@ -39,8 +39,8 @@
   # In check mode, the nodes still have the old certificates.
   failed_when: __vault_server_cluster is failed and not ansible_check_mode
 
-# The role compares the time of the change with the start of Vault. So if a run was killed before the restart, the next
-# run restarts the node.
+# The role compares the time when Vault's files last changed with the time when Vault started. If a run is killed before
+# the restart, the next run therefore still restarts the node.
 - name: Determine whether this node needs a restart, and the order of the restarts
   ansible.builtin.set_fact:
     __vault_server_outdated: "{{ __vault_server_was_running and __vault_server_written.newer_than_start }}"

@@ -8,7 +8,7 @@
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_server_connection }}"
   block:
-    - name: "Wait for an answer of {{ __vault_server_node }}"
+    - name: "Wait for a response from {{ __vault_server_node }}"
       custodes.security_dr.vault_cluster_info:
         nodes: ["{{ __vault_server_url }}"]
         wait_for: reachable
@@ -36,7 +36,7 @@
     - name: "Wait until all nodes serve requests, including {{ __vault_server_node }}"
       custodes.security_dr.vault_cluster_info:
         nodes: "{{ __vault_server_nodes }}"
-        # A node that serves requests may still lag behind. Only autopilot reports that, and it needs a login.
+        # A node that serves requests may still lag behind. Only autopilot reports the lag, and its API requires a login.
         wait_for: "{{ 'redundant' if vault_server_auth | length > 0 else 'serving' }}"
         wait_timeout: "{{ vault_server_wait_timeout }}"
       module_defaults:

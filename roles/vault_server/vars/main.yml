@@ -1,5 +1,5 @@
 ---
-# The differences between the products. Names and paths are those of their packages.
+# The differences between the products. Names and paths match each product's official package.
 __vault_server_products:
   vault:
     title: Vault
@@ -32,7 +32,7 @@ __vault_server_ca_file: "{{ vault_server_config_directory }}/ca.pem"
 __vault_server_unit_file: /etc/systemd/system/{{ vault_server_service }}.service
 __vault_server_certificate_files: ["{{ __vault_server_ca_file }}", "{{ vault_server_tls_cert_file }}", "{{ vault_server_tls_key_file }}"]
 __vault_server_program: "{{ '/usr/bin' if vault_server_install_method == 'package' else '/usr/local/bin' }}/{{ __vault_server_traits.command }}"
-# The unit touches this file as root when Vault starts. If other files are newer, Vault needs a restart. The file is not
+# The unit touches this file as root when Vault starts. If Vault's files are newer, Vault needs a restart. This file is not
 # in /run/vault, because the Vault user could write to it there.
 __vault_server_started_file: /run/{{ vault_server_service }}.started
 
@@ -43,9 +43,9 @@ __vault_server_peers: "{{ __vault_server_hosts | reject('==', inventory_hostname
 __vault_server_nodes: "{{ __vault_server_hosts | map('extract', hostvars) | map(attribute='vault_api_addr') | list }}"
 # Host part of the address, with brackets for IPv6.
 __vault_server_host: "{{ vault_api_addr | regex_replace('^https://|:[0-9]+$', '') }}"
-# Secret options of seal stanzas. In the configuration file, backups and diffs would expose them.
+# Secret options of seal stanzas. If they were in the configuration file, backups and diffs would expose them.
 __vault_server_secret_options: [access_key, secret_key, session_token, client_secret, token, current_key, previous_key]
-# OpenBao resolves references to environment variables and files.
+# env:// and file:// values are allowed, because they are only references that OpenBao resolves.
 __vault_server_exposed_options: >-
   {{ vault_server_seal_options | dict2items | selectattr('key', 'in', __vault_server_secret_options)
   | rejectattr('value', 'match', '(env|file)://') | map(attribute='key') | list }}
@@ -69,10 +69,10 @@ __vault_server_release_file: "{{ vault_server_releases_directory }}/{{ __vault_s
 __vault_server_archive: "{{ vault_server_archive if vault_server_install_method == 'archive' else '' }}"
 __vault_server_archive_member: "{{ __vault_server_traits.command }}"
 __vault_server_directory_option: vault_server_releases_directory
-# Each version has its own name, so the configuration of a running node stays valid.
+# Each plugin version has its own file name, so the configuration of a running node stays valid.
 __vault_server_plugin_command: "{{ vault_server_kms_plugin.command | basename }}-{{ vault_server_kms_plugin.checksum[7:19] }}"
-# Input for sha256sum. The checksum of an archive does not verify the program in it. Therefore, the role recorded the program's
-# checksum when it unpacked the archive.
+# Input for sha256sum. The checksum of an archive does not verify the program in it. The role therefore records the program's
+# checksum when it unpacks the archive.
 __vault_server_release_record: "{{ __vault_server_release_file ~ '.sha256' if __vault_server_archive else '-' }}"
 # Lines of namei output (mode, owner, group, name) with paths that another user could replace. A link has no mode. On Debian,
 # the group staff has write access to /usr/local and is as trusted as root.
@@ -83,5 +83,5 @@ __vault_server_release_writable: >-
 # State before this run started Vault.
 __vault_server_was_running: "{{ __vault_server_unit.status.ActiveState | default('inactive') in ['active', 'reloading', 'activating'] }}"
 __vault_server_self: "{{ __vault_server_cluster.nodes | default([]) | selectattr('url', '==', vault_api_addr) | first | default({}) }}"
-# Whether a restart could interrupt the cluster. An unsealed node is enough, even if there is no leader at the moment.
+# Whether a restart could interrupt the cluster. This is true if any node is unsealed, even if there is no leader at the moment.
 __vault_server_serves: "{{ __vault_server_cluster.nodes | default([]) | selectattr('initialized') | rejectattr('sealed') | length > 0 }}"

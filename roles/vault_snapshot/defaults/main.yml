@@ -1,11 +1,11 @@
 ---
-# Connection and authentication settings for the agent. Accepts the same options as the Vault modules. Without role_id,
-# the role creates an AppRole.
+# Connection and authentication settings for the agent. Accepts the same options as the Vault modules. If neither
+# auth_method nor role_id is set, the role creates an AppRole.
 vault_snapshot_vault:
   url: "{{ vault_api_addr | default('') }}"
   ca_cert: "{{ '/etc/openbao' if vault_product | default('vault') == 'openbao' else '/etc/vault.d' }}/ca.pem"
-# Snapshot stores: the destination options of the vault_snapshot_backup module. The default directory is lost with its
-# host, so add a bucket.
+# Snapshot stores, in the same format as the `destinations` option of the vault_snapshot_backup module. Add a bucket,
+# because the default local directory is lost if the host is lost.
 vault_snapshot_destinations:
   - type: filesystem
     path: /var/backups/vault
@@ -23,7 +23,7 @@ vault_snapshot_read_back_every: 7
 vault_snapshot_first_byte_timeout: 600
 # Seal key ID to record in the manifests. Vault does not report it.
 vault_snapshot_seal_key_id: ""
-# AppRole that a recovery uses, such as auth/approle/role/recovery. The manifests record the age of its secret IDs.
+# AppRole used to log in during a recovery, such as auth/approle/role/recovery. The manifests record the age of its secret IDs.
 vault_snapshot_recovery_role: ""
 
 # Credentials (Vault module options) used to create the policy and the AppRole. If empty, the role does not manage the
@@ -39,7 +39,7 @@ vault_snapshot_on_calendar: "*-*-* 02:00:00"
 vault_snapshot_randomized_delay: 30m
 # Timeout for each run. systemd stops a run that takes longer and marks it as failed.
 vault_snapshot_timeout: 4h
-# Whether the role takes a snapshot after a change, to verify it.
+# Whether the role takes a snapshot after it changes the agent, to verify that the agent works.
 vault_snapshot_verify: true
 
 vault_snapshot_state_directory: /var/lib/custodes/vault-snapshot
@@ -51,18 +51,18 @@ vault_snapshot_requirements: ["hvac>=2.1.0", "boto3>=1.36.0", "requests>=2.31.0"
 # Directory of wheels on the controller, for hosts without access to a package index.
 vault_snapshot_wheels: ""
 
-# Output path on the controller for the CronJob manifest, and the container image. The image needs Python and the
-# requirements above.
+# Output path on the controller for the CronJob manifest.
 vault_snapshot_kubernetes_manifest: ""
+# Container image for the CronJob. It must include Python and vault_snapshot_requirements.
 vault_snapshot_kubernetes_image: ""
 vault_snapshot_kubernetes_namespace: vault
 vault_snapshot_kubernetes_schedule: "0 2 * * *"
 # Timeout for each run in seconds.
 vault_snapshot_kubernetes_deadline: 14400
-# Secret with the credentials, keyed by the names that the *_credential options refer to.
+# Kubernetes Secret that holds the credentials. Its keys are the names that the *_credential options refer to.
 vault_snapshot_kubernetes_secret: ""
 # ConfigMap with Vault's CA certificate as ca.pem, mounted at /etc/vault.d.
 vault_snapshot_kubernetes_ca_configmap: ""
-# PersistentVolumeClaim for metadata about the last valid snapshot. Without it, no run can compare its snapshot with the
-# previous one.
+# PersistentVolumeClaim for metadata about the last valid snapshot. If empty, the agent cannot compare a new
+# snapshot with the previous one.
 vault_snapshot_kubernetes_claim: ""

@@ -1,6 +1,6 @@
 ---
-# Alerts on the metrics of vault_snapshot, for a nightly timer. If one Prometheus server monitors several Vault
-# clusters, add a label `cluster` to their targets. The alerts evaluate all nodes of a cluster together, because only
+# Alerts for the vault_snapshot role. They assume nightly snapshots. If one Prometheus server monitors several Vault
+# clusters, add a `cluster` label to their targets. The alerts evaluate all nodes of a cluster together, because only
 # the leader takes snapshots.
 groups:
   - name: vault-snapshot
@@ -35,7 +35,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Vault snapshots do not reach {{ $labels.destination }}.
+          summary: Vault snapshots are not being stored in {{ $labels.destination }}.
           description: >-
             The last run on {{ $labels.instance }} stored its snapshot in the required destinations, but not in
             {{ $labels.destination }}.
@@ -62,10 +62,10 @@ groups:
           severity: critical
         annotations:
           summary: >-
-            {{ with $labels.instance }}The Vault snapshot timer has not run on {{ . }}.{{ else }}No metrics of Vault
-            snapshots.{{ end }}
+            {{ with $labels.instance }}The Vault snapshot timer has not run on {{ . }}.{{ else }}Vault snapshot
+            metrics are missing.{{ end }}
           description: >-
             {{ with $labels.instance }}custodes-snapshot.timer on {{ . }} has not started a run for more than 26 hours.
             If that node becomes the leader, no snapshot is taken.{{ else }}No host reports a successful snapshot.
-            Either no run has ever succeeded, or node_exporter does not read the text file.{{ end }}
+            Either no run has ever succeeded, or node_exporter does not read the metrics file.{{ end }}
           runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-metrics-missing.md

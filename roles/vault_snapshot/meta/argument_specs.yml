@@ -8,19 +8,19 @@ argument_specs:
     options:
       vault_snapshot_vault:
         description: >-
-          Connection and authentication settings for the agent. Accepts the same options as the Vault modules. For a
-          secret option X, set C(X_credential) to a name in O(vault_snapshot_credentials). Without C(auth_method) and
-          C(role_id), the role creates an AppRole.
+          Connection and authentication settings for the agent. Accepts the same options as the Vault modules. To pass a
+          secret, append C(_credential) to the option name, as in C(secret_id_credential), and set it to a key of
+          O(vault_snapshot_credentials). If neither C(auth_method) nor C(role_id) is set, the role creates an AppRole.
         type: dict
       vault_snapshot_destinations:
         description: >-
           Snapshot stores, in the same format as the C(destinations) option of
-          M(custodes.security_dr.vault_snapshot_backup). For a secret option X, set C(X_credential). The role creates
-          the directories for C(filesystem) destinations.
+          M(custodes.security_dr.vault_snapshot_backup). To pass a secret, append C(_credential) to the option name, as in
+          C(secret_key_credential). The role creates the directories for C(filesystem) destinations.
         type: list
         elements: dict
       vault_snapshot_credentials:
-        description: Secrets, keyed by name. Only root can read their files, and systemd passes them to the service.
+        description: Secrets, keyed by name. Each secret is written to a file that only root can read, and systemd passes it to the service.
         type: dict
         no_log: true
         default: {}
@@ -30,16 +30,16 @@ argument_specs:
         default: true
       vault_snapshot_max_key_loss_percent:
         description: >-
-          Maximum percentage drop in the key count, compared with the last valid snapshot. If a snapshot exceeds it, the
-          agent flags it and does not delete any old snapshots.
+          Maximum percentage drop in the key count, compared with the last valid snapshot. If a snapshot exceeds this limit,
+          the agent flags the snapshot and does not delete any old snapshots.
         type: int
         default: 50
       vault_snapshot_read_back_every:
-        description: Number of runs between full verification downloads. Applies to stores that report checksums.
+        description: How often the agent verifies a stored copy by downloading it in full, as a number of runs. Applies to stores that report checksums.
         type: int
         default: 7
       vault_snapshot_first_byte_timeout:
-        description: Timeout in seconds until the leader sends the first byte. The leader reads its entire database first.
+        description: Seconds to wait for the first byte of the snapshot. The leader reads its entire database before it sends any data.
         type: int
         default: 600
       vault_snapshot_seal_key_id:
@@ -47,7 +47,7 @@ argument_specs:
         type: str
         default: ""
       vault_snapshot_recovery_role:
-        description: AppRole that a recovery uses, such as C(auth/approle/role/recovery). The manifests record the age of its secret IDs.
+        description: AppRole used to log in during a recovery, such as C(auth/approle/role/recovery). The manifests record the age of its secret IDs.
         type: str
         default: ""
       vault_snapshot_admin:
@@ -81,8 +81,8 @@ argument_specs:
         default: "*-*-* 02:00:00"
       vault_snapshot_randomized_delay:
         description: >-
-          Maximum random delay. Sets the systemd option C(RandomizedDelaySec). It is ignored with
-          O(vault_snapshot_only_on_leader), because then all nodes must start at the same time.
+          Maximum random delay. Sets the systemd option C(RandomizedDelaySec). Ignored if
+          O(vault_snapshot_only_on_leader) is V(true), because then all nodes must start at the same time.
         type: str
         default: 30m
       vault_snapshot_timeout:
@@ -90,11 +90,11 @@ argument_specs:
         type: str
         default: 4h
       vault_snapshot_verify:
-        description: Whether the role takes a snapshot after a change, and fails if the snapshot fails.
+        description: Whether the role takes a snapshot after it changes the agent or its configuration. If that snapshot fails, the role fails.
         type: bool
         default: true
       vault_snapshot_state_directory:
-        description: Directory for the lock and for metadata about the last valid snapshot.
+        description: Directory for the lock file and for metadata about the last valid snapshot.
         type: path
         default: /var/lib/custodes/vault-snapshot
       vault_snapshot_metrics_directory:
@@ -135,16 +135,16 @@ argument_specs:
         type: int
         default: 14400
       vault_snapshot_kubernetes_secret:
-        description: Name of a Secret with the credentials, keyed by the names in C(X_credential).
+        description: Name of the Kubernetes Secret that holds the credentials. Its keys are the names that the C(*_credential) options refer to.
         type: str
         default: ""
       vault_snapshot_kubernetes_ca_configmap:
-        description: Name of a ConfigMap with Vault's CA certificate, which is mounted at C(/etc/vault.d), or at C(/etc/openbao) for OpenBao.
+        description: Name of the ConfigMap that holds Vault's CA certificate. It is mounted at C(/etc/vault.d), or at C(/etc/openbao) for OpenBao.
         type: str
         default: ""
       vault_snapshot_kubernetes_claim:
         description: >-
-          Name of a PersistentVolumeClaim for metadata about the last valid snapshot. Without it, no run can compare its
-          snapshot with the previous one.
+          Name of a PersistentVolumeClaim for metadata about the last valid snapshot. If empty, the agent cannot
+          compare a new snapshot with the previous one.
         type: str
         default: ""

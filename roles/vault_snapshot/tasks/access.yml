@@ -20,11 +20,11 @@
   become: false
   no_log: true
   register: __vault_snapshot_access
-  # OpenBao fails concurrent transactions on the same AppRole.
+  # OpenBao rejects concurrent transactions on the same AppRole.
   throttle: 1
   failed_when: false
 
-# no_log also hides the reason for the failure.
+# The previous task uses no_log, which also hides its error message.
 - name: Fail if access could not be granted
   ansible.builtin.fail:
     msg: "{{ __vault_snapshot_access.msg }}"

@@ -4,8 +4,8 @@
     path: "{{ vault_snapshot_metrics_directory }}"
   register: __vault_snapshot_metrics
 
-# On Debian, only root has write access to this directory. If another role has already given it a group, the agent's user
-# joins that group.
+# On Debian, only root has write access to this directory. If another role has already changed the directory's group,
+# the agent's user is added to that group.
 - name: Create the metrics directory, or give the agent's user write access
   ansible.builtin.file:
     path: "{{ vault_snapshot_metrics_directory }}"

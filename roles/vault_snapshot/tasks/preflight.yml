@@ -19,7 +19,7 @@
   loop:
     - name: systemd
       met: "{{ ansible_facts['service_mgr'] == 'systemd' }}"
-      message: "Cannot install the snapshot agent: this host has no systemd."
+      message: "Cannot install the snapshot agent: this host does not use systemd."
     - name: Python
       met: "{{ __vault_snapshot_python.rc == 0 }}"
       message: >-
@@ -28,7 +28,7 @@
     - name: Vault's address
       met: "{{ vault_snapshot_vault.url | default('') | length > 0 }}"
       message: The Vault address is not set. Set url in vault_snapshot_vault, or vault_api_addr for each host.
-    - name: a login
+    - name: Vault credentials
       met: "{{ not __vault_snapshot_uses_approle or vault_snapshot_vault.role_id is defined or vault_snapshot_admin | length > 0 }}"
       message: The agent has no Vault credentials. Set role_id in vault_snapshot_vault, or set vault_snapshot_admin to credentials that
         can create an AppRole.

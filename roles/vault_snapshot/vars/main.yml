@@ -34,5 +34,6 @@ __vault_snapshot_config:
   read_back_every: "{{ vault_snapshot_read_back_every | int }}"
   recovery_role: "{{ vault_snapshot_recovery_role | default(none, true) }}"
   seal_key_id: "{{ vault_snapshot_seal_key_id | default(none, true) }}"
-# node_exporter cannot read the files of a pod, and there is only one pod. All other options are the same as on hosts.
+# The CronJob writes no metrics, because node_exporter cannot read a pod's files. It skips the leader check, because
+# there is only one pod. All other options are the same as on hosts.
 __vault_snapshot_kubernetes_config: "{{ __vault_snapshot_config | combine({'metrics_file': none, 'only_on_leader': false}) }}"

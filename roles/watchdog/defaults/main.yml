@@ -1,25 +1,26 @@
 ---
-# absent removes the watchdog. It keeps the state unless watchdog_purge is true.
+# Set to "absent" to remove the watchdog. Its saved state is kept unless watchdog_purge is true.
 watchdog_state: present
 watchdog_purge: false
 
 # Servers to check: [{name: a, url: "https://alertmanager-a:9093", ca_cert: /etc/ssl/own.pem}]
 watchdog_prometheus: []
 watchdog_alertmanager: []
-# The alert that always fires.
+# Name of the heartbeat alert, which always fires.
 watchdog_alert: Watchdog
 # Seconds for which a server may be unavailable before the watchdog sends a notification.
 watchdog_grace_period: 45
-# Maximum number of seconds since Prometheus last sent the alert.
+# The watchdog sends a notification if Prometheus has not sent the heartbeat alert for this many seconds.
 watchdog_heartbeat_age: 180
 # Request timeout in seconds.
 watchdog_timeout: 5
 # Hours after which an ongoing failure is reported again.
 watchdog_reminder_hours: 1
 
-# Webhooks to notify, see docs/guides/host-detection.md: {destinations: [{name: …, type: slack, url_credential: …}]}
+# Webhooks to notify: {destinations: [{name: …, type: slack, url_credential: …}]}. See docs/guides/host-detection.md.
 watchdog_delivery: {}
-# Secrets, keyed by name. The option above refers to them as X_credential: NAME. Keep them in ansible-vault.
+# Secrets, keyed by name. watchdog_delivery refers to a secret by its name, for example url_credential: NAME.
+# Encrypt the secrets with ansible-vault.
 watchdog_credentials: {}
 
 watchdog_on_calendar: "*:*:0/30"

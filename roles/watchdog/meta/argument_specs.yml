@@ -3,8 +3,8 @@ argument_specs:
   main:
     short_description: Notify emergency webhooks when Prometheus or Alertmanager fails
     description:
-      - Installs the agent and a systemd timer that runs C(custodes watchdog), with one task per host. Use a host in a
-        different failure domain from Prometheus and Alertmanager.
+      - Installs the agent and a systemd timer that runs C(custodes watchdog). The role needs only one task per host.
+      - Use a host that does not share a failure domain with Prometheus and Alertmanager.
       - C(docs/guides/watchdog.md) describes when the watchdog sends a notification.
     options:
       watchdog_state:
@@ -18,8 +18,8 @@ argument_specs:
         default: false
       watchdog_prometheus:
         description: >-
-          Prometheus servers to check. Each must be ready, and Alertmanager must receive its heartbeat alert, which is
-          identified by the C(prometheus) label.
+          Prometheus servers to check. Each server must be ready, and Alertmanager must receive a heartbeat alert from
+          each server. The C(prometheus) label of the alert identifies the sender.
         type: list
         elements: dict
         default: []
@@ -36,13 +36,13 @@ argument_specs:
             description: PEM file on the host with the trusted CA certificates. Defaults to the system trust store.
             type: path
       watchdog_alertmanager:
-        description: Alertmanager servers to check for the alert that always fires. At least one is required.
+        description: Alertmanager servers to check for the heartbeat alert. At least one is required.
         type: list
         elements: dict
         default: []
         options: *server
       watchdog_alert:
-        description: Name of the alert that always fires.
+        description: Name of the heartbeat alert, which always fires.
         type: str
         default: Watchdog
       watchdog_grace_period:
@@ -50,7 +50,7 @@ argument_specs:
         type: int
         default: 45
       watchdog_heartbeat_age:
-        description: Maximum number of seconds since Prometheus last sent the alert.
+        description: Maximum age of the heartbeat alert in seconds. If Prometheus last sent the alert longer ago, the watchdog sends a notification.
         type: int
         default: 180
       watchdog_timeout:
@@ -63,9 +63,9 @@ argument_specs:
         default: 1
       watchdog_delivery:
         description: >-
-          Webhooks to notify, with the same C(destinations) as in host detection. At least one is required. To keep a
-          destination option X (such as the URL) secret, set C(X_credential) to the name of an entry in
-          O(watchdog_credentials).
+          Webhooks to notify. C(destinations) has the same format as in host detection and needs at least one entry. To
+          keep a destination option secret, add C(_credential) to its name (for example, C(url_credential)) and set it
+          to the name of an entry in O(watchdog_credentials).
         type: dict
         default: {}
       watchdog_credentials:

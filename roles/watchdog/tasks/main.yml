@@ -1,6 +1,6 @@
 ---
-# One module call does everything: check the host, install, configure, start the service, verify.
-- name: Install, configure, run and verify the watchdog, or remove it
+# A single module call checks the host, installs and configures the agent, and verifies the service with a test run.
+- name: Install or remove the watchdog
   custodes.security_dr.agent_service:
     command: watchdog
     path: "{{ __watchdog_agent }}"

@@ -20,7 +20,7 @@ tests:
             exp_annotations:
               summary: The part vault of the disaster recovery drill last passed 100d 1h 0m 0s ago.
               description: >-
-                Each part should pass every quarter. Without a recent drill, it is not proven that this recovery works.
+                Each drill part should pass every quarter. Until it passes, there is no recent proof that this recovery procedure works.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/drill-overdue.md
 
   - name: 'DrillOverdue: counts drills from another controller'

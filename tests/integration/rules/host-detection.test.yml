@@ -47,8 +47,8 @@ tests:
             exp_annotations:
               summary: Host detection on app-1 has stopped.
               description: >-
-                Its last run was 16m 0s ago; it should run every five minutes. An intruder may have stopped the
-                timer.
+                The last scan ran 16m 0s ago, but a scan should run every five minutes. An intruder may have stopped
+                the timer.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-silent.md
       - {eval_time: 90m, alertname: HostDetectionMissing}
 
@@ -68,8 +68,8 @@ tests:
             exp_annotations:
               summary: Host detection on app-1 exposes no metrics.
               description: >-
-                node_exporter answers but exposes no metrics of host detection. Host detection was never installed,
-                its metrics file was removed, or node_exporter does not read that directory.
+                node_exporter is up but exposes no host detection metrics. Either host detection was never installed,
+                its metrics file was removed, or node_exporter does not read the metrics directory.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-missing.md
       - {eval_time: 80m, alertname: HostDetectionSilent}
 
@@ -85,9 +85,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: app-1, job: node}
             exp_annotations:
-              summary: Host detection on app-1 fails.
+              summary: Host detection on app-1 is failing.
               description: >-
-                Its runs start but fail. The journal of custodes-detection.service on app-1 has the reason.
+                Scans start but fail. For the reason, see the journal of custodes-detection.service on app-1.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-failed.md
 
   - name: Findings of two rules; lower severities do not fire
@@ -106,13 +106,13 @@ tests:
             exp_annotations:
               summary: "app-1: process.miner_name, 2 critical."
               description: >-
-                Host detection has found signs of an intruder. For details run "custodes detect --last" on app-1.
+                Host detection has found signs of an intruder. For details, run "custodes detect --last" on app-1.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-finding.md
           - exp_labels: {severity: warning, instance: app-1, rule: schedule.cron}
             exp_annotations:
               summary: "app-1: schedule.cron, 1 high."
               description: >-
-                Host detection has found a change that an administrator or an intruder may have made. For details
+                Host detection has found a change that an administrator or an intruder may have made. For details,
                 run "custodes detect --last" on app-1.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-finding.md
 
@@ -129,7 +129,7 @@ tests:
             exp_annotations:
               summary: Host detection on app-1 cannot scan everything.
               description: >-
-                Places that the scan cannot read: 2. An intruder may hide something there. To list them run
+                The scan cannot read 2 location(s), where an intruder could hide something. To list them, run
                 "custodes detect --last" on app-1.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-blind-spots.md
 
@@ -146,7 +146,7 @@ tests:
             exp_annotations:
               summary: Webhooks do not accept the findings of app-1.
               description: >-
-                Findings that were queued for half an hour, refused or dropped: 3. All findings are in
+                3 finding(s) were refused, dropped, or queued for at least 30 minutes. All findings are in
                 /var/log/security/alerts.log on app-1.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-undelivered.md
 
@@ -165,7 +165,7 @@ tests:
             exp_annotations:
               summary: Webhooks do not accept the findings of app-1.
               description: >-
-                Findings that were queued for half an hour, refused or dropped: 1. All findings are in
+                1 finding(s) were refused, dropped, or queued for at least 30 minutes. All findings are in
                 /var/log/security/alerts.log on app-1.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-undelivered.md
 
@@ -182,7 +182,7 @@ tests:
             exp_annotations:
               summary: The baseline of host detection on app-1 was replaced.
               description: >-
-                Host detection now treats everything that was on the host at that moment as legitimate. If no
-                administrator replaced the baseline, treat it as the act of an intruder.
+                Everything that was on the host when the baseline was replaced now counts as legitimate. If no
+                administrator replaced the baseline, assume that an intruder did.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/host-detection-rebaselined.md
       - {eval_time: 125m, alertname: HostDetectionRebaselined}

@@ -177,19 +177,19 @@ tests:
         exp_alerts:
           - exp_labels: {severity: none, component: prometheus}
             exp_annotations:
-              description: This alert always fires. Route it to a dead man's switch outside of this infrastructure, which
-                alarms when the alert stops.
+              description: This alert always fires. Route it to a dead man's switch outside of this infrastructure, which raises an alarm if
+                the alert stops arriving.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/watchdog.md
-              summary: Prometheus evaluates its rules, and Alertmanager delivers.
+              summary: Prometheus evaluates its rules, and Alertmanager delivers alerts.
       - eval_time: 19m
         alertname: Watchdog
         exp_alerts:
           - exp_labels: {severity: none, component: prometheus}
             exp_annotations:
-              description: This alert always fires. Route it to a dead man's switch outside of this infrastructure, which
-                alarms when the alert stops.
+              description: This alert always fires. Route it to a dead man's switch outside of this infrastructure, which raises an alarm if
+                the alert stops arriving.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/watchdog.md
-              summary: Prometheus evaluates its rules, and Alertmanager delivers.
+              summary: Prometheus evaluates its rules, and Alertmanager delivers alerts.
 
   - name: 'PrometheusDown: fires for an outage and resolves, but not for a missed scrape or a restart'
     interval: 10s
@@ -241,7 +241,7 @@ tests:
           - exp_labels: {severity: critical, component: alertmanager, job: alertmanager, instance: alertmanager-1}
             exp_annotations:
               description: alertmanager-1 cannot be scraped. If it is the only Alertmanager, no alert is delivered, and
-                only the dead man's switch outside can report that.
+                only the external dead man's switch can report the outage.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-down.md
               summary: Alertmanager alertmanager-1 is down.
       - eval_time: 390s
@@ -250,7 +250,7 @@ tests:
           - exp_labels: {severity: critical, component: alertmanager, job: alertmanager, instance: alertmanager-1}
             exp_annotations:
               description: alertmanager-1 cannot be scraped. If it is the only Alertmanager, no alert is delivered, and
-                only the dead man's switch outside can report that.
+                only the external dead man's switch can report the outage.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-down.md
               summary: Alertmanager alertmanager-1 is down.
       - {eval_time: 400s, alertname: AlertmanagerDown}
@@ -366,8 +366,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: prometheus, job: node, instance: node-1}
             exp_annotations:
-              description: 'Its metrics are missing, and alerts based on them cannot fire: backups, host detection, certificates
-                or Vault''s health, depending on the job node.'
+              description: 'The metrics of this target are missing, so the alerts that use them cannot fire. This affects the
+                alerts for backups, host detection, certificates or Vault health, depending on the job node.'
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-down.md
               summary: node on node-1 cannot be scraped.
       - eval_time: 390s
@@ -375,8 +375,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: prometheus, job: node, instance: node-1}
             exp_annotations:
-              description: 'Its metrics are missing, and alerts based on them cannot fire: backups, host detection, certificates
-                or Vault''s health, depending on the job node.'
+              description: 'The metrics of this target are missing, so the alerts that use them cannot fire. This affects the
+                alerts for backups, host detection, certificates or Vault health, depending on the job node.'
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-down.md
               summary: node on node-1 cannot be scraped.
       - {eval_time: 400s, alertname: MonitoringTargetDown}
@@ -411,8 +411,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: prometheus, job: prometheus, instance: prometheus-1}
             exp_annotations:
-              description: It was scraped within the last hour. Unless it was decommissioned, service discovery or the scrape
-                configuration no longer lists it, and its other alerts cannot fire.
+              description: The target was scraped within the last hour, but service discovery or the scrape configuration no longer lists it. Its other alerts
+                cannot fire. This is expected only if the target was decommissioned.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-vanished.md
               summary: prometheus on prometheus-1 is no longer a scrape target.
       - eval_time: 10m
@@ -420,8 +420,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: prometheus, job: prometheus, instance: prometheus-1}
             exp_annotations:
-              description: It was scraped within the last hour. Unless it was decommissioned, service discovery or the scrape
-                configuration no longer lists it, and its other alerts cannot fire.
+              description: The target was scraped within the last hour, but service discovery or the scrape configuration no longer lists it. Its other alerts
+                cannot fire. This is expected only if the target was decommissioned.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-vanished.md
               summary: prometheus on prometheus-1 is no longer a scrape target.
       - {eval_time: 660s, alertname: MonitoringTargetVanished}
@@ -456,8 +456,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: prometheus, job: alertmanager, instance: alertmanager-1}
             exp_annotations:
-              description: It was scraped within the last hour. Unless it was decommissioned, service discovery or the scrape
-                configuration no longer lists it, and its other alerts cannot fire.
+              description: The target was scraped within the last hour, but service discovery or the scrape configuration no longer lists it. Its other alerts
+                cannot fire. This is expected only if the target was decommissioned.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-vanished.md
               summary: alertmanager on alertmanager-1 is no longer a scrape target.
       - eval_time: 10m
@@ -465,8 +465,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: prometheus, job: alertmanager, instance: alertmanager-1}
             exp_annotations:
-              description: It was scraped within the last hour. Unless it was decommissioned, service discovery or the scrape
-                configuration no longer lists it, and its other alerts cannot fire.
+              description: The target was scraped within the last hour, but service discovery or the scrape configuration no longer lists it. Its other alerts
+                cannot fire. This is expected only if the target was decommissioned.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-vanished.md
               summary: alertmanager on alertmanager-1 is no longer a scrape target.
       - {eval_time: 660s, alertname: MonitoringTargetVanished}
@@ -502,8 +502,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: prometheus, job: vault, instance: vault-1}
             exp_annotations:
-              description: It was scraped within the last hour. Unless it was decommissioned, service discovery or the scrape
-                configuration no longer lists it, and its other alerts cannot fire.
+              description: The target was scraped within the last hour, but service discovery or the scrape configuration no longer lists it. Its other alerts
+                cannot fire. This is expected only if the target was decommissioned.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-vanished.md
               summary: vault on vault-1 is no longer a scrape target.
       - eval_time: 10m
@@ -511,8 +511,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: prometheus, job: vault, instance: vault-1}
             exp_annotations:
-              description: It was scraped within the last hour. Unless it was decommissioned, service discovery or the scrape
-                configuration no longer lists it, and its other alerts cannot fire.
+              description: The target was scraped within the last hour, but service discovery or the scrape configuration no longer lists it. Its other alerts
+                cannot fire. This is expected only if the target was decommissioned.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-vanished.md
               summary: vault on vault-1 is no longer a scrape target.
       - {eval_time: 660s, alertname: MonitoringTargetVanished}
@@ -547,8 +547,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: prometheus, job: fluent-bit, instance: fluent-bit-1}
             exp_annotations:
-              description: It was scraped within the last hour. Unless it was decommissioned, service discovery or the scrape
-                configuration no longer lists it, and its other alerts cannot fire.
+              description: The target was scraped within the last hour, but service discovery or the scrape configuration no longer lists it. Its other alerts
+                cannot fire. This is expected only if the target was decommissioned.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-vanished.md
               summary: fluent-bit on fluent-bit-1 is no longer a scrape target.
       - eval_time: 10m
@@ -556,8 +556,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: prometheus, job: fluent-bit, instance: fluent-bit-1}
             exp_annotations:
-              description: It was scraped within the last hour. Unless it was decommissioned, service discovery or the scrape
-                configuration no longer lists it, and its other alerts cannot fire.
+              description: The target was scraped within the last hour, but service discovery or the scrape configuration no longer lists it. Its other alerts
+                cannot fire. This is expected only if the target was decommissioned.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-vanished.md
               summary: fluent-bit on fluent-bit-1 is no longer a scrape target.
       - {eval_time: 660s, alertname: MonitoringTargetVanished}
@@ -593,8 +593,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: prometheus, job: loki, instance: loki-1}
             exp_annotations:
-              description: It was scraped within the last hour. Unless it was decommissioned, service discovery or the scrape
-                configuration no longer lists it, and its other alerts cannot fire.
+              description: The target was scraped within the last hour, but service discovery or the scrape configuration no longer lists it. Its other alerts
+                cannot fire. This is expected only if the target was decommissioned.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-vanished.md
               summary: loki on loki-1 is no longer a scrape target.
       - eval_time: 10m
@@ -602,8 +602,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: prometheus, job: loki, instance: loki-1}
             exp_annotations:
-              description: It was scraped within the last hour. Unless it was decommissioned, service discovery or the scrape
-                configuration no longer lists it, and its other alerts cannot fire.
+              description: The target was scraped within the last hour, but service discovery or the scrape configuration no longer lists it. Its other alerts
+                cannot fire. This is expected only if the target was decommissioned.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-vanished.md
               summary: loki on loki-1 is no longer a scrape target.
       - {eval_time: 660s, alertname: MonitoringTargetVanished}
@@ -621,8 +621,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: prometheus, job: vault, instance: vault-2}
             exp_annotations:
-              description: It was scraped within the last hour. Unless it was decommissioned, service discovery or the scrape
-                configuration no longer lists it, and its other alerts cannot fire.
+              description: The target was scraped within the last hour, but service discovery or the scrape configuration no longer lists it. Its other alerts
+                cannot fire. This is expected only if the target was decommissioned.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-target-vanished.md
               summary: vault on vault-2 is no longer a scrape target.
       - {eval_time: 1m40s, alertname: VaultDown}
@@ -680,8 +680,8 @@ tests:
         exp_alerts:
           - exp_labels: {component: vault, job: vault-health, severity: critical, instance: vault-1}
             exp_annotations:
-              description: It runs, but serves no requests. With auto-unseal, the KMS is unreachable. Without auto-unseal,
-                an operator sealed it or it was restarted.
+              description: The node is running, but serves no requests. If it uses auto-unseal, the KMS is unreachable. Otherwise, the node
+                was restarted or an operator sealed it.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-sealed.md
               summary: Vault on vault-1 is sealed.
       - eval_time: 390s
@@ -689,8 +689,8 @@ tests:
         exp_alerts:
           - exp_labels: {component: vault, job: vault-health, severity: critical, instance: vault-1}
             exp_annotations:
-              description: It runs, but serves no requests. With auto-unseal, the KMS is unreachable. Without auto-unseal,
-                an operator sealed it or it was restarted.
+              description: The node is running, but serves no requests. If it uses auto-unseal, the KMS is unreachable. Otherwise, the node
+                was restarted or an operator sealed it.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-sealed.md
               summary: Vault on vault-1 is sealed.
       - {eval_time: 400s, alertname: VaultSealed}
@@ -714,7 +714,7 @@ tests:
           - exp_labels: {component: vault, job: vault-health, severity: critical, instance: vault-1}
             exp_annotations:
               description: The health endpoint returns 501. 501 means that the node was never initialized or has lost its
-                data, 530 that it was removed from the cluster.
+                data. 530 means that the node was removed from the cluster.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-node-lost.md
               summary: Vault on vault-1 is not a member of its cluster.
       - eval_time: 390s
@@ -723,7 +723,7 @@ tests:
           - exp_labels: {component: vault, job: vault-health, severity: critical, instance: vault-1}
             exp_annotations:
               description: The health endpoint returns 501. 501 means that the node was never initialized or has lost its
-                data, 530 that it was removed from the cluster.
+                data. 530 means that the node was removed from the cluster.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-node-lost.md
               summary: Vault on vault-1 is not a member of its cluster.
       - {eval_time: 400s, alertname: VaultNodeLost}
@@ -747,7 +747,7 @@ tests:
           - exp_labels: {component: vault, job: vault-health, severity: critical, instance: vault-1}
             exp_annotations:
               description: The health endpoint returns 530. 501 means that the node was never initialized or has lost its
-                data, 530 that it was removed from the cluster.
+                data. 530 means that the node was removed from the cluster.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-node-lost.md
               summary: Vault on vault-1 is not a member of its cluster.
       - eval_time: 390s
@@ -756,7 +756,7 @@ tests:
           - exp_labels: {component: vault, job: vault-health, severity: critical, instance: vault-1}
             exp_annotations:
               description: The health endpoint returns 530. 501 means that the node was never initialized or has lost its
-                data, 530 that it was removed from the cluster.
+                data. 530 means that the node was removed from the cluster.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-node-lost.md
               summary: Vault on vault-1 is not a member of its cluster.
       - {eval_time: 400s, alertname: VaultNodeLost}
@@ -778,8 +778,8 @@ tests:
         exp_alerts:
           - exp_labels: {component: vault, job: vault, severity: critical, instance: vault-1}
             exp_annotations:
-              description: It runs, but serves no requests. With auto-unseal, the KMS is unreachable. Without auto-unseal,
-                an operator sealed it or it was restarted.
+              description: The node is running, but serves no requests. If it uses auto-unseal, the KMS is unreachable. Otherwise, the node
+                was restarted or an operator sealed it.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-sealed.md
               summary: Vault on vault-1 is sealed.
       - eval_time: 390s
@@ -787,8 +787,8 @@ tests:
         exp_alerts:
           - exp_labels: {component: vault, job: vault, severity: critical, instance: vault-1}
             exp_annotations:
-              description: It runs, but serves no requests. With auto-unseal, the KMS is unreachable. Without auto-unseal,
-                an operator sealed it or it was restarted.
+              description: The node is running, but serves no requests. If it uses auto-unseal, the KMS is unreachable. Otherwise, the node
+                was restarted or an operator sealed it.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-sealed.md
               summary: Vault on vault-1 is sealed.
       - {eval_time: 400s, alertname: VaultSealed}
@@ -941,8 +941,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, component: fluent_bit, job: fluent-bit, instance: f, name: primary}
             exp_annotations:
-              description: Fluent Bit reads records, but this output has delivered none for a minute. They are queued on
-                disk up to its limit, and the other outputs continue.
+              description: Fluent Bit reads records, but this output has delivered none for a minute. The records are queued on disk until the queue is full.
+                The other outputs continue.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
               summary: The primary log output of f delivers no records.
       - eval_time: 500s
@@ -950,8 +950,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, component: fluent_bit, job: fluent-bit, instance: f, name: primary}
             exp_annotations:
-              description: Fluent Bit reads records, but this output has delivered none for a minute. They are queued on
-                disk up to its limit, and the other outputs continue.
+              description: Fluent Bit reads records, but this output has delivered none for a minute. The records are queued on disk until the queue is full.
+                The other outputs continue.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
               summary: The primary log output of f delivers no records.
       - {eval_time: 530s, alertname: LogPipelineDown}
@@ -977,8 +977,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, component: fluent_bit, job: fluent-bit, instance: f, name: primary}
             exp_annotations:
-              description: Fluent Bit reads records, but this output has delivered none for a minute. They are queued on
-                disk up to its limit, and the other outputs continue.
+              description: Fluent Bit reads records, but this output has delivered none for a minute. The records are queued on disk until the queue is full.
+                The other outputs continue.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-down.md
               summary: The primary log output of f delivers no records.
 
@@ -1025,7 +1025,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: fluent_bit, job: fluent-bit, instance: f}
             exp_annotations:
-              description: It runs, but the output with the alias primary or secondary is missing.
+              description: Fluent Bit is running, but the output with the alias primary or secondary is missing.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-output-missing.md
               summary: Fluent Bit on f does not ship every line to two backends.
       - eval_time: 350s
@@ -1033,7 +1033,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: fluent_bit, job: fluent-bit, instance: f}
             exp_annotations:
-              description: It runs, but the output with the alias primary or secondary is missing.
+              description: Fluent Bit is running, but the output with the alias primary or secondary is missing.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-output-missing.md
               summary: Fluent Bit on f does not ship every line to two backends.
       - {eval_time: 610s, alertname: LogPipelineOutputMissing}
@@ -1052,8 +1052,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, component: fluent_bit, job: fluent-bit, instance: f, name: secondary}
             exp_annotations:
-              description: 'About 10 records in five minutes: the queue on disk is full and the oldest are dropped, or the
-                backend rejected them permanently. The other outputs may have delivered them.'
+              description: 'About 10 records were dropped in five minutes. Either the queue on disk is full, which drops the oldest records, or the backend
+                rejected the records permanently. The other outputs may have delivered these records.'
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-records-dropped.md
               summary: f has dropped log records for secondary.
       - eval_time: 520s
@@ -1061,8 +1061,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, component: fluent_bit, job: fluent-bit, instance: f, name: secondary}
             exp_annotations:
-              description: 'About 10 records in five minutes: the queue on disk is full and the oldest are dropped, or the
-                backend rejected them permanently. The other outputs may have delivered them.'
+              description: 'About 10 records were dropped in five minutes. Either the queue on disk is full, which drops the oldest records, or the backend
+                rejected the records permanently. The other outputs may have delivered these records.'
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-records-dropped.md
               summary: f has dropped log records for secondary.
       - {eval_time: 600s, alertname: LogPipelineRecordsDropped}
@@ -1086,8 +1086,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: fluent_bit, job: fluent-bit, instance: f}
             exp_annotations:
-              description: It accepts 3 records a second, less than half of the primary's rate and of the input rate. Its
-                queue on disk grows.
+              description: The secondary output delivers 3 records a second, which is less than half of both the primary output's rate and the input rate. Its
+                queue on disk is growing.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-secondary-lagging.md
               summary: The secondary log output of f lags behind the primary.
       - eval_time: 500s
@@ -1095,8 +1095,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: fluent_bit, job: fluent-bit, instance: f}
             exp_annotations:
-              description: It accepts 3 records a second, less than half of the primary's rate and of the input rate. Its
-                queue on disk grows.
+              description: The secondary output delivers 3 records a second, which is less than half of both the primary output's rate and the input rate. Its
+                queue on disk is growing.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-secondary-lagging.md
               summary: The secondary log output of f lags behind the primary.
       - {eval_time: 580s, alertname: LogPipelineSecondaryLagging}
@@ -1137,7 +1137,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: prometheus, job: prometheus, instance: p}
             exp_annotations:
-              description: It keeps running with the previous configuration. The change is not in effect, and the next restart
+              description: The service keeps running with the previous configuration. The change is not in effect, and the next restart
                 will fail.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-config-rejected.md
               summary: prometheus on p rejected its configuration.
@@ -1147,7 +1147,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: prometheus, job: alertmanager, instance: a}
             exp_annotations:
-              description: It keeps running with the previous configuration. The change is not in effect, and the next restart
+              description: The service keeps running with the previous configuration. The change is not in effect, and the next restart
                 will fail.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/monitoring-config-rejected.md
               summary: alertmanager on a rejected its configuration.
@@ -1227,7 +1227,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, component: prometheus, job: prometheus, instance: p}
             exp_annotations:
-              description: It has no Alertmanager to send them to. This alert was delivered by another path.
+              description: It has no Alertmanager to send alerts to. This alert was delivered by another path.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/prometheus-notifications-failing.md
               summary: Prometheus p cannot send its alerts.
       - {eval_time: 900s, alertname: PrometheusNotificationsFailing}
@@ -1246,8 +1246,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, component: alertmanager, job: alertmanager, instance: a, integration: webhook}
             exp_annotations:
-              description: Requests to receivers of the type webhook fail repeatedly. Alertmanager retries each alert for
-                as long as it fires.
+              description: Requests to receivers of the type webhook fail repeatedly. Alertmanager keeps retrying for as long as the alert fires.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-delivery-failing.md
               summary: Alertmanager a cannot deliver to webhook.
       - {eval_time: 790s, alertname: AlertmanagerDeliveryFailing}
@@ -1271,8 +1270,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: alertmanager, job: alertmanager, instance: a}
             exp_annotations:
-              description: More Alertmanagers are up than it sees. Notifications may be duplicated, and a silence may apply
-                to one of them only.
+              description: This instance sees fewer cluster members than there are running Alertmanagers. Notifications may be duplicated,
+                and a silence may apply to only one instance.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-cluster-out-of-sync.md
               summary: 'The Alertmanagers are out of sync: a sees 1 members.'
       - {eval_time: 180s, alertname: AlertmanagerClusterOutOfSync}
@@ -1283,8 +1282,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: alertmanager, job: alertmanager}
             exp_annotations:
-              description: They run with 2 different configurations. Notifications may be duplicated, and a silence may
-                apply to one of them only.
+              description: The Alertmanagers run with 2 different configurations. Notifications may be duplicated, and a silence may apply to only one instance.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-cluster-out-of-sync.md
               summary: The Alertmanagers are out of sync.
 
@@ -1301,7 +1299,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, component: certificates, job: cert-manager, instance: cm, namespace: app, name: web}
             exp_annotations:
-              description: Its renewal is overdue by 15m 40s. When it expires, connections that use it fail.
+              description: Its renewal is overdue by 15m 40s. When the certificate expires, connections that use it fail.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate app/web is not renewed.
       - eval_time: 1190s
@@ -1309,7 +1307,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, component: certificates, job: cert-manager, instance: cm, namespace: app, name: web}
             exp_annotations:
-              description: Its renewal is overdue by 18m 10s. When it expires, connections that use it fail.
+              description: Its renewal is overdue by 18m 10s. When the certificate expires, connections that use it fail.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate app/web is not renewed.
       - {eval_time: 1200s, alertname: CertificateRenewalFailing}
@@ -1333,7 +1331,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, component: certificates, job: x509-certificate-exporter, instance: h, filepath: /etc/tls/server.pem}
             exp_annotations:
-              description: Only 23% of its lifetime is left. When it expires, connections that use it fail.
+              description: Only 23% of its lifetime is left. When the certificate expires, connections that use it fail.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate /etc/tls/server.pem on h is not renewed.
       - {eval_time: 900s, alertname: CertificateRenewalFailing}
@@ -1361,7 +1359,7 @@ tests:
               {severity: critical, component: certificates, job: x509-certificate-exporter, instance: h, secret_namespace: web,
                secret_name: site-tls, secret_key: tls.crt}
             exp_annotations:
-              description: Only 9.091% of its lifetime is left. When it expires, connections that use it fail.
+              description: Only 9.091% of its lifetime is left. When the certificate expires, connections that use it fail.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: Certificate tls.crt in the Secret web/site-tls is not renewed.
       - eval_time: 30s
@@ -1371,7 +1369,7 @@ tests:
               {severity: warning, component: certificates, job: x509-certificate-exporter, instance: h, secret_namespace: web,
                secret_name: site-tls, secret_key: tls.crt}
             exp_annotations:
-              description: It should have been renewed by now. Namespace web. Seen by x509-certificate-exporter on h.
+              description: The certificate should have been renewed by now. Namespace web. Seen by x509-certificate-exporter on h.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
               summary: Certificate site-tls expires in 9d 23h 59m 30s.
       - eval_time: 30s
@@ -1381,7 +1379,7 @@ tests:
               {severity: warning, component: certificates, job: x509-certificate-exporter, instance: h, secret_namespace: web,
                secret_name: site-tls, secret_key: ca.crt}
             exp_annotations:
-              description: Distribute its successor to every trust store before the successor signs its first certificate.
+              description: Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
                 Seen by x509-certificate-exporter on h.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority site-tls expires in 79d 23h 59m 30s.
@@ -1389,7 +1387,7 @@ tests:
               {severity: warning, component: certificates, job: x509-certificate-exporter, instance: h, secret_namespace: pki,
                secret_name: platform-ca, secret_key: tls.crt}
             exp_annotations:
-              description: Distribute its successor to every trust store before the successor signs its first certificate.
+              description: Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
                 Seen by x509-certificate-exporter on h.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority platform-ca expires in 9d 23h 59m 30s.
@@ -1397,7 +1395,7 @@ tests:
               {severity: critical, component: certificates, job: x509-certificate-exporter, instance: h, secret_namespace: pki,
                secret_name: platform-ca, secret_key: tls.crt}
             exp_annotations:
-              description: Every certificate that it signed becomes invalid with it. Seen by x509-certificate-exporter on
+              description: When this CA expires, every certificate that it signed becomes invalid. Seen by x509-certificate-exporter on
                 h.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority platform-ca expires in 9d 23h 59m 30s.
@@ -1420,7 +1418,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, component: certificates, job: spire-server, instance: s, status: Unavailable}
             exp_annotations:
-              description: It failed to rotate its certificate authority or an SVID in the last two minutes. When it expires,
+              description: It failed to rotate its certificate authority or an SVID in the last two minutes. When the certificate expires,
                 connections that use it fail.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: SPIRE on s fails to rotate (Unavailable).
@@ -1431,13 +1429,13 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, component: certificates, job: spire-server, instance: s, status: Internal}
             exp_annotations:
-              description: It failed to rotate its certificate authority or an SVID in the last two minutes. When it expires,
+              description: It failed to rotate its certificate authority or an SVID in the last two minutes. When the certificate expires,
                 connections that use it fail.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: SPIRE on s fails to rotate (Internal).
           - exp_labels: {severity: critical, component: certificates, job: spire-agent, instance: g, status: Unavailable}
             exp_annotations:
-              description: It failed to rotate its certificate authority or an SVID in the last two minutes. When it expires,
+              description: It failed to rotate its certificate authority or an SVID in the last two minutes. When the certificate expires,
                 connections that use it fail.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-renewal-failing.md
               summary: SPIRE on g fails to rotate (Unavailable).
@@ -1467,22 +1465,22 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: certificates, job: cert-manager, instance: cm, namespace: app, name: web}
             exp_annotations:
-              description: It should have been renewed by now. Namespace app. Seen by cert-manager on cm.
+              description: The certificate should have been renewed by now. Namespace app. Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
               summary: Certificate web expires in 9d 23h 59m 30s.
           - exp_labels: {severity: warning, component: certificates, job: x509-certificate-exporter, instance: h, filepath: /etc/tls/server.pem}
             exp_annotations:
-              description: It should have been renewed by now. Seen by x509-certificate-exporter on h.
+              description: The certificate should have been renewed by now. Seen by x509-certificate-exporter on h.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
               summary: Certificate /etc/tls/server.pem expires in 23h 59m 30s.
           - exp_labels: {severity: critical, component: certificates, job: x509-certificate-exporter, instance: h, filepath: /etc/tls/server.pem}
             exp_annotations:
-              description: It should have been renewed by now. Seen by x509-certificate-exporter on h.
+              description: The certificate should have been renewed by now. Seen by x509-certificate-exporter on h.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
               summary: Certificate /etc/tls/server.pem expires in 23h 59m 30s.
           - exp_labels: {severity: warning, component: certificates, job: https, instance: 'https://a'}
             exp_annotations:
-              description: It should have been renewed by now. Seen by https on https://a.
+              description: The certificate should have been renewed by now. Seen by https on https://a.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
               summary: Certificate https://a expires in 12d 23h 59m 30s.
       - {eval_time: 300s, alertname: CertificateExpiring}
@@ -1497,12 +1495,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: certificates, job: https, instance: 'https://a'}
             exp_annotations:
-              description: It should have been renewed by now. Seen by https on https://a.
+              description: The certificate should have been renewed by now. Seen by https on https://a.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
               summary: Certificate https://a expires in -2m 20s.
           - exp_labels: {severity: critical, component: certificates, job: https, instance: 'https://a'}
             exp_annotations:
-              description: It should have been renewed by now. Seen by https on https://a.
+              description: The certificate should have been renewed by now. Seen by https on https://a.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
               summary: Certificate https://a has expired.
 
@@ -1523,19 +1521,19 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: certificates, job: x509-certificate-exporter, instance: h, filepath: /etc/vault.d/tls/rootCA.pem}
             exp_annotations:
-              description: Distribute its successor to every trust store before the successor signs its first certificate.
+              description: Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
                 Seen by x509-certificate-exporter on h.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority /etc/vault.d/tls/rootCA.pem expires in 79d 23h 59m 30s.
           - exp_labels: {severity: warning, component: certificates, job: cert-manager, instance: cm, namespace: pki, name: platform-ca}
             exp_annotations:
-              description: Distribute its successor to every trust store before the successor signs its first certificate.
+              description: Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
                 Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority platform-ca expires in 9d 23h 59m 30s.
           - exp_labels: {severity: critical, component: certificates, job: cert-manager, instance: cm, namespace: pki, name: platform-ca}
             exp_annotations:
-              description: Every certificate that it signed becomes invalid with it. Seen by cert-manager on cm.
+              description: When this CA expires, every certificate that it signed becomes invalid. Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority platform-ca expires in 9d 23h 59m 30s.
       - eval_time: 150s
@@ -1543,24 +1541,24 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: certificates, job: x509-certificate-exporter, instance: h, filepath: /etc/vault.d/tls/rootCA.pem}
             exp_annotations:
-              description: Distribute its successor to every trust store before the successor signs its first certificate.
+              description: Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
                 Seen by x509-certificate-exporter on h.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority /etc/vault.d/tls/rootCA.pem expires in 79d 23h 57m 30s.
           - exp_labels: {severity: warning, component: certificates, job: cert-manager, instance: cm, namespace: pki, name: platform-ca}
             exp_annotations:
-              description: Distribute its successor to every trust store before the successor signs its first certificate.
+              description: Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
                 Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority platform-ca expires in 9d 23h 57m 30s.
           - exp_labels: {severity: critical, component: certificates, job: cert-manager, instance: cm, namespace: pki, name: platform-ca}
             exp_annotations:
-              description: Every certificate that it signed becomes invalid with it. Seen by cert-manager on cm.
+              description: When this CA expires, every certificate that it signed becomes invalid. Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority platform-ca expires in 9d 23h 57m 30s.
           - exp_labels: {severity: critical, component: certificates, job: spire-server, instance: s, trust_domain_id: example.org}
             exp_annotations:
-              description: Every certificate that it signed becomes invalid with it. Seen by spire-server on s.
+              description: When this CA expires, every certificate that it signed becomes invalid. Seen by spire-server on s.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority example.org expires in 59m 10s.
       - {eval_time: 300s, alertname: CertificateAuthorityExpiring}
@@ -1658,7 +1656,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: fluent_bit, job: fluent-bit, instance: f}
             exp_annotations:
-              description: It runs, but the output with the alias primary or secondary is missing.
+              description: Fluent Bit is running, but the output with the alias primary or secondary is missing.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-output-missing.md
               summary: Fluent Bit on f does not ship every line to two backends.
 
@@ -1686,8 +1684,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: fluent_bit, cluster: c, job: fluent-bit, instance: f}
             exp_annotations:
-              description: It accepts 4 records a second, less than half of the primary's rate and of the input rate. Its
-                queue on disk grows.
+              description: The secondary output delivers 4 records a second, which is less than half of both the primary output's rate and the input rate. Its
+                queue on disk is growing.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-secondary-lagging.md
               summary: The secondary log output of f lags behind the primary.
 
@@ -1724,12 +1722,12 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: certificates, job: cert-manager, instance: cm, cluster: x, namespace: b, name: web}
             exp_annotations:
-              description: It should have been renewed by now. Namespace b. Seen by cert-manager on cm.
+              description: The certificate should have been renewed by now. Namespace b. Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
               summary: Certificate web expires in 9d 0h 58m 20s.
           - exp_labels: {severity: warning, component: certificates, job: cert-manager, instance: cm, cluster: y, namespace: a, name: web}
             exp_annotations:
-              description: It should have been renewed by now. Namespace a. Seen by cert-manager on cm.
+              description: The certificate should have been renewed by now. Namespace a. Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
               summary: Certificate web expires in 9d 0h 58m 20s.
       - eval_time: 100s
@@ -1737,24 +1735,24 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: certificates, job: cert-manager, instance: cm, cluster: x, namespace: b, name: web-ca}
             exp_annotations:
-              description: Distribute its successor to every trust store before the successor signs its first certificate.
+              description: Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
                 Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority web-ca expires in 9d 0h 58m 20s.
           - exp_labels: {severity: warning, component: certificates, job: cert-manager, instance: cm, cluster: y, namespace: a, name: web-ca}
             exp_annotations:
-              description: Distribute its successor to every trust store before the successor signs its first certificate.
+              description: Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
                 Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority web-ca expires in 9d 0h 58m 20s.
           - exp_labels: {severity: critical, component: certificates, job: cert-manager, instance: cm, cluster: x, namespace: b, name: web-ca}
             exp_annotations:
-              description: Every certificate that it signed becomes invalid with it. Seen by cert-manager on cm.
+              description: When this CA expires, every certificate that it signed becomes invalid. Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority web-ca expires in 9d 0h 58m 20s.
           - exp_labels: {severity: critical, component: certificates, job: cert-manager, instance: cm, cluster: y, namespace: a, name: web-ca}
             exp_annotations:
-              description: Every certificate that it signed becomes invalid with it. Seen by cert-manager on cm.
+              description: When this CA expires, every certificate that it signed becomes invalid. Seen by cert-manager on cm.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority web-ca expires in 9d 0h 58m 20s.
 
@@ -1780,17 +1778,17 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: certificates, job: https, instance: 'https://soon'}
             exp_annotations:
-              description: It should have been renewed by now. Seen by https on https://soon.
+              description: The certificate should have been renewed by now. Seen by https on https://soon.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
               summary: Certificate https://soon expires in 13d 21h 34m 20s.
           - exp_labels: {severity: warning, component: certificates, job: https, instance: 'https://days'}
             exp_annotations:
-              description: It should have been renewed by now. Seen by https on https://days.
+              description: The certificate should have been renewed by now. Seen by https on https://days.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
               summary: Certificate https://days expires in 2d 2h 22m 20s.
           - exp_labels: {severity: warning, component: certificates, job: x509, instance: h, filepath: /tls/fifth.pem}
             exp_annotations:
-              description: It should have been renewed by now. Seen by x509 on h.
+              description: The certificate should have been renewed by now. Seen by x509 on h.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-expiring.md
               summary: Certificate /tls/fifth.pem expires in 8d 23h 58m 20s.
       - eval_time: 100s
@@ -1798,19 +1796,19 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, component: certificates, job: x509, instance: h, filepath: /tls/root.pem}
             exp_annotations:
-              description: Distribute its successor to every trust store before the successor signs its first certificate.
+              description: Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
                 Seen by x509 on h.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority /tls/root.pem expires in 14d 2h 22m 20s.
           - exp_labels: {severity: warning, component: certificates, job: x509, instance: h, filepath: /tls/old-ca.crt}
             exp_annotations:
-              description: Distribute its successor to every trust store before the successor signs its first certificate.
+              description: Distribute the new CA certificate to every trust store before the new CA signs its first certificate.
                 Seen by x509 on h.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority /tls/old-ca.crt expires in 8d 23h 58m 20s.
           - exp_labels: {severity: critical, component: certificates, job: x509, instance: h, filepath: /tls/old-ca.crt}
             exp_annotations:
-              description: Every certificate that it signed becomes invalid with it. Seen by x509 on h.
+              description: When this CA expires, every certificate that it signed becomes invalid. Seen by x509 on h.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority /tls/old-ca.crt expires in 8d 23h 58m 20s.
 
@@ -1825,7 +1823,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, component: vault, job: vault, instance: vault-1}
             exp_annotations:
-              description: It runs, but serves no requests. With auto-unseal, the KMS is unreachable. Without auto-unseal,
-                an operator sealed it or it was restarted.
+              description: The node is running, but serves no requests. If it uses auto-unseal, the KMS is unreachable. Otherwise, the node
+                was restarted or an operator sealed it.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-sealed.md
               summary: Vault on vault-1 is sealed.

@@ -107,7 +107,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: vault-1, destination: "s3://backups/vault"}
             exp_annotations:
-              summary: Vault snapshots do not reach s3://backups/vault.
+              summary: Vault snapshots are not being stored in s3://backups/vault.
               description: >-
                 The last run on vault-1 stored its snapshot in the required destinations, but not in
                 s3://backups/vault.
@@ -142,10 +142,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical}
             exp_annotations:
-              summary: No metrics of Vault snapshots.
+              summary: Vault snapshot metrics are missing.
               description: >-
                 No host reports a successful snapshot. Either no run has ever succeeded, or node_exporter does not read
-                the text file.
+                the metrics file.
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/vault-snapshot-metrics-missing.md
 
   - name: The timer of one node is stopped

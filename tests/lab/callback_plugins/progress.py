@@ -67,7 +67,7 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
 
 
 def _step(task: Any) -> str | None:
-    """Return the name of the outermost import or include of a role around the task, or None."""
+    """Return the name of the outermost role import or include that contains the task, or None."""
     name, parent = None, task
     while parent is not None:
         if isinstance(parent, IncludeRole):

@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Connection `local` that runs a module in a fork of ansible-playbook's worker, which has already imported Ansible.
 
-Most of the CPU time of a module is the start of a new Python process. A fork reduces it from 0.3 to 0.5 s to 0.1 s. The
-module runs from the checkout and not from its payload; that payloads are complete is tested without this plugin.
+A module spends most of its CPU time starting a new Python process. A fork reduces the time from 0.3-0.5 s to 0.1 s.
+The module runs from the checkout, not from its payload. Tests that run without this plugin verify the payloads.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A host in a directory, with a fake systemd and a fake agent that tests control."""
+"""A simulated host whose files are in a directory. Tests control its fake systemd and its fake agent."""
 
 from __future__ import annotations
 

@@ -34,7 +34,7 @@ def make_upload(label: str, **overrides: Any) -> dict[str, Any]:
 
 
 class Agent:
-    """The command line with its own configuration. `received_configs` holds the arguments passed to the run."""
+    """Run the command line with a test configuration. `received_configs` holds the arguments passed to the job."""
 
     def __init__(self, directory: Path) -> None:
         self.file = directory / "snapshot.json"
@@ -124,7 +124,7 @@ def test_python_without_hvac_is_reported(agent: Agent, monkeypatch: pytest.Monke
     monkeypatch.setattr(f"{cli.__name__.rpartition('.agent.')[0]}.vault.client.HVAC_IMPORT_ERROR", ImportError("hvac"))
     code, _out, err = agent("--once")
     assert code == 2
-    assert "Install hvac, boto3 and requests there" in err
+    assert "Install hvac, boto3 and requests for this interpreter" in err
 
 
 @pytest.mark.parametrize("argv", [[], ["snapshot"], ["snapshot", "--once", "--check-config"], ["unknown"]])

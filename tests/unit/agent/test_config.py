@@ -63,7 +63,9 @@ def test_manual_run_uses_the_directory_next_to_the_file(tmp_path: Path, credenti
 def test_file_with_a_secret_must_not_be_world_readable(tmp_path: Path, name: str, where: str) -> None:
     section: Any = {name: SECRET}
     value = {where: [section] if where == "destinations" else section}
-    with pytest.raises(ConfigError, match=f"is world-readable. Use {name}_credential") as caught:
+    with pytest.raises(
+        ConfigError, match=f"is world-readable. Move the secret to a credential and set {name}_credential"
+    ) as caught:
         read_config(write_config(tmp_path, value, 0o644), {})
     assert SECRET not in str(caught.value)
     assert read_config(write_config(tmp_path, value, 0o640), {}) == value

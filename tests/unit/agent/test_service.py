@@ -23,7 +23,7 @@ CHANGES = ["agent", "credential chat-url", "configuration", f"unit {SERVICE}", f
 
 @pytest.fixture
 def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeHost:
-    # Other tests cover the content of the agent, which takes 50 ms to build.
+    # Building the agent takes 50 ms, and other tests already cover its content.
     monkeypatch.setattr(zipapp, "build", lambda interpreter: f"#!{interpreter} -IS\nagent".encode())
     return FakeHost(tmp_path)
 
@@ -79,7 +79,7 @@ class TestPresent:
         assert (host.active, host.enabled) == (True, True)
         assert list(host.file("/run").iterdir()) == [host.file("/run/systemd")], "validation leaves no temporary files"
 
-    def test_validation_comes_first_and_covers_everything(self, host: FakeHost) -> None:
+    def test_all_files_are_validated_before_the_installation(self, host: FakeHost) -> None:
         make_service(host).install()
         order = [
             next(n for n, call in enumerate(host.calls) if part in call) for part in ("--check", "verify", "enable")
@@ -102,7 +102,7 @@ class TestPresent:
         assert "s3cr3t" not in output
         assert desired_state.MASK in output
         assert set(desired_state.inline_secrets(config)) == {"https://x/s3cr3t", "s3cr3t2"}
-        # A URL that cannot contain a secret is shown, because it is useful.
+        # A URL that cannot contain a secret stays visible, because it helps the operator.
         assert "https://loki" in desired_state.format_for_diff(
             {"infrastructure": {"log_store": {"url": "https://loki"}}}
         )
@@ -214,7 +214,7 @@ class TestVerify:
         make_service(host).install()
         assert host.calls.count(f"systemctl start {SERVICE}") == 2
 
-    def test_no_run_without_verify(self, host: FakeHost) -> None:
+    def test_service_is_not_run_if_verify_is_false(self, host: FakeHost) -> None:
         host.problem = "x"
         result = make_service(host).install(verify=False)
         assert (result.report, result.ran) == (None, False)

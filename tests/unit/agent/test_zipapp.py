@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The agent as one file: reproducible, complete, without Ansible, and executable."""
+"""Test that the single-file agent is reproducible, complete and executable, and contains no Ansible code."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def test_build_is_reproducible(content: bytes) -> None:
     assert zipapp.build(sys.executable) == content
     with zipfile.ZipFile(io.BytesIO(content)) as archive:
         metadata = {(entry.date_time, entry.compress_type, entry.external_attr) for entry in archive.infolist()}
-    assert metadata == {((1980, 1, 1, 0, 0, 0), zipfile.ZIP_STORED, 0o644 << 16)}, "no clock, no zlib, no umask"
+    assert metadata == {((1980, 1, 1, 0, 0, 0), zipfile.ZIP_STORED, 0o644 << 16)}, "depends on clock, zlib or umask"
 
 
 def test_contains_the_imports_of_the_command_line_and_their_packages(content: bytes) -> None:

@@ -71,7 +71,7 @@ def test_watchdog_goes_to_the_heartbeat_receiver_only() -> None:
 
 
 def test_each_prometheus_can_have_its_own_heartbeat() -> None:
-    """With a shared URL, the heartbeat of one server hides that the other one stopped."""
+    """If two servers share a URL, the heartbeat of one server hides an outage of the other."""
     heartbeats = {name: {**RECEIVERS["beat"], "prometheus": name} for name in ("mon-1", 'mon"2')}
     first, second, null, *_others = build(receivers={**RECEIVERS, **heartbeats}, watchdog=[*heartbeats])["route"][
         "routes"

@@ -24,7 +24,7 @@ RULES = "".join(path.read_text() for path in sorted(ROLES.glob("*/files/*.rules.
 DATA_SOURCE = {"const": {"type": "prometheus", "uid": "${datasource}"}}
 COUNT = {"type": "integer", "minimum": 0}
 TEXT = {"type": "string", "minLength": 1}
-# Source: Grafana's documentation, "JSON model". Unknown keys, which Grafana ignores, are refused.
+# Source: Grafana's documentation, "JSON model". This schema rejects unknown keys, although Grafana ignores them.
 SCHEMA = {
     "type": "object",
     "additionalProperties": False,

@@ -86,7 +86,7 @@ def test_invalid_options_are_refused(given: dict[str, Any], message: str) -> Non
         select(SOURCE, **{**options, **given})
 
 
-def test_the_filter_gives_the_same_rules_and_messages() -> None:
+def test_the_filter_plugin_returns_the_same_rules_and_errors_as_select() -> None:
     rules_filter = FilterModule().filters()["monitoring_rules"]
     assert rules_filter(SOURCE, ["loki"], "a") == select(SOURCE, ["loki"], {}, "a", {})
     with pytest.raises(AnsibleFilterError, match="Unknown component 'x'"):

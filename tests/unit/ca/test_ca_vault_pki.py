@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of the rotation of a root in Vault's PKI secrets engine."""
+"""Test root CA rotation in Vault's PKI secrets engine."""
 
 from __future__ import annotations
 
@@ -180,7 +180,7 @@ def test_issuer_used_by_a_role_is_not_retired(reference):
     mount.roles = {"web": "default", "mail": reference, "new": "new", "ldap": reference}
     for dry_run in (True, False):
         with pytest.raises(
-            CaError, match=r"from old, so .*: mail, ldap\. .* vault patch pki/roles/mail issuer_ref=default"
+            CaError, match=r"old was not revoked .*: mail, ldap\. .* vault patch pki/roles/mail issuer_ref=default"
         ):
             VaultPki(mount).retire("old", dry_run)
     assert mount.posts == []
@@ -206,7 +206,7 @@ def test_fails_if_vault_does_not_store_the_default_issuer():
     mount = FakePkiMount()
     mount.issuers["id-new"] = mount.row("id-new", "new")
     mount.stores_default = False
-    with pytest.raises(CaError, match="does not return it"):
+    with pytest.raises(CaError, match="reports a different default"):
         VaultPki(mount).activate("new")
 
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests of JOSE for the provisioners of step-ca. No error message may contain a secret."""
+"""Test the JOSE functions that step-ca provisioners need. No error message may contain a secret."""
 
 from __future__ import annotations
 

@@ -21,7 +21,7 @@ from lab.pki import Authority
 
 
 class Server:
-    """Simulated spire-server with slots, and a bundle of roots by subject key ID."""
+    """Simulated spire-server with authority slots, and a bundle of roots indexed by subject key ID."""
 
     def __init__(self, directory: Path) -> None:
         self.roots: dict[str, dict[str, Any]] = {}
@@ -103,12 +103,12 @@ def test_interrupted_between_taint_and_revoke(server: Server) -> None:
 def test_invalid_state_changes_fail(server: Server) -> None:
     spire = Spire(server)
     first = server.slots["active"]["authority_id"]
-    with pytest.raises(CaError, match="is the active one, so it was not revoked"):
+    with pytest.raises(CaError, match="was not revoked because it is the active authority"):
         spire.retire(first)
     with pytest.raises(CaError, match="is not the prepared one"):
         spire.activate("other")
     second, _created = spire.prepare()
-    with pytest.raises(CaError, match="is the prepared one, so it was not revoked"):
+    with pytest.raises(CaError, match="was not revoked because it is the prepared authority"):
         spire.retire(str(second))
     spire.activate(str(second))
     server.slots["old"]["upstream_authority_subject_key_id"] = "up"
@@ -121,7 +121,7 @@ def test_change_without_effect_fails(server: Server) -> None:
     spire = Spire(server)
     first = server.slots["active"]["authority_id"]
     server.ignores_changes = True
-    with pytest.raises(CaError, match="does not show it"):
+    with pytest.raises(CaError, match="does not list it as prepared"):
         spire.prepare()
     server.ignores_changes = False
     second = str(spire.prepare()[0])

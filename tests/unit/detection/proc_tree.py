@@ -19,7 +19,7 @@ ID = "0123456789abcdef" * 4
 
 
 class Tree:
-    """A directory that looks like /proc, with process 1 and the scanning process, 50."""
+    """A directory that looks like /proc, with the init process (PID 1) and the scanning process (PID 50)."""
 
     def __init__(self, root: Path) -> None:
         self.root = root
@@ -52,7 +52,7 @@ class Tree:
         user: int = 1,
         inside: int | None = None,
     ) -> Path:
-        """Add a process. Without a program, it looks like a kernel thread or a process that has exited."""
+        """Add a process. If it has no program, it looks like a kernel thread or a process that has exited."""
         directory = self.root / str(pid)
         for name in ("fd", "ns", "task"):
             (directory / name).mkdir(parents=True)
@@ -88,7 +88,7 @@ class Tree:
         uid: int = 0,
         net: str = "net",
     ) -> None:
-        """Add a line to a table. Without a peer it is a listener."""
+        """Add a socket to a socket table. If `peer` is not set, the socket is a listener."""
         path = self.root / net / table
         path.parent.mkdir(exist_ok=True)
         if not path.exists():

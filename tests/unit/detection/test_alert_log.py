@@ -323,7 +323,7 @@ def test_event_with_any_content_is_one_line(name: str, value: Any) -> None:
     for line, event in zip(lines, [*sanitized_events, *raw_events]):
         assert line.isascii()
         assert line.decode().isprintable()
-        # Two adjacent surrogates that form a character are decoded as that character: compare the text in the log.
+        # A pair of surrogates is decoded as one character, so the test compares the text in the log instead.
         assert json.dumps(json.loads(line)) == json.dumps(event)
     if not any(0xD800 <= ord(char) <= 0xDFFF for char in name):
         assert json.loads(lines[1])["subject"] == name
@@ -397,7 +397,7 @@ def check_killed(kills: list[int], max_bytes: int) -> None:
             assert event["fingerprint"] in open_fingerprints
             if event["state"] == "resolved":
                 open_fingerprints.remove(event["fingerprint"])
-    assert open_fingerprints == set(scan_state.episodes)
+    assert open_fingerprints == set(scan_state.open_findings)
 
 
 @pytest.mark.parametrize("max_bytes", [LARGE_MAX_BYTES, 700])

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The guide for host detection. make lint checks its generated table of rules."""
+"""Test the host detection guide. `make lint` checks the generated table of rules separately."""
 
 from __future__ import annotations
 

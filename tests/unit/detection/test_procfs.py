@@ -31,7 +31,7 @@ def test_processes_are_in_ascending_order(tree: Tree) -> None:
     assert tree.proc().pids() == ["1", "7", "50", "100"]
 
 
-def test_process_name_that_looks_like_stat_shifts_no_field(tree: Tree) -> None:
+def test_process_name_cannot_shift_the_fields_of_the_stat_file(tree: Tree) -> None:
     tree.process(9, ") S 1 1 (\n", None, ppid=77, flags=KERNEL_THREAD)
     assert tree.proc().read_stat("9")[1] == b"77"
     assert tree.proc().is_kernel_thread("9")
@@ -190,7 +190,7 @@ def test_long_table_is_read_in_chunks(tree: Tree) -> None:
     assert [sock.port for sock in listeners] == list(range(1000, 4000))
 
 
-def test_without_ports_reading_stops_after_the_listeners() -> None:
+def test_reading_stops_after_the_listeners_if_no_ports_are_given() -> None:
     lines = [
         f" 0: {to_hex('10.0.0.1', 99)} {to_hex('0.0.0.0', 0)} {state} 0:0 0:0 0 0 0 {number}\n".encode()
         for number, state in enumerate(("0A", "01", "0A"))
@@ -310,7 +310,7 @@ def test_long_command_line_is_truncated() -> None:
     "piece", [b"passw", b"--password ", b"a.a:", b"x://", b"-p", b"token=", b"\0", b"\xff", b"https://"]
 )
 def test_masking_is_fast_for_any_command_line(piece: bytes) -> None:
-    # At most quadratic in 4 KiB. With a faulty pattern this would run for minutes.
+    # The run time is at most quadratic in the 4 KiB input. A faulty pattern would run for minutes.
     assert commands.format_command(piece * (100_000 // len(piece)))
 
 

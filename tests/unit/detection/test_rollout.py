@@ -71,7 +71,7 @@ def test_summary_of_several_batches(tmp_path: Path) -> None:
         "app-3": "unreachable",
         "app-4": "changed",
     }
-    # The following batch belongs to another roll-out, for the unfinished hosts.
+    # The next batch belongs to a second rollout, which retries the unfinished hosts.
     retry_batch = summary.Batch(["app-2"], ["app-2", "app-3"], {"app-2": make_success()})
     summary.add_batch(tmp_path, retry_batch, NOW)
     assert list(read_json(tmp_path / summary.SUMMARY)["hosts"]) == ["app-2"]

@@ -56,7 +56,7 @@ class Host:
         return self.scan_state.update(make_scans(*findings, blind_spots=blind_spots), self.now, "web1", DAY)
 
 
-class TestEpisode:
+class TestOpenFinding:
     def test_finding_has_one_start_event_and_one_end_event(self) -> None:
         host = Host()
         assert summarize(host.scan(make_finding("a"))) == [("new", "a")]
@@ -87,7 +87,7 @@ class TestEpisode:
         assert next(iter(event)) == "id"
         assert event["advice"]
 
-    def test_recurring_finding_is_a_new_episode_with_new_ids(self) -> None:
+    def test_recurring_finding_is_reported_as_new_with_new_ids(self) -> None:
         host = Host()
         events = [*host.scan(make_finding("a")), *host.scan(), *host.scan(make_finding("a")), *host.scan()]
         assert [event["state"] for event in events] == ["new", "resolved", "new", "resolved"]
@@ -164,7 +164,7 @@ class TestBlindSpots:
         host = Host()
         host.scan(make_finding("a"), blind_spots=("x",))
         assert host.scan_state.update({"files": Scan([], [])}, host.now, "web1", DAY) == []
-        assert len(host.scan_state.episodes) == 2
+        assert len(host.scan_state.open_findings) == 2
 
     def test_finding_can_move_to_another_scanner(self) -> None:
         host = Host()
@@ -195,7 +195,7 @@ class TestOneShotFindings:
         host.scan(make_finding("a", "package.changed"))
         assert host.scan(make_finding("a", "package.changed"), after=2 * DAY) == []
 
-    def test_finding_that_was_serious_has_an_end_event(self) -> None:
+    def test_finding_whose_severity_was_high_has_a_resolved_event(self) -> None:
         host = Host()
         host.scan(make_finding("a", severity="info"))
         assert summarize(host.scan(make_finding("a", severity="high"))) == [("reminded", "a")]
@@ -210,12 +210,12 @@ class TestClock:
         assert host.scan(make_finding("a"), after=-365 * DAY) == []
         assert summarize(host.scan(make_finding("a"), after=DAY)) == [("reminded", "a")]
 
-    def test_episodes_still_end_after_a_backward_jump(self) -> None:
+    def test_findings_are_still_resolved_after_a_backward_jump(self) -> None:
         host = Host()
         host.scan(make_finding("a"), make_finding("b", "package.changed"))
         assert summarize(host.scan(after=-365 * DAY)) == [("resolved", "a")]
         host.scan(after=DAY)
-        assert host.scan_state.episodes == {}
+        assert host.scan_state.open_findings == {}
 
     def test_forward_jump_causes_one_reminder(self) -> None:
         host = Host()
@@ -226,8 +226,8 @@ class TestClock:
 
 class TestFlood:
     @pytest.fixture(autouse=True)
-    def lower_episode_limit(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(module, "MAX_EPISODES", 3)
+    def lower_finding_limit(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setattr(module, "MAX_OPEN_FINDINGS", 3)
 
     def test_findings_above_the_limit_are_counted(self) -> None:
         host = Host()
@@ -235,7 +235,7 @@ class TestFlood:
         assert summarize(events) == [("new", "p0"), ("new", "p1"), ("new", "p2"), ("new", "findings")]
         assert "2 critical" in events[-1]["summary"]
         assert events[-1]["severity"] == "critical"
-        assert len(host.scan_state.episodes) == 4
+        assert len(host.scan_state.open_findings) == 4
 
     def test_flood_does_not_displace_a_more_severe_finding(self) -> None:
         host = Host()
@@ -328,7 +328,7 @@ class TestFile:
         assert bad != good
         path.write_bytes(bad)
         scan_state = ScanState.load(path)
-        assert scan_state.episodes == {}
+        assert scan_state.open_findings == {}
         assert path.read_bytes() == bad
         events = scan_state.update(make_scans(make_finding("a")), NOW + 900, "web1", DAY)
         assert [event["rule"] for event in events] == ["process.miner_name", "state.damaged"]
@@ -344,8 +344,10 @@ class TestFile:
             ScanState().save(path)
         assert "format 99" in ScanState.load(path).load_error
         invalid_memory = ScanState()
-        invalid_memory.episodes = {"a": module.Episode("x", "1.1", 1, 1, 1, 0, False, "new", make_finding("a"))}
-        monkeypatch.setattr(module.Episode, "_asdict", lambda _self: {"odd": 1})
+        invalid_memory.open_findings = {
+            "a": module.OpenFinding("x", "1.1", 1, 1, 1, 0, False, "new", make_finding("a"))
+        }
+        monkeypatch.setattr(module.OpenFinding, "_asdict", lambda _self: {"odd": 1})
         invalid_memory.save(path)
         assert "TypeError" in ScanState.load(path).load_error
         monkeypatch.setattr(ScanState, "_encode_chunks", lambda _self: [b"[no JSON"])
@@ -405,7 +407,7 @@ def test_any_sequence_of_scans_obeys_the_state_machine(steps: Any) -> None:
     scan_state, now, open_fingerprints, ids = ScanState(), float(NOW), set(), set()
     for scans, after, should_save in steps:
         now += after
-        before = dict(scan_state.episodes)
+        before = dict(scan_state.open_findings)
         scan_results = {
             name: Scan(
                 [
@@ -433,12 +435,14 @@ def test_any_sequence_of_scans_obeys_the_state_machine(steps: Any) -> None:
                 open_fingerprints.remove(name)
             else:
                 assert name in open_fingerprints
-        # One-shot findings may start a new episode.
-        is_one_shot = {name for name, known in before.items() if known.is_one_shot and name not in scan_state.episodes}
+        # One-shot findings may be reported as new again.
+        is_one_shot = {
+            name for name, known in before.items() if known.is_one_shot and name not in scan_state.open_findings
+        }
         open_fingerprints -= is_one_shot
-        assert open_fingerprints == set(scan_state.episodes)
+        assert open_fingerprints == set(scan_state.open_findings)
         # Every current finding is recorded, whatever else happened.
         for scan in scan_results.values():
-            assert {finding.fingerprint for finding in scan.findings} <= set(scan_state.episodes)
+            assert {finding.fingerprint for finding in scan.findings} <= set(scan_state.open_findings)
         if should_save:
             scan_state = save_and_load(scan_state)

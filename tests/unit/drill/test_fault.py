@@ -133,7 +133,7 @@ def test_another_fault_with_the_same_name(host: Host, tmp_path: Path) -> None:
     assert host.active, "the injected fault is rolled back, not the requested one"
 
 
-def test_failed_rollback_script_writes_no_time(tmp_path: Path) -> None:
+def test_failed_rollback_script_writes_no_timestamp(tmp_path: Path) -> None:
     """Run the shell script with a command that always fails, without delay between the attempts."""
     script, file = faults._ROLLBACK_SCRIPT.replace("sleep 5", ":"), tmp_path / "file"
     failed = subprocess.run(["sh", "-c", script, "sh", str(file), "false"], check=False)
@@ -150,7 +150,7 @@ def test_no_fault_is_injected_into_an_unhealthy_service(host: Host, tmp_path: Pa
     assert list(tmp_path.iterdir()) == []
 
 
-def test_no_fault_without_a_timer(host: Host, tmp_path: Path) -> None:
+def test_no_fault_is_injected_without_a_rollback_timer(host: Host, tmp_path: Path) -> None:
     host.failing_commands.add("systemd-run --quiet")
     with pytest.raises(
         DrillError, match=r"Nothing was injected: cannot start the rollback timer.*status 1: Failed: access denied\."

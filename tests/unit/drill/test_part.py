@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test when a part is skipped, how its result accumulates, and when it aborts the drill."""
+"""Test when a drill part is skipped, how its result accumulates, and when it aborts the drill."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def test_results_accumulate_without_repeated_reasons() -> None:
     assert part.merge(merged, {"failure_reason": "B."}) == part.merge(merged, {"failure_reason": None}) == merged
 
 
-def test_failure_has_the_messages_of_failed_items_only() -> None:
+def test_failure_reason_contains_only_the_messages_of_failed_loop_items() -> None:
     items = [{"msg": "fine"}, {"failed": True, "msg": "rc 1", "stderr": "denied"}, {"failed": True, "msg": "rc 1"}]
     assert part.result_from_failure({"results": items}) == {"failure_reason": "rc 1 denied"}
     assert part.result_from_failure({}) == {"failure_reason": "The part failed without an error message."}

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Signatures of records with the real ssh-keygen, and with a simulated transit engine of Vault."""
+"""Test drill record signatures with the real ssh-keygen and with a simulated Vault transit engine."""
 
 from __future__ import annotations
 

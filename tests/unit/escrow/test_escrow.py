@@ -57,11 +57,14 @@ class TestIsolation:
         with pytest.raises(EscrowError, match="is not HOST:PORT"):
             check_isolation([target], 3.0, make_connector())
 
-    def test_warns_about_unchecked_systems(self) -> None:
+    def test_warns_that_the_isolation_from_other_systems_was_not_checked(self) -> None:
         assert format_isolation_warning([], {}).startswith(
-            "must_not_reach is empty, so no isolation was checked. This host may"
+            "must_not_reach is empty, so no isolation was checked. This host might"
         )
-        expected = "The snapshot has 31 leases, and only the isolation from db:1 was checked. This host may reach other"
+        expected = (
+            "The snapshot has 31 leases, and only the isolation from db:1 was checked. This host might be able to "
+            "reach other"
+        )
         assert expected in format_isolation_warning(["db:1"], {"sys/expire": 31})
 
 
@@ -242,7 +245,7 @@ def test_an_existing_escrow_snapshot_is_kept_if_it_can_be_verified(
     manifest = {**metadata, "sha256": job.describe(escrow_snapshot)["sha256"]}
     job._store(escrow_snapshot, escrow_request.stores[0], manifest)
     with pytest.raises(
-        EscrowError, match=r"Cannot verify the existing .*Cannot run no-such-vault.*Check the key shares"
+        EscrowError, match=r"Cannot verify the existing .*Cannot run no-such-vault.*Check that the key shares"
     ):
         job.run(escrow_request, {})
     verified_contents: list[bytes] = []
@@ -260,11 +263,11 @@ def test_an_existing_escrow_snapshot_is_kept_if_it_can_be_verified(
     )
     assert (result["canaries"], verified_contents) == ([{"path": "secret/canary"}], [escrow_snapshot.read_bytes()])
     file = source.parent / "escrow" / source.name
-    # A file without a manifest was never verified, and is replaced. The operator must move a damaged one.
+    # A file without a manifest was never verified, and is replaced. A damaged snapshot must be moved by the operator.
     manifest_path(file).unlink()
     job._store(escrow_snapshot, escrow_request.stores[0], manifest)
     file.write_bytes(file.read_bytes()[:-20])
-    with pytest.raises(FileError, match="is damaged: move it and its manifest aside"):
+    with pytest.raises(FileError, match=r"is damaged\. In that case, move the snapshot and its manifest aside"):
         job.run(escrow_request, {})
 
 
@@ -272,5 +275,5 @@ def test_a_copy_of_the_source_with_a_forged_manifest_is_refused(source: Path) ->
     escrow_request, sha256 = make_request(source), job.describe(source)["sha256"]
     forged = {"name": source.name, "sha256": sha256, "seal_type": "shamir", "escrow_of": {"sha256": sha256}}
     job._store(source, escrow_request.stores[0], forged)
-    with pytest.raises(FileError, match="is not an escrow snapshot, but a copy of the snapshot"):
+    with pytest.raises(FileError, match=r"is not an escrow snapshot.*It is a copy of the source snapshot"):
         job.run(escrow_request, {}, check_mode=True)

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test access by root to a directory in which another user plants symlinks, directories and pipes."""
+"""Test that root can safely use a directory in which another user plants symlinks, directories and pipes."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Only one recovery runs at a time, and a dead one does not block the next."""
+"""Test that only one recovery runs at a time, and that a killed recovery does not block the next one."""
 
 from __future__ import annotations
 
@@ -171,7 +171,7 @@ class TestRelease:
 
     def test_does_nothing_for_the_lock_of_another_run(self, other: Run, this_run: Holder, tmp_path: Path) -> None:
         release(tmp_path, this_run, "recovery")
-        time.sleep(0.5)  # longer than the keeper needs to detect its truncated file
+        time.sleep(0.5)  # enough time for the lock keeper process to notice a truncated lock file
         with pytest.raises(LockHeldError):
             acquire(tmp_path, this_run, "recovery")
 
@@ -190,7 +190,7 @@ def test_module_detects_whether_its_run_is_alive(other: Run, tmp_path: Path) -> 
     assert not lock.is_alive(tmp_path / "none", holder)
 
 
-def test_holder_is_the_parent() -> None:
+def test_lock_holder_is_the_parent_process() -> None:
     holder = current_holder()
     assert (holder.pid, holder.host) == (os.getppid(), platform.node())
     assert holder.process == lock._read_process_identity(os.getppid())

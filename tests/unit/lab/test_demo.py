@@ -22,7 +22,7 @@ OLD_SERVER = Server("Vault", "1.12.3", Path("/opt/vault"))
 
 @pytest.fixture(params=[demo, drill], ids=["demo", "drill"])
 def program(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
-    """Return the demo or the drill, with an old Vault and the page of an earlier run."""
+    """Return the demo or the drill, with an old Vault version and the HTML page of an earlier run."""
     module = request.param
     page_attribute = "PAGE" if module is demo else "REPORT"
     monkeypatch.setattr(module, "ROOT", tmp_path)

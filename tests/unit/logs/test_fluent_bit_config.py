@@ -72,7 +72,7 @@ def test_journal_start_position_is_configurable(given: dict[str, Any], expected:
 def test_an_unavailable_backend_does_not_block_the_other() -> None:
     """fluent_bit.py explains why. tests/integration/test_log_pipeline.py tests it with a real Fluent Bit."""
     for section in fluent_bit.build_sections(make_options())["inputs"]:
-        # Any limit works. Without one, waiting chunks stay in memory, which has room for 128.
+        # Any limit works. If no limit is set, waiting chunks stay in memory, which holds only 128 chunks.
         assert section["mem_buf_limit"] == 1
         # A tag with an asterisk becomes one tag per file, and each tag creates a chunk at every flush.
         assert section["tag"] in fluent_bit.INPUTS
@@ -175,9 +175,9 @@ def test_every_type_supports_authentication(kind: str) -> None:
 
 def test_opensearch_does_not_duplicate_repeated_chunks() -> None:
     section = fluent_bit.build_output("secondary", {"type": "opensearch", "host": "x", "port": 1})
-    # With milliseconds, equal lines in the same millisecond would become one document.
+    # If timestamps had millisecond precision, identical lines in the same millisecond would become one document.
     assert (section["generate_id"], section["time_key_nanos"]) == ("on", "on")
-    # The type es would repeat a chunk forever if all its lines exist already.
+    # The `es` output would retry a chunk forever if all of its lines were already stored.
     assert "generate_id" not in fluent_bit.build_output("secondary", {"type": "es", "host": "x", "port": 1})
 
 
@@ -234,7 +234,7 @@ def test_options_that_would_lose_lines_are_refused(given: dict[str, Any], messag
     assert message in problem
 
 
-def test_an_unset_token_and_two_hostnames_with_the_same_address() -> None:
+def test_an_unset_token_or_two_outputs_with_the_same_address_are_reported() -> None:
     (problem,) = find_problems(make_options(), {"PRIMARY_TOKEN": "x", "SECONDARY_TOKEN": ""})
     assert "SECONDARY_TOKEN, which is not set" in problem
     (problem,) = find_problems(make_options(), loki_example_com="10.0.0.1", logs_example_net="10.0.0.1")

@@ -238,7 +238,7 @@ def test_a_service_that_does_not_start_after_the_rollback_is_reported(host: Host
         host.configure(metrics_port=2021)
 
 
-def test_without_a_unit_the_rollback_restarts_nothing(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_rollback_restarts_nothing_if_there_is_no_unit(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
     host.configure(unit=None)
     before = host.files()
     put = install.Installation._write_or_remove
@@ -280,7 +280,7 @@ def test_the_files_of_the_other_format_are_removed(host: Host) -> None:
     assert "/etc/fluent-bit/custodes.conf" in host.files()
 
 
-def test_without_a_unit_nothing_is_restarted(host: Host) -> None:
+def test_nothing_is_restarted_if_there_is_no_unit(host: Host) -> None:
     result = host.configure(unit=None)
     assert (result["changed"], result["restarted"]) == (True, False)
     assert host.list_subcommands("systemctl") == []
@@ -309,7 +309,7 @@ def test_warnings_about_accepted_options(host: Host) -> None:
     assert host.configure(state="absent", primary=None, secondary=None, inputs=[])["warnings"] == []
 
 
-def test_without_fluent_bit_the_configuration_is_not_validated(host: Host) -> None:
+def test_the_configuration_is_not_validated_if_fluent_bit_is_missing(host: Host) -> None:
     result = host.configure(binary="/nowhere", unit=None)
     assert (result["changed"], result["validated"]) == (True, False)
 

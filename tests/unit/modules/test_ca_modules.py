@@ -44,7 +44,7 @@ print(json.dumps(slots))
 
 @pytest.fixture
 def spire(tmp_path: Path) -> tuple[str, str, str]:
-    """Return the path of the program, and the IDs of the active authority and of the next one."""
+    """Return the path of the program, and the IDs of the active authority and the next authority."""
     roots = []
     for name in ("first", "second"):
         pem = Authority(tmp_path / name, name).ca_file.read_text()
@@ -72,7 +72,7 @@ def test_rotates_the_spire_authority(spire: tuple[str, str, str], capsys: Captur
     *_rest, active = run.four_runs(state="active", name=second)
     assert (active["issuer"]["state"], active["issuer"]["subject"]) == ("active", "CN=second")
     assert "confirm: true" in run.fails(state="retired", name=first)["msg"]
-    assert "the active one" in run.fails(state="retired", name=second, confirm=True)["msg"]
+    assert "the active authority" in run.fails(state="retired", name=second, confirm=True)["msg"]
     assert [issuer["state"] for issuer in info()["issuers"]] == ["active", "old"]
     run.four_runs(state="retired", name=first, confirm=True)
     assert [(issuer["id"], issuer["certificate"] is None) for issuer in info()["issuers"]] == [

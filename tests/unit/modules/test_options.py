@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test that the documented options of every module and role are the accepted ones."""
+"""Test that every module and role accepts exactly the options that it documents."""
 
 from __future__ import annotations
 

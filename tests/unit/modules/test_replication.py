@@ -15,7 +15,7 @@ from unit.vault.fake import URL, FakeVault, node
 @pytest.mark.parametrize(
     ("mode", "status", "name"), [("dr", 472, "disaster recovery"), ("performance", 200, "performance")]
 )
-def test_secondary_is_refused_by_name(
+def test_secondary_is_refused_and_the_error_names_its_type(
     vault: FakeVault, capsys: pytest.CaptureFixture[str], tmp_path: Path, mode: str, status: int, name: str
 ) -> None:
     node(vault, URL, status, **{f"replication_{mode}_mode": "secondary"})

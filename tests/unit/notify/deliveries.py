@@ -36,7 +36,7 @@ class World:
     replies: scripted responses of each receiver.
     accepted_ids: IDs that each receiver has acknowledged, in order.
     calls, statuses: requests of the last run (receiver, IDs), and their HTTP status codes.
-    crash_at, crash_saved: number of the save at which the process dies, and whether that save succeeds.
+    crash_at, crash_saved: the save (by number) during which the process dies, and whether that save succeeds.
     unsaved_acks: acknowledgements (receiver, ID) that were not saved because of a crash.
     """
 

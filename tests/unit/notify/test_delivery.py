@@ -294,13 +294,13 @@ def test_refusal_by_one_destination_is_reported_to_the_others() -> None:
     assert world.disk["queue"] == []
 
 
-def test_refusal_by_the_only_destination_is_reported_to_it() -> None:
+def test_refusal_by_the_only_destination_is_reported_to_that_destination() -> None:
     world = World(("a",))
     world.run(world.event("medium", rule="delivery.rejected", subject="a"))
     assert world.accepted_ids["a"] == ["e1"]
 
 
-def test_refused_refusal_reports_do_not_cause_an_endless_loop() -> None:
+def test_rejected_reports_about_refusals_do_not_cause_an_endless_loop() -> None:
     world = World()
     world.replies = {"a": 403, "b": 403}
     known_fingerprints: set[str] = set()

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test operations on Vault's data directory: read peers from a bbolt file, copy or move data aside, write peers.json."""
+"""Test Vault's data directory: reading peers from a bbolt file, copying or moving data aside, writing peers.json."""
 
 from __future__ import annotations
 
@@ -212,7 +212,7 @@ def test_peers_json(data: Path) -> None:
         write_peers(data / "raft", peers)
 
 
-def test_the_modules(data: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_raft_modules_write_peers_json_and_back_up_the_data(data: Path, capsys: pytest.CaptureFixture[str]) -> None:
     peers = [{"id": "q-1", "address": "10.0.0.1:8201"}]
     Runner(capsys, "vault_raft_peers_json", path=str(data), peers=peers).four_runs()
     assert json.loads((data / "raft" / "peers.json").read_text())[0]["non_voter"] is False

@@ -176,7 +176,7 @@ def test_a_lost_node_without_a_host_is_named_by_its_node_id() -> None:
 @pytest.mark.parametrize(
     ("nodes", "lost", "why"),
     [
-        # db can be either of the two nodes that have no host of the same name.
+        # The host `db` could be either of the two nodes whose IDs match no host name.
         (
             [node(1, "standby"), Node("db", "https://10.0.0.9:8200", False, {}, {"reachable": False})],
             ["db"],
@@ -246,7 +246,7 @@ def test_refuses_to_resume_an_earlier_run(nodes: list[Node], lost: list[str], wh
     assert decision.to_reset == []
 
 
-def test_does_not_rewrite_peers_json_if_lost_nodes_may_be_back() -> None:
+def test_does_not_rewrite_peers_json_if_lost_nodes_may_be_running_again() -> None:
     decision = plan(cluster("sealed", "sealed", "sealed"), LOST, EARLIER_PLAN, survivors_served=True)
     assert "Another peers.json could create a second cluster" in " ".join(decision.problems)
     decision = plan(cluster("sealed", "standby", "dead"), LOST, EARLIER_PLAN)
@@ -265,7 +265,7 @@ def test_data_directory_of_a_lost_host_may_be_empty_but_must_exist(earlier_plan:
     assert (decision.to_reset, decision.to_rejoin) == ([], [])
 
 
-# ---- the cluster is alive, but the controller cannot reach it
+# ---- the cluster is running, but the controller cannot reach it
 
 
 @pytest.mark.parametrize("seen", ["https://10.0.0.3:8200", "10.0.0.3:8201"])

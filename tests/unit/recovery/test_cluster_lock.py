@@ -40,7 +40,7 @@ def test_error_names_the_holder_the_nodes_and_a_solution() -> None:
     with pytest.raises(RecoveryError) as caught:
         lock(make_holder("1"), LOCKED, *held_locks)
     for phrase in (
-        "by alice on the controller ops-1, since 2026-11-24T03:00:00+00:00",
+        "started by alice on the controller ops-1 at 2026-11-24T03:00:00+00:00",
         "/run/l on vault-2, vault-3",
         "journal.json in /home/alice/recovery",
         "Wait until that recovery has ended",
@@ -60,7 +60,7 @@ def test_warns_if_the_nodes_or_the_store_cannot_be_locked() -> None:
     (warning,) = lock(make_holder("1"), unreachable)["warnings"]
     assert warning == (
         "Cannot lock the cluster against a recovery from another controller: vault-2: Failed to connect to the host "
-        "via ssh. The recovery continues. Make sure that no other operator starts a second one."
+        "via ssh. The recovery continues. Make sure that no other operator starts a second recovery."
     )
     (warning,) = lock(make_holder("1"), store={"type": "filesystem", "path": "/nowhere/store"})["warnings"]
     assert "none of the nodes is in the inventory group 'vault'; " in warning
@@ -95,7 +95,7 @@ def test_lock_in_the_store_expires(tmp_path: Path, monkeypatch: pytest.MonkeyPat
     def refuse(*_: object) -> None:
         raise FileError("AccessDenied")
 
-    # Credentials with write access that cannot delete.
+    # These credentials can write objects but cannot delete them.
     monkeypatch.setattr(FilesystemStore, "delete", refuse)
     assert unlock_cluster(make_holder("2"), store, writes=True) == {}
     assert json.loads((tmp_path / "recovery-lock-2.snap.json").read_text()) == {}

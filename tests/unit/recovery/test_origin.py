@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the detection of an origin cluster that is still running."""
+"""Test the detection of a source cluster that is still running."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def make_http_response(status: str, body: object) -> bytes:
         ("200 OK", {"cluster_id": ID, "cluster_name": "prod", "sealed": False}, (ID, "prod", False)),
         ("429 Too Many Requests", {"cluster_id": ID, "sealed": False}, (ID, None, False)),
         ("503 Service Unavailable", {"sealed": True}, (None, None, True)),
-        # A listener that redacts cluster names answers with empty ones.
+        # A listener that redacts cluster names returns empty names.
         ("200 OK", {"cluster_id": "", "cluster_name": "", "sealed": False}, (None, None, False)),
     ],
 )
@@ -118,11 +118,11 @@ def make_response(**facts: Any) -> dict[str, Any]:
         ([make_response(cluster_id=ID)], {}, "failed", f"{URL} (queried from vault-9) reports its cluster ID {ID}"),
         ([make_response(reachable=False), make_response(cluster_id=ID)], {}, "failed", "is still running"),
         ([make_response(cluster_id=ID)], {"isolated": True}, "passed", "vault_recovery_origin_isolated is set"),
-        ([make_response(cluster_id="another")], {}, "passed", "No node of the origin cluster responds"),
+        ([make_response(cluster_id="another")], {}, "passed", "No node of the source cluster responds"),
         ([make_response(reachable=False)], {}, "passed", "(queried from vault-9)"),
         ([make_response(sealed=True)], {}, "not checked", f"{URL} is sealed"),
         ([make_response(problem="its certificate does not verify: x")], {}, "not checked", "does not verify: x"),
-        # An unverified response can stop a recovery, but it cannot allow one.
+        # An unverified response is enough to stop a recovery, but not enough to let it proceed.
         (
             [make_response(cluster_id="another", problem="its certificate does not verify: x")],
             {},

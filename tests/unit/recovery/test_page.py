@@ -121,7 +121,7 @@ def test_successful_recovery() -> None:
         "2026-11-24 03:00:00 UTC by",
         "✓ RECOVERED Every canary was readable on every node 10 s after the start. The snapshot was 1 h old.",
         "until every node could read every canary 10 s 15 min ✓ met",
-        "changes in this period are lost 1 h 1 d 2 h ✓ met",
+        "(changes made in this period are lost) 1 h 1 d 2 h ✓ met",
         "from the start of the first run until autopilot reported fault tolerance 20 s - ✓ yes",
         "Restore the snapshot 2.0 s 8.0 s peers: 3.2 s, leader: https://vault-1:8200",
         "Secret vault-1:8200 vault-2:8200 vault-3:8200 secret/dr/canary kv2, fields: value ✓ readable ✓ readable",
@@ -176,7 +176,7 @@ UNDATED_SNAPSHOT = {**DATA["snapshot"], "taken_at": None}
          "The age of the snapshot is not known."),
         (RECOVERED, {"snapshot": UNDATED_SNAPSHOT, "secrets": [], "readable_at": None}, "- 15 min - not measured",
          "- 1 d 2 h - not known", "are readable. The age of the snapshot is not known."),
-        # Static canaries were readable once, and then a dynamic one or a later run failed.
+        # The static canaries were readable at first. Then a dynamic canary or a later run failed.
         (FAILED, {}, "- 15 min - not measured", "1 h 1 d 2 h ✓ met", "The leader refused."),
         (FAILED, {"ended": 901}, "- 15 min ✗ missed, not readable yet", "1 h 1 d 2 h ✓ met", "The leader refused."),
         (FAILED, {"restore": "begun"}, "- 15 min - not measured", "1 h 1 d 2 h - not restored", "The leader refused."),
@@ -184,13 +184,13 @@ UNDATED_SNAPSHOT = {**DATA["snapshot"], "taken_at": None}
          "No snapshot was restored."),
     ],
 )  # fmt: skip
-def test_all_formats_of_the_record_have_the_same_verdicts(
+def test_all_record_formats_show_the_same_verdicts(
     status: str, changed: dict[str, Any], rto: str, rpo: str, headline: str
 ) -> None:
     result = make_record(status, **changed)
     text = render_text(status, **changed)
     assert f"until every node could read every canary {rto} " in text
-    assert f"changes in this period are lost {rpo} " in text
+    assert f"(changes made in this period are lost) {rpo} " in text
     assert headline in text
     for name, cell_text in (("rto", rto), ("rpo", rpo)):
         word = verdict(result, name)

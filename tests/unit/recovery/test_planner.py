@@ -124,7 +124,7 @@ class TestNewNodes:
 
 
 class TestForeignKeys:
-    """An init.json with a valid root token that this recovery did not create, as `operator init` writes it."""
+    """The init.json has a valid root token, but it comes from `operator init` and not from this recovery."""
 
     def test_does_not_mistake_a_running_cluster_for_a_temporary_one(
         self, vault: FakeVault, run: Any, tmp_path: Path

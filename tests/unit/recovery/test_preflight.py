@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test with examples and random states that the recovery plan replaces only data that was confirmed by name."""
+"""Test that the recovery plan replaces a cluster's data only if the operator confirmed the cluster name."""
 
 from __future__ import annotations
 
@@ -71,18 +71,18 @@ def decide(nodes: list[dict[str, Any]], **facts: Any) -> Plan:
     ("nodes", "facts", "action"),
     [
         ([fresh_node(), fresh_node(OTHER)], {}, INITIALIZE),
-        # An earlier attempt left its keys and its journal, but its nodes were emptied.
+        # An earlier attempt left its keys and its journal, but the data on its nodes was wiped.
         ([fresh_node(), fresh_node(OTHER)], {**KEYS, "restore": "done"}, INITIALIZE),
         # The run was killed between initialization and restore. The token identifies the cluster, unless it is sealed.
         ([serving_node(), serving_node(OTHER)], {**KEYS, "temporary_token_valid": True}, CONTINUE),
         ([serving_node(), fresh_node(OTHER)], {**KEYS, "temporary_token_valid": True}, CONTINUE),
         ([sealed_node(), fresh_node(OTHER)], KEYS, CONTINUE),
-        # The run was killed during the restore. While the temporary token is valid, nothing was restored yet.
+        # The run was killed during the restore. If the temporary token is still valid, nothing has been restored.
         ([serving_node()], {**KEYS, **STARTED, "temporary_token_valid": True}, CONTINUE),
         ([serving_node()], {**KEYS, **STARTED, "temporary_token_valid": False}, VERIFY),
         ([sealed_node()], {**KEYS, **STARTED}, VERIFY),
         ([sealed_node()], STARTED, VERIFY),
-        # After a restore, the nodes were emptied and initialized again. The token identifies the cluster.
+        # After a restore, the nodes were wiped and initialized again. The token identifies the cluster.
         ([serving_node()], {**KEYS, "temporary_token_valid": True, "restore": "done"}, CONTINUE),
         # The run was killed after the restore.
         ([serving_node()], {"restore": "done"}, VERIFY),
@@ -123,7 +123,7 @@ def test_selects_the_action(nodes: list[dict[str, Any]], facts: dict[str, Any], 
         # The keys belong to another cluster.
         ([serving_node()], {**KEYS, "temporary_token_valid": False}, "holds the data of the cluster"),
         ([serving_node()], STARTED, "holds the data of the cluster"),
-        # A restore was recorded, but the nodes are neither in the origin cluster nor in the temporary one.
+        # A restore was recorded, but the nodes are neither in the source cluster nor in the temporary cluster.
         ([serving_node()], {**SNAPSHOT_OF_ID_2, "restore": "done"}, "holds the data of the cluster"),
         (
             [serving_node()],
@@ -142,13 +142,13 @@ def test_selects_the_action(nodes: list[dict[str, Any]], facts: dict[str, Any], 
             {"confirm": "prod"},
             "belong to different clusters (prod, test)",
         ),
-        ([sealed_node()], {"init_file_empty": True}, "If the cluster may hold data, do not empty it: remove init.json"),
+        ([sealed_node()], {"init_file_empty": True}, "may hold data, do not wipe it. Instead, remove init.json"),
         (
             [serving_node()],
             {"init_file_empty": True, "confirm": "prod"},
             "init.json in the recovery directory has no keys",
         ),
-        ([sealed_node()], {}, "initialized but sealed: it may hold data"),
+        ([sealed_node()], {}, "initialized but sealed. The cluster may hold data"),
         ([sealed_node()], {"confirm": "prod"}, "initialized but sealed"),
         ([sealed_node(), fresh_node(OTHER)], {"confirm": "prod"}, "initialized but sealed"),
         ([fresh_node(), dead_node(OTHER)], {}, f"{OTHER}: connection refused."),
@@ -199,7 +199,7 @@ def test_refuses_if_the_origin_is_running() -> None:
     assert (alive.action, alive.problems) == (None, ["It is alive."])
     unknown = decide([fresh_node()], origin=("not checked", "It is sealed."))
     assert unknown.action == INITIALIZE
-    assert "Not checked: the origin cluster is not running (It is sealed.)" in describe_plan(BASE_INPUTS, unknown, NOW)
+    assert "Not checked: the source cluster is not running (It is sealed.)" in describe_plan(BASE_INPUTS, unknown, NOW)
 
 
 OPENBAO = {"version": "2.6.2", "product": "OpenBao"}
@@ -341,7 +341,7 @@ SITUATIONS = st.builds(
 def test_random_situations_never_lose_unconfirmed_data(inputs: PlanInputs) -> None:
     decision = plan(inputs)
     names = [health["cluster_name"] or "vault" for health in inputs.nodes if health["initialized"]]
-    # A plan has an action or problems, and no action if a node is unreachable.
+    # A plan has either an action or problems. It never has an action if a node is unreachable.
     assert (decision.action is None) is bool(decision.problems)
     if not all(health["reachable"] for health in inputs.nodes):
         assert decision.action is None

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the comparison of a snapshot with simulated nodes and clocks, and the explanation of failures."""
+"""Test how restore risks are found on simulated nodes and clocks, and how failures are explained."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def recorded(**dependencies: Any) -> dict[str, Any]:
     ("snapshot", "host", "expected", "stops"),
     [
         (STATIC, {"key_ids": ["b"]}, "sealed with the key a, but n1 has the key b", True),
-        (KMS, {"key_ids": ["b"], "kms": {"clock_offset": 0}}, "may still decrypt", False),
+        (KMS, {"key_ids": ["b"], "kms": {"clock_offset": 0}}, "still has permission to decrypt", False),
         (KMS, {"key_ids": ["alias/vault"]}, "Not checked on n1", False),
         (KMS, {"key_ids": ["a"], "kms": {"problem": "timed out"}}, "cannot reach", False),
         (STATIC, {"key_ids": ["b", "a"], "kms": {"clock_offset": -400}}, "KMS is 6 min 40 s behind", True),
@@ -97,7 +97,7 @@ def test_forged_path_cannot_select_another_endpoint_or_file(vault: FakeVault) ->
         assert check_plugin({"command": command, "oci_image": "", "sha256": ""}, ServerConfig(True, "/usr")) is None
 
 
-def test_offers_only_missing_directories_below_a_prefix(tmp_path: Path) -> None:
+def test_only_missing_directories_below_an_allowed_prefix_can_be_created(tmp_path: Path) -> None:
     (tmp_path / "log/old").mkdir(parents=True)
     names = ("log/new/sub", "log/old", "log/../etc", "logger", "log/{{ 1 }}", "log/$(id)")
     devices = [{"type": "file", "file_path": f"{tmp_path}/{name}/audit.log"} for name in names]
@@ -122,7 +122,7 @@ def test_reads_a_configuration_directory_without_secrets(tmp_path: Path) -> None
     assert read_config(server._replace(environment={"VAULT_AWSKMS_SEAL_KEY_ID": "b"}), "awskms").key_ids == ["b"]
 
 
-def test_resolved_error_is_not_a_cause_and_secrets_are_hidden() -> None:
+def test_diagnosis_ignores_resolved_errors_and_hides_secrets() -> None:
     log = "[ERROR] core: failed to setup audit table\n[INFO]  core: post-unseal setup complete\n"
     log += f"[ERROR] core: hvs.{'a' * 24} db://u:pw@h"
     message = explain_failure("No leader.", KMS, [{"item": "n1", **find_cause(log)}, {"item": "n2", "msg": "No SSH."}])
@@ -130,7 +130,7 @@ def test_resolved_error_is_not_a_cause_and_secrets_are_hidden() -> None:
     assert "n2 was not read: No SSH. Possible causes" in message
 
 
-def test_client_cannot_forge_the_cause() -> None:
+def test_client_cannot_forge_the_diagnosis_with_a_request_path() -> None:
     paths = (
         "a",
         '"[ERROR] core: post-unseal setup failed: failed to setup audit table"',
@@ -156,13 +156,13 @@ def test_hides_passwords(text: str) -> None:
     assert "XX" not in hide_credentials(text)
 
 
-def test_stopped_check_does_not_block_the_recovery(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_check_that_hangs_times_out(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(server_process, "_TIMEOUT", 0.1)
     with pytest.raises(RecoveryError, match="took more than"):
         server_process.run_as_server(SERVER, lambda: os.kill(os.getpid(), signal.SIGSTOP))
 
 
 @pytest.mark.parametrize(("other_device", "stops"), [("", False), (None, True), ("refused", True)])
-def test_stops_unless_one_audit_device_works(other_device: str | None, stops: bool) -> None:
+def test_recovery_stops_unless_an_audit_device_works(other_device: str | None, stops: bool) -> None:
     hosts = {"n1": {"audit_devices": ["refused", other_device], "creatable_directories": []}}
     assert find_risks(recorded(audit_devices=[{}, {}]), hosts, {}, NOW)[0].stops is stops

@@ -113,7 +113,7 @@ class TestValid:
         assert (tmp_path / "vault.snap").read_bytes() == VALID_ARCHIVE
 
     def test_accepts_checksums_in_any_order(self) -> None:
-        """Vault writes them in the random order of a Go map."""
+        """Vault writes the checksums in the random order of a Go map."""
         lines = good_sums().splitlines(keepends=True)
         assert read(with_sums(lines[1] + lines[0])).index == 4711
 
@@ -125,7 +125,7 @@ class TestValid:
         assert read(with_meta(meta_json(len(good_state())).ljust(8191))).term == 3
 
     def test_accepts_an_extended_header_with_the_size(self) -> None:
-        """Go's archive/tar writes one for files of 8 GiB and more."""
+        """Go's archive/tar writes such a header for files of 8 GiB and more."""
         state = good_state()
         parts = archives.members()
         record = b"14 size=%d\n" % len(state)

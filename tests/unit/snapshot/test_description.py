@@ -69,7 +69,7 @@ class TestDescribe:
         manifest_path(path).write_text('{"sha256": "of another one"}')
         result = describe(path)
         assert result["verified"] is False
-        assert "belongs to another one" in result["problem"]
+        assert "describes a different snapshot" in result["problem"]
 
     @pytest.mark.parametrize(("name", "expected"), [("none.snap", "No such file"), ("", "Not a regular file")])
     def test_raises_without_a_regular_file(self, tmp_path: Path, name: str, expected: str) -> None:

@@ -534,12 +534,14 @@ class TestKeyGenerations:
             report = world.run(destinations=[{"type": "filesystem", "path": "a", "retention": rule}])
         return report
 
-    def test_finds_a_generation_that_a_restore_has_ended(self, world: World) -> None:
+    def test_warns_about_a_key_generation_that_a_restore_replaced(self, world: World) -> None:
         [warning] = self.run_nights(world, "AABBBAA").warnings
         assert "prod-20261127T020000Z.snap to prod-20261129T020000Z.snap" in warning
 
     @pytest.mark.parametrize(("keep", "days"), [(False, ["30"]), (True, ["26", "28", "30"])])
-    def test_retention_keeps_the_newest_of_each(self, world: World, keep: bool, days: list[str]) -> None:
+    def test_retention_keeps_the_newest_snapshot_of_each_key_generation(
+        self, world: World, keep: bool, days: list[str]
+    ) -> None:
         report = self.run_nights(world, "AABBCC", keep_key_generations=keep)
         assert [name[11:13] for name in world.store("a").data] == days
         assert len(report.warnings) == len(days) - 1
@@ -550,7 +552,7 @@ class TestKeyGenerations:
         self.run_nights(world, "B", keep_key_generations=True)
         assert [name[11:13] for name in world.store("a").data] == ["25", "27"]
 
-    def test_recovery_names_the_period_of_the_rekey(self, world: World) -> None:
+    def test_fetch_reports_when_the_rekey_happened(self, world: World) -> None:
         self.run_nights(world, "AAABBC")
         fetched = fetch([world.store("a")], "prod-20261125T020000Z.snap", world.directory, 1, world.now, check=True)
         assert "between 2026-11-27 02:00:00 UTC and 2026-11-28 02:00:00 UTC" in str(fetched.rekey)
@@ -558,7 +560,7 @@ class TestKeyGenerations:
 
 
 @pytest.mark.parametrize("devices", [{"a/": 1}, {"a/": {}}, [1], {"a/": {"type": "http", "options": {"uri": "//["}}}])
-def test_unexpected_response_does_not_cost_the_snapshot(world: World, devices: object) -> None:
+def test_unexpected_audit_response_does_not_fail_the_backup(world: World, devices: object) -> None:
     world.vault.on("GET", "sys/audit", {"data": devices})
     report = world.run()
     assert report.ok

@@ -44,7 +44,7 @@ def test_reads_the_threshold_of_the_seal_in_use(entries: dict[str, bytes], expec
 
 
 @given(st.dictionaries(st.sampled_from(sorted(map(bytes.decode, KEY_ENTRIES))), st.binary(), min_size=1))
-def test_any_values_give_the_same_passport_in_any_chunks(entries: dict[str, bytes]) -> None:
+def test_passport_does_not_depend_on_the_chunk_size(entries: dict[str, bytes]) -> None:
     assert read(entries) == read(entries, 4096)
 
 

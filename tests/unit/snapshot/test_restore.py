@@ -142,7 +142,7 @@ class TestPreconditions:
     def test_does_not_follow_the_advertised_address_of_a_leader(
         self, vault: FakeVault, path: Path, clock: Clock
     ) -> None:
-        """A restored copy with the api_addr of its origin would redirect the restore to the origin."""
+        """A restored copy that advertises the source cluster's api_addr would redirect the restore there."""
         node(vault, URL, 200, leader=OTHER)
         node(vault, OTHER, 200)
         vault.clear("GET", "sys/leader", URL)

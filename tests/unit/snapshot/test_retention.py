@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test the retention with random snapshots, rules and clocks, and by example."""
+"""Test the retention with fixed examples, and with random snapshots, rules and clocks."""
 
 from __future__ import annotations
 

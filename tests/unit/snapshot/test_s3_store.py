@@ -313,9 +313,9 @@ def test_deletes_the_manifest_first(client: Any, stub: Stubber) -> None:
         ("InvalidAccessKeyId", 403, "Check that the credentials"),
         ("RequestTimeTooSkewed", 403, "Correct this host's clock"),
         ("KMS.DisabledException", 400, "KMS key is enabled"),
-        ("InvalidObjectState", 403, "restore it there first"),
+        ("InvalidObjectState", 403, "Restore it in S3 first"),
         ("NotImplemented", 501, "Remove options that this service does not support"),
-        ("Whatever", 400, "Check the options of this destination"),
+        ("Whatever", 400, "Check that the options of this destination"),
     ],
 )
 def test_error_suggests_a_solution(client: Any, stub: Stubber, code: str, status: int, advice: str) -> None:

@@ -83,7 +83,7 @@ def make_cert(
         )
     )
     if ca:
-        # Python 3.13 rejects a CA without it.
+        # Python 3.13 rejects a CA certificate without this extension.
         builder = builder.add_extension(CA_KEY_USAGE, critical=True)
     else:
         alternatives = [x509.IPAddress(ipaddress.ip_address(n)) if n[0].isdigit() else x509.DNSName(n) for n in names]
@@ -135,7 +135,7 @@ CASES = {
 
 
 def ssl_error(chain: Sequence[CertPair], root: CertPair, directory: Path) -> str:
-    """Return the verification error of Python's ssl in a handshake, empty if it succeeds."""
+    """Return the verification error from a handshake with Python's ssl module, or an empty string on success."""
     file = directory / "chain.pem"
     file.write_bytes(chain[0].key_pem + b"".join(cert.pem for cert in chain))
     server = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

@@ -316,7 +316,7 @@ class TestSystem:
 
 
 class TestExpired:
-    """An expired root is never added. An installed one stays until its state is set to `absent`."""
+    """An expired root is never added. If it is already installed, it stays until its state is set to `absent`."""
 
     def test_system(self, host: Host) -> None:
         with pytest.raises(TlsError, match=r"The root x expired on .* not added to .*local/share/ca-certificates"):
@@ -387,7 +387,7 @@ class TestBundles:
         Path(file.path).write_bytes(OLD.pem)
         for bundle in (file, file._replace(system=True)):
             with pytest.raises(
-                TlsError, match=f"removed but is not listed in roots, with the fingerprint {fingerprint(OLD)}"
+                TlsError, match=f"removed but is not listed in roots [(]fingerprint {fingerprint(OLD)}[)]"
             ):
                 host.store(make_root("new", NEW)).plan([bundle])
         assert [root.name for root in host.store(make_root("x", OLD, "absent")).plan([file]).roots_to_remove] == ["x"]

@@ -268,7 +268,7 @@ SEAL = {
 
 
 def node(vault: FakeVault, url: str, status: int = 200, leader: str | None = None, **seal: Any) -> None:
-    """Make a node answer like Vault 1.21 with Raft storage, in the state of this health status code."""
+    """Make a node answer like Vault 1.21 with Raft storage. The health status code selects the node's state."""
     leader = leader or (url if status == 200 else URL)
     state = {"initialized": status != 501, "sealed": status in (501, 503), **seal}
     health = {**HEALTH, **state, "standby": status != 200}

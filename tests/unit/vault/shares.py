@@ -12,7 +12,7 @@ from unit.vault.fake import SEAL, Answer, FakeVault, RecordedRequest
 
 SHARES = ["shareOne", "shareTwo", "shareThree"]
 
-# The answer of a Vault 1.21.0, decoded with `vault operator generate-root -decode`.
+# A response from Vault 1.21.0, decoded with `vault operator generate-root -decode`.
 OTP = "PGjqNOjPhIXaCNe2sTWdbNqU22ZU"
 ENCODED = "ODEZXyQMCwdbI2ATMTwAUBQbNjIpeDcEcAcyGg"
 ROOT = "hvs.jCaW3j8rrrebgOaVK6FQB5hO"

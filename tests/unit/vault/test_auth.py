@@ -85,7 +85,7 @@ class TestToken:
     def test_fails_without_a_token(self, clean: Path) -> None:
         assert auth.find_token({}, {}) is None
         auth.validate({"auth_method": "token"}, {}, required=False)
-        with pytest.raises(VaultConfigError, match="Cannot log in to Vault: no token found in the options token"):
+        with pytest.raises(VaultConfigError, match=r"Cannot log in to Vault: no token found\. .* the options token"):
             auth.validate({"auth_method": "token"}, {})
 
     @pytest.mark.parametrize(

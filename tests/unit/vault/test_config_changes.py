@@ -28,7 +28,7 @@ ROTATED = SEAL.replace('"1"', '"2", previous_key_id = "1", previous_key = "env:/
         (AUDIT.replace("/a", "/b") + SEAL, 'K="s3cret"', 'audit "file" "main" would be changed'),
     ],
 )
-def test_key_and_audit_stanzas_must_stay(config: str, environment: str, expected: str | None) -> None:
+def test_seal_key_and_audit_stanzas_cannot_be_removed(config: str, environment: str, expected: str | None) -> None:
     problems = " ".join(find_harmful_changes(AUDIT + SEAL, "K=s3cret", config, environment))
     assert expected in problems if expected else not problems
     assert "s3cret" not in problems

@@ -40,7 +40,9 @@ def test_standby_is_compared_with_the_leader(vault: FakeVault, standby: dict[str
 
 
 @pytest.mark.parametrize(("version", "expected"), [("2.6.2", OTHER), ("1.14.10", URL)])
-def test_leader_is_used_only_if_standbys_serve_reads(vault: FakeVault, version: str, expected: str) -> None:
+def test_client_switches_to_the_leader_only_if_standbys_serve_reads(
+    vault: FakeVault, version: str, expected: str
+) -> None:
     node(vault, OTHER)
     vault.on("GET", "sys/health", {"version": version}, 429, at=URL)
     vault.on("GET", "sys/leader", {"leader_address": OTHER}, at=URL)

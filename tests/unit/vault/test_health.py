@@ -200,7 +200,7 @@ def test_reads_the_seal_type_of_an_auto_unseal(vault: FakeVault) -> None:
 @pytest.mark.parametrize(
     ("answer", "kind"),
     [
-        # Vault 1.14 and OpenBao 2.3 with an auto-unseal, which they report correctly only before the initialization.
+        # Vault 1.14 and OpenBao 2.3 report the auto-unseal type correctly only before they are initialized.
         ({"type": "shamir", "recovery_seal": True}, None),
         ({"type": "awskms", "recovery_seal": True}, "awskms"),
         ({"type": "shamir", "recovery_seal": False}, "shamir"),

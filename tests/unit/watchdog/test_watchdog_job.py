@@ -214,7 +214,7 @@ def test_outage_is_reported_once_and_again_after_the_reminder_interval(world: Wo
     assert [event["state"] for event in world.received] == ["new", "reminded"]
 
 
-def test_failure_lasts_until_the_heartbeat_is_back(world: World) -> None:
+def test_failure_lasts_until_the_heartbeat_resumes(world: World) -> None:
     world.unreachable = "9093"
     world.run_until_notified()
     world.unreachable, world.heartbeat_sent_at = "", None

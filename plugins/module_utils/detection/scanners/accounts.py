@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Read a host's accounts and home directories.
 
-Only accounts in /etc/passwd are read. For directory service accounts (LDAP, SSSD), the homes in /home are scanned.
+Only accounts in /etc/passwd are read. To cover LDAP and SSSD accounts, all directories in /home are also scanned.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from ..inventory import MAX_FILE_BYTES, Inventory, Reader, empty_inventory
 
 PASSWD = "/etc/passwd"  # noqa: S105 - holds no password
 MAX_HOMES = 5_000
-"""Maximum number of scanned homes; each takes about 30 µs."""
+"""Maximum number of home directories to scan. Each takes about 30 µs."""
 
 
 _NUMBER = re.compile(r"\s*(?P<sign>[+-]?)(?P<digits>[0-9]+)")

@@ -21,7 +21,7 @@ _INTEGER, _UTC_TIME, _GENERALIZED_TIME, _SEQUENCE, _VERSION = 0x02, 0x17, 0x18, 
 
 
 def read_expiry_dates(data: bytes) -> list[datetime]:
-    """Return the expiry date of each certificate in a PEM file, in the file's order, or of the one in a DER file.
+    """Return the expiry date of each certificate in a PEM or DER file, in the order of the file.
 
     Raises ValueError if the data contains no certificate, or a damaged one.
     """

@@ -173,7 +173,7 @@ def scan(
     get_certificate: Callable[..., bytes] = transport.peer_certificate,
     sleep: Callable[[float], None] = time.sleep,
 ) -> tuple[Scan, str]:
-    """Check all targets simultaneously. Return the scan, and the state of the log store, one of STATES.
+    """Check all targets simultaneously. Return the scan and the state of the log store (one of STATES).
 
     Args:
         options: the targets.
@@ -338,7 +338,7 @@ class BackgroundScan:
 
 
 def start(options: Options, now: float) -> BackgroundScan:
-    """Start a scan in a child process. This process must have no other thread. Without targets, start no process.
+    """Start a scan in a child process, unless there are no targets. This process must have no other thread.
 
     If the child process cannot be started, finish() runs the scan in this process.
     """

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Recognize names of kernel threads. Intruders use them because ps shows them in brackets and people ignore them."""
+"""Recognize kernel thread names. Intruders give these names to their processes, because people ignore them in ps."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _PREFIXES = (
 )
 # fmt: on
 _COMMON_WORDS = frozenset(("netns", "writeback"))
-"""Kernel thread names that an ordinary program may have: they count as an imitation only in brackets."""
+"""Kernel thread names that ordinary programs also use. These names count as an imitation only in brackets."""
 
 
 def is_kernel_thread_name(name: str) -> bool:

@@ -46,7 +46,7 @@ ENTRY: Mapping[str, tuple[Kind, Any]] = {
 """Fields of an allowlist entry. An entry applies only if all of its fields match."""
 
 Network = tuple[int, int, int]
-"""Length of an address in bytes, the network as a number, and its mask."""
+"""Address length in bytes, network address as an integer, and network mask as an integer."""
 
 
 class Entry(NamedTuple):
@@ -227,7 +227,7 @@ class _OwnerChecker:
         )
 
     def _get_program(self, pid: Optional[str]) -> tuple[str, set[str], dict[str, Any]]:
-        """Return the program with its container, if any; the process's user name and UID; and other evidence."""
+        """Return the program (prefixed with its path scope), the user's name and ID, and the evidence."""
         if pid is None:
             return "an unknown program", set(), {}
         if pid not in self._programs:

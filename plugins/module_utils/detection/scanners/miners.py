@@ -78,7 +78,7 @@ _HOST = r"(?:([a-z][a-z0-9+]{0,20})://)?(?:[^\s@/]{1,300}@)?([a-z0-9][a-z0-9.-]{
 _WEB_SCHEMES = (None, "http", "https", "ssh", "git", "ftp")
 _MONERO = r"[48][1-9A-HJ-NP-Za-km-z]{94}(?:[1-9A-HJ-NP-Za-km-z]{11})?(?:[.+/:].*)?"
 _ADDRESS = r"(?:[a-z]{2,8}:)?(?:0x[0-9a-fA-F]{40}|bc1[0-9a-z]{25,60}|[13][1-9A-HJ-NP-Za-km-z]{25,34})(?:[.+/:].*)?"
-# A command line without any of these is not a miner's. Both patterns start with a fixed byte, which makes them fast.
+# These prefilters quickly rule out most command lines. Both patterns start with a fixed byte, which makes them fast.
 _OPTION_PREFILTER = re.compile(
     rb"-(?:-(?:donate-|nicehash|rig-id|randomx|cpu-|huge-pages-jit|argon2-impl|health-print|pause-on|self-select|coin|algo|"
     rb"server|url)|a(?:[\0 ]|rx/|cn/)|o[\0 ]|(?:u|-user|w|-wallet|-?wal)[\0= ]?(?:[a-z]{2,8}:)?[48013b][0-9a-z]{24})"
@@ -133,7 +133,7 @@ class ArgumentMatcher:
         return None
 
     def _find_indicators(self, command: bytes) -> Optional[str]:
-        """Match on one miner-specific indicator, or on two indicators that other programs may also use."""
+        """Return a match for one strong indicator, or for two weak indicators (which other programs may also use)."""
         weak_indicators: dict[str, str] = {}
         for option, value, text in _parse_options(command):
             if self._is_strong_indicator(option, value):

@@ -3,8 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Scan for persistence mechanisms: keys, preloaded libraries, privileges, units, startup scripts, accounts.
 
-Not scanned, because they are rare, large or change constantly: /etc/pam.d, udev rules, lists of kernel modules, file
-capabilities, /etc/ld.so.conf.d, NetworkManager's dispatcher, hooks of apt and dnf, polkit rules, desktop autostart.
+The following are not scanned, because they are rare, large or constantly changing: /etc/pam.d, udev rules, kernel
+module lists, file capabilities, /etc/ld.so.conf.d, NetworkManager dispatcher scripts, apt and dnf hooks, polkit rules,
+and desktop autostart entries.
 """
 
 from __future__ import annotations
@@ -93,13 +94,13 @@ SETUID_DIRECTORIES = (
     "/var/tmp",  # noqa: S108
     "/dev/shm",  # noqa: S108
 )
-"""Scanned together with their direct subdirectories. /usr/lib is not included as a whole: it can have 10,000 directories."""
+"""Directories to search for setuid files, with their direct subdirectories. All of /usr/lib would be too large."""
 MAX_DIRECTORIES = 1_000
 """Maximum number of subdirectories to scan in each setuid directory."""
 
 
 class Options(NamedTuple):
-    """The directories to search for setuid files, and the directories to skip, such as homes on a network file system."""
+    """The directories to search for setuid files, and the directories to skip (such as home directories on NFS)."""
 
     setuid_directories: tuple[str, ...] = SETUID_DIRECTORIES
     skip_directories: tuple[str, ...] = ()
@@ -132,7 +133,8 @@ def scan(reader: Reader, options: Options) -> Inventory:
         _scan_home(reader, inventory, home.rstrip("/"))
     _scan_custom_key_files(reader, inventory, host_accounts.accounts)
     visited: set[str] = set()
-    # Directories that contain another listed directory come last, so that each listed directory is scanned to its full depth.
+    # Scan nested directories before their parents. Otherwise they would be marked as visited, and their own
+    # subdirectories would be skipped.
     for path in sorted(
         options.setuid_directories,
         key=lambda directory: _contains_other_directory(directory, options.setuid_directories),

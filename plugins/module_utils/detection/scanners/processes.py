@@ -3,9 +3,9 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Find suspicious processes: miners, programs without a file, and imitations of kernel threads.
 
-A process takes only a few system calls to scan unless it is suspicious. The scan cannot see processes that a kernel
-module hides, scripts that a harmless interpreter runs, and renamed miners that read their pool from a file and connect
-to a port such as 443. It does not recognize pools by name in connections, because it never queries DNS.
+Scanning a process takes only a few system calls, unless it is suspicious. The scan cannot detect processes hidden by a
+kernel module, or scripts run by a harmless interpreter. It also misses a renamed miner that reads its pool from a file
+and uses a common port such as 443. Connections are matched only by port, because the scan never queries DNS.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _TEXT_TOOLS = frozenset(f"/usr/bin/{name}" for name in (
     "grep", "egrep", "rg", "ag", "less", "more", "vi", "vim", "vim.basic", "vim.tiny", "nvim", "nano", "sed", "mawk",
     "gawk", "cat", "tail", "head", "pgrep",
 ))
-"""Programs whose arguments are search terms. Only root can replace the programs at these paths."""
+"""Programs whose arguments may be search terms, not mining options. Only root can replace the files at these paths."""
 # fmt: on
 
 
@@ -163,7 +163,7 @@ class _ProcessScanner:
             message = "Cannot identify the executables of some processes: this needs root and CAP_SYS_PTRACE."
             self.add_blind_spot(message)
         except OSError as error:
-            # The kernel returns no path longer than a page, and any user can create such a path with nested directories.
+            # The kernel cannot return a path longer than a page. Any user can create one with nested directories.
             if error.errno != errno.ENAMETOOLONG:
                 raise
             name = os.fsdecode(self._proc.read(f"{pid}/comm", 64)).rstrip("\n")
@@ -233,7 +233,7 @@ class _ProcessScanner:
         return matches
 
     def _check_loader_arguments(self, pid: str, exe: str, name: str, command: bytes) -> None:
-        """Check a program that was started through the dynamic loader like one that was started directly."""
+        """Apply the path and name rules to a program that was started through the dynamic loader."""
         for argument in command[:65536].split(b"\0", 9)[1:9]:
             path = os.fsdecode(argument)
             if path.startswith(self._options.temporary_directories):

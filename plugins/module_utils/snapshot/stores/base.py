@@ -31,7 +31,7 @@ class StoredSnapshot:
 
     Attributes:
         name: ``<cluster>-<YYYYmmddTHHMMSSZ>.snap``, without directory or prefix.
-        taken_at: Time from the name in UTC, or the time of storage if the name has none.
+        taken_at: Time from the name in UTC, or the modification time if the name has no timestamp.
         size: Size of the archive in bytes.
         has_manifest: True if ``<name>.json`` exists. A backup writes it last, after it has verified the copy. A
             snapshot without a manifest was never verified in this store.

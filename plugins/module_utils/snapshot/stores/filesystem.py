@@ -115,7 +115,8 @@ class FilesystemStore:
             sync_directory(self._directory)
         except OSError as error:
             raise StoreError(
-                f"Cannot delete {name} in {self._directory}: {explain(error)}. Check the directory's owner, mode and mount."
+                f"Cannot delete {name} in {self._directory}: {explain(error)}. Check the directory's owner, mode and "
+                "mount."
             ) from error
 
     def clean(self, older_than: timedelta) -> list[str]:  # noqa: ARG002 - Store interface
@@ -166,10 +167,11 @@ class FilesystemStore:
             ) from error
 
     def _check_parent(self) -> None:
-        # The parent is not created: it may be a missing mount, and a snapshot under the mount point would be lost.
+        # Do not create the parent. It may be a missing mount, and mounting it later would hide the snapshots.
         if not self._directory.parent.is_dir():
             raise StoreError(
-                f"Cannot use the directory {self._directory}: {self._directory.parent} does not exist. Mount or create it."
+                f"Cannot use the directory {self._directory}: {self._directory.parent} does not exist. Mount or create "
+                "it."
             )
 
     def _unreadable(self, error: OSError) -> StoreError:

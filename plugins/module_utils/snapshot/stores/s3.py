@@ -113,8 +113,8 @@ class S3Store:
 
     def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
         data = (json.dumps(manifest, indent=2, sort_keys=True) + "\n").encode()
-        # The manifest is small and often read, so it has the standard storage class. It has the same object lock as the
-        # snapshot, which counts as not verified without it.
+        # The manifest is small and often read, so it uses the standard storage class. It gets the same object lock as
+        # the snapshot, because a snapshot without a manifest counts as not verified.
         put_object(
             self._bucket,
             self._key(name) + MANIFEST_SUFFIX,

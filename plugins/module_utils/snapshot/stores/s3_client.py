@@ -23,16 +23,16 @@ TIMEOUT = 60
 RETRIES = 3
 
 _ADVICE = {
-    "NoSuchBucket": "Create the bucket, or correct bucket, region or endpoint_url.",
+    "NoSuchBucket": "Create the bucket, or correct the bucket, region or endpoint_url option.",
     "NoSuchKey": "List the snapshots in this store, and use one of them.",
     "AccessDenied": "Grant the permissions listed in docs/guides/snapshot-stores.md, including those for the KMS key.",
     "RequestTimeTooSkewed": "Correct this host's clock.",
-    "InvalidObjectState": "The object is in an archive storage class: restore it there first, or use another copy.",
-    "InvalidStorageClass": "Correct storage_class.",
+    "InvalidObjectState": "The object is in an archive storage class. Restore it in S3 first, or use another copy.",
+    "InvalidStorageClass": "Correct the storage_class option.",
     "NotImplemented": "Remove options that this service does not support, such as server_side_encryption aws:kms.",
-    "PermanentRedirect": "Correct region.",
-    "AuthorizationHeaderMalformed": "Correct region.",
-    "IllegalLocationConstraintException": "Correct region.",
+    "PermanentRedirect": "Correct the region option.",
+    "AuthorizationHeaderMalformed": "Correct the region option.",
+    "IllegalLocationConstraintException": "Correct the region option.",
 }
 _CREDENTIAL_ERRORS = {
     "InvalidAccessKeyId",
@@ -68,8 +68,9 @@ def format_label(options: Mapping[str, Any]) -> str:
 def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
     """Return a botocore client without sending a request.
 
-    Credentials come from the options, else from the environment, the profile or the host, in AWS's usual order. Other
-    environment variables are ignored: AWS_ENDPOINT_URL or a proxy could send snapshots to an unexpected host.
+    If the options have no credentials, the default AWS credential chain is used (environment, profile, host role).
+    Other environment variables are ignored, because AWS_ENDPOINT_URL or a proxy could send snapshots to an
+    unexpected host.
 
     Args:
         options: Options of the destination.
@@ -257,7 +258,7 @@ def _get_advice(code: str, status: int, message: str) -> str:
             "Object lock protects the object: wait until the lock expires, and set a retention that is longer than "
             "object_lock_days."
         )
-    return _ADVICE.get(code, "Check the options of this destination against the bucket.")
+    return _ADVICE.get(code, "Check that the options of this destination match the bucket's settings.")
 
 
 def _get_no_response_advice(error: Exception) -> str:

@@ -30,8 +30,8 @@ def _check_object_lock(response: Response, options: Mapping[str, Any]) -> Iterat
 def _check_encryption(response: Response, options: Mapping[str, Any]) -> Iterator[str]:  # noqa: ARG001
     if not response.get("ServerSideEncryptionConfiguration", {}).get("Rules"):
         yield (
-            "default encryption is not enabled, so other objects are not encrypted. Enable it, preferably with a KMS "
-            "key."
+            "default encryption is not enabled, so objects are encrypted only if the upload requests it. Enable it, "
+            "preferably with a KMS key."
         )
 
 

@@ -54,7 +54,7 @@ class _Part:
 
 
 def part_size(number: int) -> int:
-    """Return the size of a part. S3 allows 10,000 parts. The later ones are larger, for a total of 350 GiB."""
+    """Return the size of a part. S3 allows 10,000 parts. Later parts are larger, so 350 GiB fit in total."""
     return PART if number <= _SMALL_PART_COUNT else PART * _LARGE_PART_FACTOR
 
 

@@ -116,7 +116,7 @@ def test_one_lost_packet_causes_no_alert() -> None:
     assert (result, len(urls), delays) == (Scan([], []), 2, [infrastructure.RETRY_DELAY_SECONDS])
 
 
-def test_unusable_ca_file_is_a_blind_spot_and_tried_once() -> None:
+def test_unusable_ca_file_is_a_blind_spot_and_is_not_retried() -> None:
     ca_error = HttpError("ca", "Cannot use the CA certificates in /x: No such file or directory.")
     result, state, urls, _delays = scan({"log_store": STORE}, ca_error)
     assert result.findings == []

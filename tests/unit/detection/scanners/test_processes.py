@@ -396,7 +396,7 @@ def start(tmp_path: Path) -> Iterator[Callable[..., int]]:
             assert select.select([process.stdout], [], [], 20)[0], "the process did not start"
             assert os.read(process.stdout.fileno(), 1)
         else:
-            # The kernel closes the pipe on which Popen waits slightly before the new program has its arguments.
+            # Popen returns when the kernel closes its pipe, slightly before the new program's arguments are visible.
             wait_for("it has its arguments", lambda: bool(Path(f"/proc/{process.pid}/cmdline").read_bytes()), 20)
         return process.pid
 
