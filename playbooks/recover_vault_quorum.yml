@@ -60,7 +60,7 @@
   gather_facts: false
   ignore_unreachable: true
   tasks:
-    - name: Lock the node against a recovery from another controller
+    - name: Lock the node so that no other controller can start a recovery
       ansible.builtin.import_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: lock

@@ -35,8 +35,8 @@ options:
     default: http://127.0.0.1:9090
   rules:
     description:
-      - Rule files whose alerts Prometheus must evaluate. If a listed file does not exist, the module verifies that
-        Prometheus no longer has any alerts from that file.
+      - Rule files that Prometheus must have loaded. If a listed file does not exist, the module verifies that
+        Prometheus has unloaded the rules from that file.
     type: list
     elements: path
     default: []

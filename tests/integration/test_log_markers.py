@@ -215,7 +215,7 @@ def test_responses_that_do_not_prove_a_delivery(ansible: Ansible) -> None:
     for run, message in zip(
         runs,
         (
-            "repeats the query in its response, so a match does not prove that the line exists",
+            "echoes the query in its response, so a match does not prove that the line exists",
             "returned HTTP 302. Check url.",
             "returned HTTP 401. Check its credentials.",
             "returned HTTP 429. It is reachable, but temporarily unavailable.",

@@ -211,8 +211,8 @@ def _search_http(backend: Backend, marker: str, since: float) -> bool:
         return False
     if _response_contains(backend, secrets.token_hex(len(marker) // 2 + 1), since):
         raise LogsError(
-            f"{backend.name} repeats the query in its response, so a match does not prove that the line exists. Use "
-            "{pattern} instead of {marker}, or request a response without the query."
+            f"{backend.name} echoes the query in its response, so a match does not prove that the line exists. Use "
+            "{pattern} instead of {marker}, or change the request so that the response omits the query."
         )
     return True
 

@@ -294,8 +294,8 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
     ids = sorted(_get_cluster_ids(initialized))
     if len(ids) > 1:
         return None, (
-            f"The nodes belong to different clusters with the name '{name}' (IDs {', '.join(ids)}): correct "
-            "vault_recovery_nodes."
+            f"The nodes belong to different clusters that are all named '{name}' (IDs {', '.join(ids)}). Fix the "
+            "list in vault_recovery_nodes."
         )
     if inputs.confirm == name and not ids:
         return None, (

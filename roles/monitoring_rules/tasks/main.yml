@@ -13,8 +13,8 @@
 
     - name: Start and reload Prometheus
       ansible.builtin.import_tasks: service.yml
-  # promtool checks each file separately, but Prometheus loads them together. A file that Prometheus rejects would break
-  # its next restart.
+  # promtool checks each file separately, but Prometheus loads them together. If Prometheus rejects a file, the next
+  # Prometheus restart will fail.
   rescue:
     - name: Roll back to the previous files
       ansible.builtin.import_tasks: rollback.yml

@@ -60,9 +60,9 @@ argument_specs:
         description:
           - Whether the nodes to recover are isolated from the source cluster (the cluster that the snapshot was taken
             from). If V(true), the source cluster may keep running.
-          - If V(false), the preflight refuses the recovery if a node outside O(vault_recovery_nodes) reports the
-            cluster ID of the source cluster. The preflight queries the node named in the snapshot's manifest and the hosts of the
-            inventory group C(vault). The queries run on the nodes to recover, or on the controller if no node can run
+          - If V(false), the preflight fails when the source cluster is still running. To detect this, the preflight
+            looks for that cluster's ID on the node named in the snapshot's manifest, and on hosts of the inventory
+            group C(vault) that are not in O(vault_recovery_nodes). The queries run on the nodes to recover, or on the controller if no node can run
             them.
         type: bool
         default: false

@@ -1,5 +1,5 @@
 ---
-- name: Lock the cluster against a recovery from another controller
+- name: Lock the cluster so that no other controller can start a recovery
   block:
     - name: Check the locks on the nodes, and lock the snapshot store
       custodes.security_dr.vault_recovery_record:

@@ -35,7 +35,7 @@
     msg: "{{ __vault_recovery_risks.notes }}"
   when: __vault_recovery_risks.notes | length > 0
 
-- name: Fail if the operator has not accepted a risk
+- name: Fail if any detected risk has not been accepted
   ansible.builtin.fail:
     msg: "{{ __vault_recovery_risks.problem }}"
   when: __vault_recovery_risks.problem | length > 0

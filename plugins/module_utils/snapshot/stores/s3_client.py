@@ -68,7 +68,8 @@ def format_label(options: Mapping[str, Any]) -> str:
 def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
     """Return a botocore client without sending a request.
 
-    If the options have no credentials, the default AWS credential chain is used (environment, profile, host role).
+    If the options have no credentials, the default AWS credential chain is used: the environment, the AWS
+    profile, or the instance role.
     Other environment variables are ignored, because AWS_ENDPOINT_URL or a proxy could send snapshots to an
     unexpected host.
 
