@@ -31,6 +31,8 @@ def describe_plan(inputs: PlanInputs, plan: Plan, now: datetime) -> list[str]:
     passport = get_passport(inputs.snapshot)
     if passport["key_id"]:
         lines.append(f"Seal: {passport['seal_type']}, key ID {passport['key_id']}")
+    elif passport["seal_type"]:
+        lines.append(f"Seal: {passport['seal_type']}")
     if passport["leases"]:
         lines.append(f"Leases: {', '.join(f'{count} at {path}' for path, count in passport['leases'].items())}")
     if stanzas := (inputs.snapshot.get("manifest") or {}).get("audit_stanzas"):

@@ -143,7 +143,8 @@ def plan(inputs: PlanInputs) -> Plan:
     ]
     reachable_urls = ", ".join(str(node["url"]) for node in nodes if node["reachable"])
     advice = (
-        "If Vault is running on an unresponsive node, restart Vault. If such a node is permanently lost, list only the "
+        "If Vault is stopped on that node, start it. If Vault is hung after a restore, stop it on all nodes, then "
+        "start it on all nodes. If the node is permanently lost, list only the "
         f"other nodes in vault_recovery_nodes: {reachable_urls}."
         if reachable_urls
         else (
@@ -211,6 +212,8 @@ def plan(inputs: PlanInputs) -> Plan:
                 "restart OpenBao on every node after the restore, because its standbys keep serving reads from the old "
                 "mounts (restart the nodes yourself if their hosts are not in the inventory)"
             )
+        if snapshot_seal == "shamir":
+            steps.append("unseal every node with the key shares")
         steps += ["wait until every node serves requests", "read the canaries and write the record"]
     versions = sorted({str(node["version"]) for node in reachable if node["version"]})
     return Plan(

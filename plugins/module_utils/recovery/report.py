@@ -178,8 +178,8 @@ def _build_verdict_rows(record: Mapping[str, Any]) -> list[tuple[str, str]]:
         ("Age of the snapshot (RPO)", _format_measurement(record, "rpo")),
         ("Recovery time (RTO)", _format_measurement(record, "rto")),
     ]
-    not_yet = ": ".join(["NOT YET", *(step["detail"]["problem"] for step in _find_problem_steps(record)[-1:])])
-    redundant = {None: "not known", True: "yes", False: not_yet}[record["redundant"]]
+    not_tolerant = ": ".join(["NO", *(step["detail"]["problem"] for step in _find_problem_steps(record)[-1:])])
+    redundant = {None: "not known", True: "yes", False: not_tolerant}[record["redundant"]]
     rows.append(("Tolerates the loss of a node", redundant))
     if not record["secrets"]:
         placeholder = (

@@ -280,7 +280,8 @@ def _wait_reloaded(
         )
     raise VaultUnreachableError(
         f"{leader.connection.url} received the snapshot, but has not loaded it after {deadline - start_time:.0f} s: "
-        f"{problem}. Read its log before you restore again."
+        f"{problem}. Read its log before you restore again. If the node is hung, stop Vault on all nodes, start it on "
+        "all nodes, and run this again."
     )
 
 

@@ -156,6 +156,13 @@ def _has_isolated_node(state: ClusterState) -> bool:
     return {200, 474} <= statuses
 
 
+def _find_unreachable_leader(state: ClusterState) -> str | None:
+    """Return the leader's address if no node is active and a standby reports that it cannot reach that leader."""
+    if any(node.http_status == 200 for node in state.nodes):
+        return None
+    return next((node.leader_address for node in state.nodes if node.http_status == 474), None)
+
+
 def wait_for(
     clients: Sequence[VaultClient],
     goal: str,
@@ -185,6 +192,11 @@ def wait_for(
         elapsed, stale = monotonic() - start_time, _has_stale_node(state)
         if elapsed >= timeout or (elapsed >= KEY_RELOAD_TIMEOUT and stale):
             advice = "Read the logs of these nodes, fix the cause, and run this again."
+            if leader := _find_unreachable_leader(state):
+                advice = (
+                    f"The nodes cannot reach their leader {leader}. Read the leader's log. If Vault is hung there, "
+                    "stop Vault on all nodes, start it on all nodes, and run this again with all nodes listed."
+                )
             if goal == "redundant" and not unmet_conditions(state, "serving"):
                 advice = (
                     "The nodes are already serving requests. Run 'vault operator raft autopilot state' until it "

@@ -128,7 +128,7 @@ def from_exception(
     if any(_is_timeout(cause) for cause in causes):
         return VaultUnreachableError(
             f"{label}: connected, but no response within {read:g} s. The server is hung or overloaded. If it is only "
-            "slow, increase the timeout option."
+            "slow, try again. If you call the module directly, you can increase its timeout option."
         ), False
     return VaultUnreachableError(
         f"{label}: the connection was lost ({_get_root_cause(causes)}). Check the server's log around this time."

@@ -36,7 +36,7 @@
 # vault_recovery_auth is not set, they are used to generate the root token that reads the canaries.
 - name: Prompt for the key shares
   ansible.builtin.pause:
-    prompt: Key shares of this cluster, separated by spaces (they are not shown)
+    prompt: Enter the key shares of this cluster on one line, separated by spaces. Press Enter only after the last key share
     echo: false
   no_log: true
   register: __vault_recovery_prompt

@@ -29,6 +29,11 @@
       restore: begun
       snapshot: "{{ __vault_recovery_chosen_snapshot }}"
 
+# If skipped tasks are hidden, Ansible prints the name of a task only when the task ends.
+- name: Announce the restore
+  ansible.builtin.debug:
+    msg: Restoring the snapshot. After the upload, the playbook waits up to 5 minutes for the leader to load it. Do not interrupt the playbook.
+
 - name: Wait for the Raft peers and restore the snapshot on the leader
   custodes.security_dr.vault_raft_restore:
     url: "{{ __vault_recovery_leader }}"

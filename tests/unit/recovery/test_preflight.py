@@ -134,7 +134,7 @@ def test_selects_the_action(nodes: list[dict[str, Any]], facts: dict[str, Any], 
         (
             [serving_node(), serving_node(OTHER, cluster_id="id-2")],
             {"confirm": "prod"},
-            "with the name 'prod' (IDs id-1, id-2)",
+            "all named 'prod' (IDs id-1, id-2)",
         ),
         ([serving_node(cluster_id=None)], {"confirm": "prod"}, "no node reports its cluster ID"),
         (

@@ -148,10 +148,10 @@ class TestSummary:
             ({"rpo_objective": 60}, "Age of the snapshot (RPO): 1 h 0 min (objective 60.0 s, MISSED)"),
             ({"readable_at": None}, "Recovery time (RTO): not measured (objective 15 min 0 s)"),
             ({"status": FAILED, "problem": "It broke."}, "Status: failed: It broke."),
-            ({"redundant": False}, "Tolerates the loss of a node: NOT YET"),
+            ({"redundant": False}, "Tolerates the loss of a node: NO"),
             (
                 {"redundant": False, "steps": [{**STEP, "detail": {"problem": "2 voters"}}]},
-                "Tolerates the loss of a node: NOT YET: 2 voters",
+                "Tolerates the loss of a node: NO: 2 voters",
             ),
             ({"redundant": None}, "Tolerates the loss of a node: not known"),
             ({"snapshot": None}, "Snapshot: no snapshot was chosen"),

@@ -192,6 +192,11 @@ class TestWait:
         self.wait(vault, clock, "serving", 0)
         assert clock.slept == []
 
+    def test_error_names_the_leader_that_the_standbys_cannot_reach(self, vault: FakeVault, clock: Clock) -> None:
+        node(vault, OTHER, 474, leader=URL)
+        with pytest.raises(VaultUnreachableError, match=f"cannot reach their leader {URL}. Read the leader's log"):
+            self.wait(vault, clock, "serving", 2, OTHER)
+
     def test_fails_after_the_timeout(self, vault: FakeVault, clock: Clock) -> None:
         node(vault, URL, 200)
         node(vault, OTHER, 503)
