@@ -54,10 +54,10 @@ format: setup ## let ruff rewrite what it can, and write the generated tables
 setup: ## only install what the other targets need
 	@tests/tools/setup.sh
 
-lock: setup ## update the locks from tests/requirements.txt and tests/docs.requirements.txt
-	@for name in requirements docs.requirements; do \
-	    .venv/bin/uv pip compile --no-config --quiet --upgrade --universal --python-version 3.11 --generate-hashes --no-header --no-annotate \
-	        tests/$$name.txt --output-file tests/$$name.lock || exit 1; \
+lock: setup ## update the locks of the tests, the documentation, and the snapshot agent on the hosts
+	@for lock in 3.11:tests/requirements 3.11:tests/docs.requirements 3.9:roles/vault_snapshot/files/requirements; do \
+	    .venv/bin/uv pip compile --no-config --quiet --upgrade --universal --python-version $${lock%:*} --generate-hashes --no-header --no-annotate \
+	        $${lock#*:}.txt --output-file $${lock#*:}.lock || exit 1; \
 	done
 
 clean: ## remove .venv and every output in this directory (the cache of built servers stays)

@@ -28,7 +28,7 @@ attributes:
   idempotent:
     support: partial
     details:
-      - If O(new_secret_id) is V(true), each run creates a new secret ID.
+      - If O(new_secret_id) is V(true) and O(current_secret_id) is not set, each run creates a new secret ID.
 options:
   recovery_role:
     description:
@@ -52,12 +52,14 @@ options:
   bound_cidrs:
     description:
       - Networks from which logins and tokens are accepted, such as V(192.0.2.10/32). If empty, there is no restriction.
+      - Use the addresses that Vault sees. Behind NAT or a load balancer, they are not the addresses of the hosts.
     type: list
     elements: str
     default: []
   secret_id_ttl:
     description:
       - Lifetime of a secret ID in seconds. V(0) means that it does not expire. Backups fail once the secret ID expires.
+      - The module fails if the value exceeds the maximum lease TTL of the mount, because Vault would shorten it.
     type: int
     default: 0
   new_secret_id:
@@ -65,6 +67,12 @@ options:
       - Whether to create a secret ID. The task must then have C(no_log) set to true.
     type: bool
     default: false
+  current_secret_id:
+    description:
+      - Secret ID that is in use. If set, O(new_secret_id) creates a secret ID only if Vault does not know this one, if
+        its lifetime differs from O(secret_id_ttl), or if half of its lifetime has passed.
+      - The module does not destroy this secret ID.
+    type: str
 """
 
 EXAMPLES = r"""
@@ -88,13 +96,21 @@ role_id:
   type: str
   sample: 5f1c2b8e-3c8f-4f3e-9a55-6c1f1c9c3a51
 secret_id:
-  description: New secret ID. V(null) in check mode, or if O(new_secret_id) is V(false).
+  description: New secret ID. V(null) in check mode, or if the module created no secret ID.
   returned: success
   type: str
   sample: null
+secret_id_expires_at:
+  description: Expiry time of the new secret ID, or else of O(current_secret_id). V(null) if there is no expiry time.
+  returned: success
+  type: str
+  sample: 2026-12-24 02:00:00 UTC
 """
 
+import time
+
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.times import format_time, parse_time
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import approle
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultConfigError
@@ -111,6 +127,7 @@ def main() -> None:
             "bound_cidrs": {"type": "list", "elements": "str", "default": []},
             "secret_id_ttl": {"type": "int", "default": 0, "no_log": False},
             "new_secret_id": {"type": "bool", "default": False, "no_log": False},
+            "current_secret_id": {"type": "str", "no_log": True},
         },
         required_if=[("new_secret_id", True, ["role"])],
     )
@@ -129,18 +146,27 @@ def main() -> None:
 
 def _grant_access(module: SecurityDrModule, client: VaultClient) -> dict[str, object]:
     options, write = module.params, not module.check_mode
+    role, mount, ttl = options["role"], options["approle_mount"], options["secret_id_ttl"]
+    desired_role = approle.snapshot_role(options["policy"], options["bound_cidrs"], ttl)
+    if role:
+        approle.check_secret_id_ttl(client, mount, ttl)
     changed = approle.set_policy(client, options["policy"], approle.snapshot_policy(options["recovery_role"]), write)
-    role, mount = options["role"], options["approle_mount"]
     if not role:
-        return {"changed": changed, "role_id": None, "secret_id": None}
-    desired_role = approle.snapshot_role(options["policy"], options["bound_cidrs"], options["secret_id_ttl"])
+        return {"changed": changed, "role_id": None, "secret_id": None, "secret_id_expires_at": None}
     changed |= approle.enable(client, mount, write)
     changed |= approle.set_role(client, mount, role, desired_role, write)
-    secret_id = approle.new_secret_id(client, mount, role) if options["new_secret_id"] and write else None
+    role_id, current = approle.role_id(client, mount, role), options["current_secret_id"]
+    metadata = approle.look_up_secret_id(client, mount, role, current) if role_id and current else None
+    creates = options["new_secret_id"] and approle.needs_replacement(metadata, ttl, time.time())
+    secret_id = approle.new_secret_id(client, mount, role) if creates and write else None
+    if secret_id:
+        metadata = approle.look_up_secret_id(client, mount, role, secret_id) if ttl else None
+    expiry = parse_time((metadata or {}).get("expiration_time"))
     return {
-        "changed": changed or options["new_secret_id"],
-        "role_id": approle.role_id(client, mount, role),
+        "changed": changed or creates,
+        "role_id": role_id,
         "secret_id": secret_id,
+        "secret_id_expires_at": format_time(expiry) if expiry else None,
     }
 
 

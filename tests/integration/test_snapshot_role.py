@@ -146,7 +146,7 @@ WATCHED_DIRECTORIES = (
 @pytest.fixture
 def packages() -> dict[str, str]:
     """The variable that installs the agent's packages. Later runs omit it, because copying the wheels is slow."""
-    return {"vault_snapshot_wheels": str(wheels("hvac>=2.1.0", "boto3>=1.36.0", "requests>=2.31.0"))}
+    return {"vault_snapshot_wheels": str(wheels())}
 
 
 def test_check_mode_changes_nothing_on_a_new_host(site: Site, packages: dict[str, str]) -> None:

@@ -183,18 +183,19 @@ def podman(*arguments: str) -> str:
     return _run("podman", *arguments, root=True)
 
 
-def wheels(*requirements: str) -> Path:
-    """Return a directory of wheels for the hosts, which have no package index. Download the wheels on first use.
+def wheels() -> Path:
+    """Return a directory of the snapshot agent's pinned wheels, because the hosts have no package index.
 
-    Raises LabError.
+    The wheels are downloaded on first use. Raises LabError.
     """
-    wanted = hashlib.sha256(json.dumps(requirements).encode()).hexdigest()[:16]
+    lock = Path(__file__).resolve().parents[2] / "roles/vault_snapshot/files/requirements.lock"
+    wanted = hashlib.sha256(lock.read_bytes()).hexdigest()[:16]
     directory = cache_directory() / f"wheels-{wanted}"
     with locked("hosts-wheels"):
         if not directory.exists():
             unfinished = Path(tempfile.mkdtemp(prefix="wheels-", dir=cache_directory()))
             pip = (sys.executable, "-m", "pip", "download", "--quiet", "--disable-pip-version-check")
-            _run(*pip, f"--python-version={_PYTHON}", "--only-binary=:all:", "--dest", str(unfinished), *requirements)
+            _run(*pip, f"--python-version={_PYTHON}", "--only-binary=:all:", "--dest", str(unfinished), "-r", str(lock))
             unfinished.rename(directory)
     return directory
 

@@ -63,7 +63,7 @@ def _vault_mounts(directory: Path) -> Mapping[Path, str]:
     """Mount Vault, and wheels that pip on the hosts uses instead of a package index."""
     config = directory / "pip.conf"
     config.write_text("[global]\nno-index = true\nfind-links = /srv/wheels\n")
-    index = wheels("hvac>=2.1.0", "boto3>=1.36.0", "requests>=2.31.0")
+    index = wheels()
     return {vault_binary(): _PROGRAM, index: "/srv/wheels", config: "/etc/pip.conf"}
 
 

@@ -5,10 +5,12 @@
 
 from __future__ import annotations
 
+import ipaddress
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any, Optional
 
+from ..times import parse_time
 from .client import VaultClient
 from .errors import VaultApiError, VaultConfigError
 
@@ -99,7 +101,47 @@ def set_role(client: VaultClient, mount: str, name: str, desired: Mapping[str, A
 
 
 def _is_same_value(current: Any, desired: Any) -> bool:
-    return sorted(current or []) == sorted(desired) if isinstance(desired, list) else current == desired
+    if not isinstance(desired, list):
+        return bool(current == desired)
+    return sorted(map(_strip_host_prefix, current or [])) == sorted(map(_strip_host_prefix, desired))
+
+
+def _strip_host_prefix(value: str) -> str:
+    """Return a network of one address as that address, which is how Vault returns it in ``token_bound_cidrs``."""
+    return value.removesuffix("/128" if ":" in value else "/32")
+
+
+def _parse_network(text: str) -> str:
+    try:
+        return str(ipaddress.ip_network(text))
+    except ValueError as error:
+        raise VaultConfigError(
+            f"Cannot use bound_cidrs: {error}. Nothing was changed. Use a network such as 192.0.2.0/24, or an address."
+        ) from error
+
+
+def check_secret_id_ttl(client: VaultClient, mount: str, ttl: int) -> None:
+    """Check a secret ID lifetime in seconds. Vault silently shortens it to the maximum lease TTL of the mount.
+
+    Raises:
+        VaultConfigError: the lifetime is negative, or Vault would shorten it.
+        VaultError: a request failed.
+    """
+    if ttl < 0:
+        raise VaultConfigError(f"Cannot use secret_id_ttl {ttl}: it is negative. Nothing was changed. Use 0 or more.")
+    if ttl == 0:
+        return
+    exists = f"{mount.strip('/')}/" in (_read(client, "sys/auth") or {})
+    # A new mount gets the server's limit. The token mount reports that limit, unless an operator has tuned it.
+    tuning = _read(client, f"sys/auth/{mount.strip('/') if exists else 'token'}/tune") or {}
+    maximum = tuning.get("max_lease_ttl")
+    if isinstance(maximum, int) and 0 < maximum < ttl:
+        raise VaultConfigError(
+            f"Cannot use secret_id_ttl {ttl}: Vault limits the secret IDs of auth/{mount} to {maximum} seconds, so "
+            "backups would fail earlier than you expect. Nothing was changed. Use a shorter lifetime, or raise the "
+            f"limit: vault auth {'tune' if exists else 'enable'} -max-lease-ttl={ttl}s "
+            f"{mount if exists else f'-path={mount} approle'}"
+        )
 
 
 def snapshot_role(policy: str, bound_cidrs: Sequence[str], secret_id_ttl: int) -> dict[str, Any]:
@@ -107,17 +149,20 @@ def snapshot_role(policy: str, bound_cidrs: Sequence[str], secret_id_ttl: int) -
 
     Args:
         policy: the only policy that the role's tokens get.
-        bound_cidrs: networks from which logins and tokens are accepted, in the form that Vault returns. An empty list
-            allows all networks.
+        bound_cidrs: networks from which logins and tokens are accepted. An empty list allows all networks.
         secret_id_ttl: lifetime of a secret ID in seconds. 0 means that it does not expire.
+
+    Raises:
+        VaultConfigError: a network is invalid.
     """
+    networks = [_parse_network(text) for text in bound_cidrs]
     return {
         "token_policies": [policy],
         "token_no_default_policy": True,
         "token_ttl": TOKEN_TTL,
         "token_max_ttl": TOKEN_MAX_TTL,
-        "token_bound_cidrs": list(bound_cidrs),
-        "secret_id_bound_cidrs": list(bound_cidrs),
+        "token_bound_cidrs": networks,
+        "secret_id_bound_cidrs": networks,
         "secret_id_ttl": secret_id_ttl,
         "secret_id_num_uses": 0,
     }
@@ -133,3 +178,27 @@ def new_secret_id(client: VaultClient, mount: str, name: str) -> str:
     """Return a new secret ID of the role. Raises VaultError."""
     response = client.request("POST", f"auth/{mount}/role/{name}/secret-id")
     return str(response["data"]["secret_id"])
+
+
+def look_up_secret_id(client: VaultClient, mount: str, name: str, secret_id: str) -> Optional[dict[str, Any]]:
+    """Return the metadata of a secret ID, or None if the role does not have this secret ID. Raises VaultError."""
+    try:
+        response = client.request("POST", f"auth/{mount}/role/{name}/secret-id/lookup", json={"secret_id": secret_id})
+    except VaultApiError as error:
+        if error.status == 404:
+            return None
+        raise
+    return dict((response or {}).get("data") or {}) or None
+
+
+def needs_replacement(metadata: Optional[Mapping[str, Any]], ttl: int, now: float) -> bool:
+    """Return whether a secret ID is unknown, has another lifetime than `ttl`, or has passed half of its lifetime.
+
+    Args:
+        metadata: result of `look_up_secret_id`.
+        ttl: desired lifetime in seconds. 0 means no expiry. A change to the role does not affect existing secret IDs.
+        now: Unix time.
+    """
+    if metadata is None or metadata.get("secret_id_ttl") != ttl:
+        return True
+    return ttl > 0 and parse_time(metadata.get("expiration_time")) - now < ttl / 2

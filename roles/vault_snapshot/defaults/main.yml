@@ -32,7 +32,10 @@ vault_snapshot_admin: {}
 vault_snapshot_policy: vault-snapshot
 vault_snapshot_approle: vault-snapshot
 vault_snapshot_approle_mount: approle
+# Networks from which the AppRole can log in. The default is empty, because Vault sees another address if a host is behind NAT or a load balancer.
 vault_snapshot_bound_cidrs: []
+# Lifetime of a secret ID in seconds. The default is 0 (no expiry), because only a run of this role can replace a secret ID.
+vault_snapshot_secret_id_ttl: 0
 
 vault_snapshot_on_calendar: "*-*-* 02:00:00"
 # Only used if vault_snapshot_only_on_leader is false.
@@ -47,13 +50,14 @@ vault_snapshot_state_directory: /var/lib/custodes/vault-snapshot
 vault_snapshot_metrics_directory: /var/lib/prometheus/node-exporter
 
 vault_snapshot_python: /usr/bin/python3
-vault_snapshot_requirements: ["hvac>=2.1.0", "boto3>=1.36.0", "requests>=2.31.0"]
+# Requirements file on the controller, with a version and hashes for every package. The default file is part of the role.
+vault_snapshot_requirements: requirements.lock
 # Directory of wheels on the controller, for hosts without access to a package index.
 vault_snapshot_wheels: ""
 
 # Output path on the controller for the CronJob manifest.
 vault_snapshot_kubernetes_manifest: ""
-# Container image for the CronJob. It must include Python and vault_snapshot_requirements.
+# Container image for the CronJob. It must include Python and the packages in vault_snapshot_requirements.
 vault_snapshot_kubernetes_image: ""
 vault_snapshot_kubernetes_namespace: vault
 vault_snapshot_kubernetes_schedule: "0 2 * * *"

@@ -75,6 +75,12 @@ argument_specs:
         type: list
         elements: str
         default: []
+      vault_snapshot_secret_id_ttl:
+        description: >-
+          Lifetime of a secret ID in seconds. V(0) means that it does not expire. Each run of the role replaces a secret ID that has
+          passed half of its lifetime. If the role does not run before the secret ID expires, backups fail.
+        type: int
+        default: 0
       vault_snapshot_on_calendar:
         description: Schedule, in systemd C(OnCalendar) format.
         type: str
@@ -106,10 +112,9 @@ argument_specs:
         type: path
         default: /usr/bin/python3
       vault_snapshot_requirements:
-        description: Packages to install in the virtual environment.
-        type: list
-        elements: str
-        default: ["hvac>=2.1.0", "boto3>=1.36.0", "requests>=2.31.0"]
+        description: Requirements file on the controller, with a version and hashes for every package. The default file is part of the role.
+        type: str
+        default: requirements.lock
       vault_snapshot_wheels:
         description: Directory of wheels on the controller, for hosts without access to a package index.
         type: str
@@ -119,7 +124,7 @@ argument_specs:
         type: str
         default: ""
       vault_snapshot_kubernetes_image:
-        description: Container image for the CronJob. It must include Python and O(vault_snapshot_requirements).
+        description: Container image for the CronJob. It must include Python and the packages in O(vault_snapshot_requirements).
         type: str
         default: ""
       vault_snapshot_kubernetes_namespace:

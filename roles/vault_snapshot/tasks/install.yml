@@ -35,19 +35,26 @@
     directory_mode: "0755"
   when: vault_snapshot_wheels | length > 0
 
-- name: Check whether the virtual environment exists
-  ansible.builtin.stat:
-    path: "{{ __vault_snapshot_interpreter }}"
-  register: __vault_snapshot_venv
+- name: Copy the list of pinned Python packages to the host
+  ansible.builtin.copy:
+    src: "{{ vault_snapshot_requirements }}"
+    dest: "{{ __vault_snapshot_home }}/requirements.lock"
+    owner: root
+    group: root
+    mode: "0644"
 
-# In check mode, pip works only if the virtual environment exists.
+# --only-binary: hashes do not cover the requirements of a build.
 - name: Install the Python packages in the virtual environment
   ansible.builtin.pip:
-    name: "{{ vault_snapshot_requirements }}"
+    requirements: "{{ __vault_snapshot_home }}/requirements.lock"
     virtualenv: "{{ __vault_snapshot_home }}/venv"
     virtualenv_command: "{{ vault_snapshot_python }} -m venv"
-    extra_args: "{{ ('--no-index --find-links ' ~ __vault_snapshot_home ~ '/wheels') if vault_snapshot_wheels | length > 0 else omit }}"
-  when: not ansible_check_mode or __vault_snapshot_venv.stat.exists
+    extra_args: >-
+      --require-hashes --only-binary=:all:
+      {{ ('--no-index --find-links ' ~ __vault_snapshot_home ~ '/wheels') if vault_snapshot_wheels | length > 0 else '' }}
+  register: __vault_snapshot_packages_installed
+  # In check mode, the pip module always reports a change for a requirements file. The previous task predicts the change.
+  when: not ansible_check_mode
 
 - name: Install the snapshot agent
   custodes.security_dr.agent_install:

@@ -13,6 +13,9 @@ __vault_snapshot_packages:
 __vault_snapshot_uses_approle: "{{ (vault_snapshot_vault.auth_method | default('approle')) == 'approle' }}"
 __vault_snapshot_creates_approle: >-
   {{ __vault_snapshot_uses_approle and vault_snapshot_vault.role_id is not defined and vault_snapshot_admin | length > 0 }}
+# All hosts share the AppRole, but only the first host reports a change to it.
+__vault_snapshot_access_changed: >-
+  {{ ansible_play_hosts_all | map('extract', hostvars) | map(attribute='__vault_snapshot_access.changed', default=false) | select | list | length > 0 }}
 __vault_snapshot_approle_options:
   auth_method: approle
   mount_point: "{{ vault_snapshot_approle_mount }}"

@@ -1,0 +1,83 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test the lifetime and the network bounds of the backup's secret ID with a real server."""
+
+from __future__ import annotations
+
+import time
+from typing import Any
+
+import hvac
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import approle
+from lab.lab import Lab
+from lab.vault import VaultCluster
+from unit.modules.runner import Runner
+
+DAY = 86400
+
+
+@pytest.fixture(scope="module")
+def node(lab: Lab) -> VaultCluster:
+    cluster = lab.cluster("access", nodes=1, awskms=False)
+    cluster.initialize(wait_voters=False)
+    return cluster
+
+
+@pytest.fixture
+def access(node: VaultCluster, capsys: pytest.CaptureFixture[str], request: pytest.FixtureRequest) -> Runner:
+    """Return the module, with an AppRole mount that does not exist yet."""
+    connection = {"url": node.nodes[0].address, "ca_cert": str(node.ca_file), "token": node.root_token}
+    return Runner(capsys, "vault_snapshot_access", **connection, role="backup", approle_mount=request.node.name)
+
+
+def log_in(node: VaultCluster, access: Runner, result: dict[str, Any]) -> None:
+    node.client().auth.approle.login(
+        result["role_id"], result["secret_id"], use_token=False, mount_point=access.options["approle_mount"]
+    )
+
+
+@pytest.mark.both_products
+def test_replaces_a_secret_id_only_if_necessary(node: VaultCluster, access: Runner) -> None:
+    def run(current: str, ttl: int, **options: Any) -> dict[str, Any]:
+        return access(new_secret_id=True, no_log=True, current_secret_id=current, secret_id_ttl=ttl, **options)
+
+    assert run("unknown", DAY, check=True)["changed"]
+    permanent = run("unknown", 0)
+    assert permanent["secret_id_expires_at"] is None
+    assert not run(permanent["secret_id"], 0)["changed"]
+    expiring = run(permanent["secret_id"], DAY)
+    log_in(node, access, expiring)
+    kept = run(expiring["secret_id"], DAY)
+    assert (kept["changed"], kept["secret_id"]) == (False, None)
+    assert kept["secret_id_expires_at"] == expiring["secret_id_expires_at"] is not None
+    path = f"auth/{access.options['approle_mount']}/role/backup/secret-id/lookup"
+    metadata = node.client().write_data(path, data={"secret_id": expiring["secret_id"]})["data"]
+    assert approle.needs_replacement(metadata, DAY, time.time() + 0.6 * DAY)
+    assert run(expiring["secret_id"], 0)["secret_id"], "the secret ID would expire although the role has no TTL"
+
+
+@pytest.mark.both_products
+def test_rejects_a_lifetime_that_the_server_would_shorten(node: VaultCluster, access: Runner) -> None:
+    mount = access.options["approle_mount"]
+    assert f"to {32 * DAY} seconds" in access.fails(secret_id_ttl=90 * DAY)["msg"]
+    assert f"{mount}/" not in node.client().sys.list_auth_methods()
+    access()
+    assert "vault auth tune" in access.fails(secret_id_ttl=90 * DAY)["msg"]
+    node.client().write(f"auth/{mount}/role/control", secret_id_ttl=90 * DAY)
+    assert node.client().write(f"auth/{mount}/role/control/secret-id")["data"]["secret_id_ttl"] == 32 * DAY
+    node.client().sys.tune_auth_method(mount, max_lease_ttl=90 * DAY)
+    assert access(secret_id_ttl=90 * DAY)["changed"]
+
+
+@pytest.mark.both_products
+def test_bounds_are_enforced_idempotent_and_removable(node: VaultCluster, access: Runner) -> None:
+    login = access(new_secret_id=True, no_log=True)
+    access.four_runs(bound_cidrs=["192.0.2.1/32", "192.0.2.2", "198.51.100.0/24", "2001:DB8::1/128"])
+    with pytest.raises(hvac.exceptions.InvalidRequest, match="CIDR"):
+        log_in(node, access, login)
+    for networks in (["127.0.0.0/8"], []):
+        access.four_runs(bound_cidrs=networks)
+        log_in(node, access, login)
+    assert "Nothing was changed" in access.fails(bound_cidrs=["vault-1"])["msg"]

@@ -1,0 +1,46 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test that everything which the hosts and the workflows download is pinned."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+import yaml
+from packaging.requirements import Requirement
+
+ROOT = Path(__file__).parents[2]
+FILES = ROOT / "roles/vault_snapshot/files"
+
+
+def test_workflow_actions_are_pinned_by_commit() -> None:
+    workflows = "".join(path.read_text() for path in (ROOT / ".github").rglob("*.y*ml"))
+    actions = re.findall(r"\buses: *(\S+)", workflows)
+    assert actions
+    assert [action for action in actions if not re.fullmatch(r"[\w./-]+@[0-9a-f]{40}", action)] == []
+
+
+def test_roles_install_only_wheels_with_hashes() -> None:
+    files = [path for path in ROOT.glob("roles/*/tasks/*.yml") if "builtin.pip:" in path.read_text()]
+    assert files
+    for path in files:
+        (pip,) = (task[name] for task in yaml.safe_load(path.read_text()) for name in task if name.endswith(".pip"))
+        assert {"--require-hashes", "--only-binary=:all:"} <= set(pip.get("extra_args", "").split()), path
+
+
+@pytest.mark.parametrize("python", ["3.9", "3.10", "3.11", "3.14"])
+def test_lock_of_the_hosts_satisfies_the_requirements(python: str) -> None:
+    versions = {}
+    for line in (FILES / "requirements.lock").read_text().replace("\\\n", "").splitlines():
+        text, *hashes = line.split("--hash=sha256:")
+        pin = Requirement(text.strip())
+        assert hashes, pin
+        if not pin.marker or pin.marker.evaluate({"python_version": python, "python_full_version": f"{python}.1"}):
+            assert pin.name not in versions
+            versions[pin.name] = str(pin.specifier).removeprefix("==")
+    for line in (FILES / "requirements.txt").read_text().splitlines():
+        if not line.startswith("#"):
+            assert versions[Requirement(line).name] in Requirement(line).specifier
