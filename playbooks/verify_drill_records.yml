@@ -4,8 +4,8 @@
 #   ansible-playbook custodes.security_dr.verify_drill_records -e dr_drill_records=/var/lib/dr-drills
 #
 # dr_drill_records           directory that contains the records.
-# dr_drill_known_sha256      a record hash that you stored elsewhere, such as in the last drill's ticket. If you provide neither this hash nor signatures,
-#   the playbook cannot detect that the newest records were removed, or that all records were rewritten.
+# dr_drill_known_sha256      a record hash that you stored elsewhere, such as in the last drill's ticket. Without this hash, the playbook
+#   cannot detect that the newest records were removed. If there are no signatures either, it cannot detect that all records were rewritten.
 # dr_drill_verify_signature  options for the drill_signature module, such as {method: ssh, key: …, allowed_signers: …}.
 #
 # The playbook changes nothing. If it fails, see docs/guides/dr-drill-records.md.
@@ -43,10 +43,19 @@
 
     - name: Verify the signatures of the records
       custodes.security_dr.drill_signature: "{{ {'path': __dr_drill_directory, 'state': 'verified'} | combine(dr_drill_verify_signature) }}"
+      register: __dr_drill_signatures
       when: dr_drill_verify_signature | default({}) | length > 0
 
-    - name: Show the number of records and the newest hash
+    - name: Show the result and the checks that were not possible
       ansible.builtin.debug:
-        msg: >-
-          {{ __dr_drill_verified.records }} records verified, none modified.
+        msg: "{{ [__dr_drill_result] + ['Not checked:'] | product(__dr_drill_not_checked) | map('join', ' ') | list }}"
+      vars:
+        __dr_drill_result: >-
+          {{ __dr_drill_verified.records }} records verified,
+          {{ 'none modified' if __dr_drill_all_signed or __dr_drill_verified.not_checked | length == 0 else 'but only against each other' }}.
           The newest hash is {{ __dr_drill_verified.newest_sha256 | default('none', true) }}
+        __dr_drill_all_signed: "{{ __dr_drill_signatures.unsigned is defined and __dr_drill_signatures.unsigned | length == 0 }}"
+        __dr_drill_signature_gap: >-
+          {{ 'No signature was verified, because dr_drill_verify_signature is not set.' if __dr_drill_signatures.unsigned is not defined
+          else 'These records have no verified signature: ' ~ __dr_drill_signatures.unsigned | map('to_json') | join(', ') }}
+        __dr_drill_not_checked: "{{ __dr_drill_verified.not_checked + ([] if __dr_drill_all_signed else [__dr_drill_signature_gap]) }}"

@@ -87,5 +87,6 @@ def _verify(directory: Path, known_sha256: str | None) -> dict[str, Any]:
     problems = chain.find_problems(records, known_sha256)
     newest = records[-1][1].get("sha256") if records else None
     if problems:
-        return {"failed": True, "msg": f"The records in {directory} were tampered with: {' '.join(problems)}"}
-    return {"changed": False, "records": len(records), "newest_sha256": newest}
+        raise DrillError(f"The records in {directory} were tampered with: {' '.join(problems)}")
+    not_checked = chain.list_unchecked(records, known_sha256)
+    return {"changed": False, "records": len(records), "newest_sha256": newest, "not_checked": not_checked}

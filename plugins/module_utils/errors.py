@@ -5,9 +5,15 @@
 
 from __future__ import annotations
 
+from .text import escape_message
+
 
 class CustodesError(Exception):
     """An error whose message states the operation, its target, the response, any changes made, and the next step."""
+
+    def __str__(self) -> str:
+        """Return the message without control characters, because it often quotes a server or a file."""
+        return escape_message(super().__str__())
 
 
 class ConfigError(CustodesError):

@@ -8,12 +8,13 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_required_lib
 
 from .errors import CustodesError
 from .options import empty_items, empty_options
+from .text import escape_message
 from .vault.products import variable_names
 
 # `vault.client` imports hvac and requests. A module that does not connect to Vault would spend a sixth of its time on
@@ -86,6 +87,8 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
     def __init__(self, argument_spec: Mapping[str, Any], login: bool = True, vault: bool = True, **kwargs: Any) -> None:
         shared_spec = {**(CONNECTION_SPEC if vault else {}), **(AUTH_SPEC if login and vault else {})}
         super().__init__(argument_spec={**shared_spec, **argument_spec}, supports_check_mode=True, **kwargs)
+        # Ansible must also recognize a secret in a message that was escaped.
+        self.no_log_values.update([escape_message(value) for value in self.no_log_values])
         if message := self._empty or empty_items(self.argument_spec, self.params):
             self.fail_json(msg=message, error_type="OptionError")
         if vault:
@@ -96,6 +99,14 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         # exactly as the task set them.
         super()._load_params()
         self._empty = empty_options(self.argument_spec, self.params)
+
+    def fail_json(self, msg: object, **kwargs: Any) -> NoReturn:  # type: ignore[misc]
+        """Fail with a message whose control characters are escaped, because Ansible prints it to the terminal."""
+        super().fail_json(msg=escape_message(msg), **kwargs)
+
+    def warn(self, warning: str, **kwargs: Any) -> None:
+        """Add a warning whose control characters are escaped."""
+        super().warn(escape_message(warning), **kwargs)
 
     def need_hvac(self) -> None:
         """Fail if hvac is missing. Modules that connect to Vault only with certain options call this."""

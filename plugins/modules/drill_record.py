@@ -42,7 +42,7 @@ options:
     description:
       - V(started) takes the lock and starts a record. The record includes the open findings of the previous drill.
       - V(finished) writes the record of a completed drill. V(aborted) writes the record of an aborted drill.
-      - V(verified) verifies the hashes of all records.
+      - V(verified) verifies the hashes of all records, but not their signatures.
     type: str
     choices: [started, finished, aborted, verified]
     required: true
@@ -156,6 +156,13 @@ records:
   returned: when O(state=verified)
   type: int
   sample: 4
+not_checked:
+  description: Kinds of tampering that the hashes cannot show, one sentence for each. The module never verifies
+    signatures. Use M(custodes.security_dr.drill_signature) for that.
+  returned: when O(state=verified)
+  type: list
+  elements: str
+  sample: []
 newest_sha256:
   description: Hash of the newest record. Store this hash elsewhere, and pass it as O(known_sha256) later.
   returned: when O(state=verified)

@@ -30,7 +30,8 @@ requirements:
 options:
   path:
     description:
-      - If O(state=signed), the path to the record file. A record that is already signed is not changed.
+      - If O(state=signed), the path to the record file. A record that O(key) has already signed is not changed.
+        If the record has any other signature, the module fails.
       - If O(state=verified), the path to the records directory.
     type: path
     required: true
@@ -141,6 +142,8 @@ def _sign_or_verify(module: SecurityDrModule, signer: Any) -> dict[str, Any]:
             )
         return {"changed": signature.sign(path, signer, check_mode=module.check_mode)}
     records = chain.read_records(path)
+    if not records:
+        raise DrillError(f"Cannot verify the signatures: there are no drill records in {path}. Check the option path.")
     invalid, unsigned = signature.verify_records(records, signer)
     if invalid or (unsigned and options["required"]):
         problems = [f"{name} has an invalid signature." for name in invalid]

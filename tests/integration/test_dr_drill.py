@@ -142,6 +142,7 @@ def test_records_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
     valid_run = verify.run()
     assert valid_run.rc == 0, valid_run.output
     assert "1 records verified, none modified" in valid_run.words
+    assert "Not checked: No known hash" in valid_run.words
     # An attacker without the key rewrites the record.
     (file,) = records.glob("drill-*.json")
     record = json.loads(file.read_text())

@@ -13,6 +13,7 @@ from types import FrameType
 from typing import TYPE_CHECKING, Any, Optional, TextIO
 
 from ..errors import ConfigError, CustodesError
+from ..text import escape_line
 from .config import read_config, switch_to_directory_owner
 
 if TYPE_CHECKING:
@@ -121,4 +122,4 @@ def format_report(report: Mapping[str, Any]) -> str:
     lines += [f"  {report['skipped']}"] if report["skipped"] else []
     lines += [f"  Warning: {warning}" for warning in report["warnings"]]
     lines += [f"  {report['problem']}"] if report["problem"] else []
-    return "\n".join(lines) + "\n"
+    return "\n".join(map(escape_line, lines)) + "\n"

@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, TextIO
 
 from ..errors import ConfigError, CustodesError
+from ..text import escape_line
 from .config import read_config
 from .version import VERSION
 
@@ -68,4 +69,4 @@ def format_report(report: Mapping[str, Any]) -> str:
     for name, destination in report["delivery"].get("destinations", {}).items():
         lines += [f"Webhook {name}: {destination['problem']}"] if destination["problem"] else []
     lines += [f"FAILED: {report['problem']}"] if report["problem"] else []
-    return "\n".join(lines or ["Alerting works: all checked servers are healthy."]) + "\n"
+    return "\n".join(map(escape_line, lines or ["Alerting works: all checked servers are healthy."])) + "\n"

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple, Optional
 
 from ..host.files import FileError, explain, new_file, read_json, write_json
 from ..notify.events import SEVERITIES
+from ..text import escape_line
 
 SUMMARY, UNFINISHED = "summary.json", "unfinished"
 MAX_ROWS = 40
@@ -101,7 +102,7 @@ def format_table(hosts: Mapping[str, Mapping[str, Any]], waiting: Sequence[str])
         f"{states.count(state)} {state}" for state in _FAILURE_STATES
     )
     return [
-        *lines,
+        *map(escape_line, lines),
         "",
         f"{len(hosts) + len(waiting)} hosts: {progress}, {len(waiting)} not tried yet. Findings: {findings}.",
     ]
@@ -141,4 +142,4 @@ def _format_reason(entry: Mapping[str, Any]) -> str:
 
 def _first_line(text: Any) -> str:
     lines = [line.strip() for line in str(text or "").splitlines() if line.strip()]
-    return lines[0][:300] if lines else "The task returned no message."
+    return escape_line(lines[0][:300]) if lines else "The task returned no message."

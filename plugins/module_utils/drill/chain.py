@@ -79,6 +79,27 @@ def find_problems(records: Sequence[tuple[str, Record]], known_sha256: Optional[
     return messages
 
 
+def list_unchecked(records: Sequence[tuple[str, Record]], known_sha256: Optional[str]) -> list[str]:
+    """Return a message for each kind of tampering that `find_problems` cannot detect with the same arguments."""
+    hashes = [record.get("sha256") for _name, record in records]
+    if not known_sha256 or known_sha256 not in hashes:
+        return [
+            (
+                "No known hash was compared, so the hashes cannot show that the newest records were removed or that "
+                "all records were rewritten."
+            )
+        ]
+    position = hashes.index(known_sha256)
+    if position == len(records) - 1:
+        return []
+    return [
+        (
+            f"The known hash belongs to {records[position][0]}, so the hashes cannot show that later records were "
+            "removed, added or rewritten."
+        )
+    ]
+
+
 def _check_record(name: str, record: Record, predecessor: Optional[tuple[str, Record]]) -> list[str]:
     messages = []
     try:

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Optional
 
+from ..text import escape_line
 from .times import format_timestamp
 
 Result = dict[str, Any]
@@ -96,4 +97,5 @@ def outcome(part: Mapping[str, Any], result: Result, stop_on_failure: bool) -> d
     abort_reason = result.get("skip_reason") or ""
     if stop_on_failure and part["verdict"] == "failed":
         abort_reason = f"the part {part['name']} failed: {reason or 'it missed its objective'}"
-    return {"summary": f"{part['name']}: {part['verdict']}{measured} {reason}".strip(), "abort_reason": abort_reason}
+    summary = escape_line(f"{part['name']}: {part['verdict']}{measured} {reason}".strip())
+    return {"summary": summary, "abort_reason": abort_reason}

@@ -15,6 +15,7 @@ from typing import Any, Optional
 from ..report import charts
 from ..report.charts import Bar, duration
 from ..report.page import Page, svg_markup
+from ..text import escape_markdown
 from .times import parse_timestamp
 
 PART_LABELS = {
@@ -26,6 +27,10 @@ PART_LABELS = {
     "monitoring": "Monitoring",
 }
 TREND_TITLES = {"rto_seconds": "Recovery time of Vault (RTO)", "rpo_seconds": "Age of the Vault snapshot (RPO)"}
+NOT_CHECKED = (
+    "This report does not verify signatures, and cannot detect that the newest records were removed or that all "
+    "records were rewritten. To check both, run the playbook that verifies the drill records."
+)
 
 Record = Mapping[str, Any]
 Records = Sequence[tuple[str, Record]]
@@ -48,6 +53,7 @@ def render_html(records: Records, problems: Sequence[str], today: str) -> str:
         drills=drills,
         newest=records[-1][1] if records else None,
         newest_name=records[-1][0] if records else None,
+        not_checked=NOT_CHECKED,
         open_findings=_get_open_findings(drill),
         problems=problems,
         rehearsals=[record for _name, record in records if record["mode"] != "drill"],
@@ -83,7 +89,7 @@ def render_markdown(records: Records, problems: Sequence[str], today: str) -> st
     """Return the report as Markdown, without the charts. Takes the same arguments as `render_html`."""
     drills = [record for _name, record in records if record["mode"] == "drill"]
     lines = ["# Disaster recovery drills", ""]
-    lines += [f"**The records were tampered with.** {_escape_markdown(problem)}" for problem in problems]
+    lines += [f"**The records were tampered with.** {escape_markdown(problem)}" for problem in problems]
     if drills:
         lines += _render_newest_drill(drills[-1], today)
     lines += [
@@ -92,21 +98,19 @@ def render_markdown(records: Records, problems: Sequence[str], today: str) -> st
         "| start | mode | outcome | verdict | parts that did not pass |",
         "| --- | --- | --- | --- | --- |",
     ]
-    lines += [
-        f"| {_format_start_time(entry)} | {entry['mode']} | {entry['outcome']} | {entry['verdict']} | "
-        f"{_escape_markdown(_format_unpassed_parts(entry))} |"
-        for _name, entry in reversed(records)
-    ]
+    for _name, entry in reversed(records):
+        cells = (entry["mode"], entry["outcome"], entry["verdict"], _format_unpassed_parts(entry))
+        lines.append(_format_row(_format_start_time(entry), *cells))
     if records:
-        lines += ["", f"Newest hash: `{records[-1][1].get('sha256')}`"]
+        lines += ["", f"Newest hash: {escape_markdown(records[-1][1].get('sha256'))}", "", NOT_CHECKED]
     return "\n".join(lines) + "\n"
 
 
 def _render_newest_drill(drill: Record, today: str) -> list[str]:
+    heading = escape_markdown(f"{_format_start_time(drill)} by {drill['operator']}")
+    result = escape_markdown(f"{drill['outcome']}, {drill['verdict']}")
     lines = [
-        f"{_format_start_time(drill)} by {_escape_markdown(drill['operator'])}: **{drill['outcome']}, "
-        f"{drill['verdict']}**. "
-        f"{_escape_markdown(drill['abort_reason'] or '')}".strip(),
+        f"{heading}: **{result}**. {escape_markdown(drill['abort_reason'] or '')}".strip(),
         "",
         "| part | measured | objective | verdict |",
         "| --- | ---: | ---: | --- |",
@@ -114,14 +118,12 @@ def _render_newest_drill(drill: Record, today: str) -> list[str]:
     for part in drill["parts"]:
         unit = part["objective"]["unit"]
         measured, maximum = _format_value(part["measured"], unit), _format_value(part["objective"]["maximum"], unit)
-        lines.append(f"| {_escape_markdown(part['title'])} | {measured} | {maximum} | {part['verdict']} |")
+        lines.append(_format_row(part["title"], measured, maximum, part["verdict"]))
     lines += ["", "## Open findings", ""]
     for finding in _get_open_findings(drill):
         due = f"due {finding['due']}{', OVERDUE' if finding['due'] < today else ''}"
-        lines.append(
-            f"- {finding['id']} ({finding['part']}): {_escape_markdown(finding['text'])} "
-            f"{_escape_markdown(finding['owner'])}, {due}"
-        )
+        text = f"{finding['id']} ({finding['part']}): {finding['text']} {finding['owner']}, {due}"
+        lines.append(f"- {escape_markdown(text)}")
     return [*lines, *([] if _get_open_findings(drill) else ["None."]), ""]
 
 
@@ -176,12 +178,9 @@ def _list_evidence(part: Record) -> list[str]:
     return lines + [f"{name}: {value if isinstance(value, str) else round(value, 1)}" for name, value in measured]
 
 
-def _escape_markdown(text: str) -> str:
-    """Return the text on one line, with Markdown and HTML special characters escaped."""
-    line = " ".join(str(text).split())
-    for char in "\\`*_[]<>|#":
-        line = line.replace(char, f"\\{char}")
-    return line
+def _format_row(*cells: object) -> str:
+    """Return a row of a Markdown table. Every cell is escaped."""
+    return f"| {' | '.join(map(escape_markdown, cells))} |"
 
 
 PAGE = Page(

@@ -10,11 +10,12 @@ from __future__ import annotations
 
 import base64
 import os
+import re
 import subprocess
 import tempfile
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Any, Optional
+from typing import Any
 
 from ..host.files import explain, read_json, write_json
 from . import chain
@@ -71,14 +72,24 @@ class SshSigner:
             raise DrillError("Cannot verify an SSH signature without allowed_signers. Set this option.")
         if not os.path.exists(self._signers):
             raise DrillError(f"Cannot verify an SSH signature: the allowed signers file {self._signers} is missing.")
+        return self._check(["verify", "-f", self._signers, "-I", self.key], digest, signature) is not None
+
+    def has_signed(self, digest: str, signature: str) -> bool:
+        """Return whether the signing key made this signature of the digest. Raises DrillError."""
+        # Signing has no allowed signers file. For a valid signature, ssh-keygen prints the fingerprint of its key.
+        found = self._check(["check-novalidate"], digest, signature)
+        return bool(found) and found == self._check(["check-novalidate"], digest, self.sign(digest))
+
+    def _check(self, arguments: Sequence[str], digest: str, signature: str) -> str | None:
+        """Return the output of ssh-keygen, or None if it rejects the signature."""
         with tempfile.NamedTemporaryFile("w", suffix=".sig") as file:
             file.write(signature)
             file.flush()
-            argv = ["ssh-keygen", "-Y", "verify", "-f", self._signers, "-I", self.key, "-n", NAMESPACE, "-s", file.name]
-            status, _output, stderr = self._run(argv, digest.encode())
+            argv = ["ssh-keygen", "-Y", *arguments, "-n", NAMESPACE, "-s", file.name]
+            status, output, stderr = self._run(argv, digest.encode())
         if status == 127:
             raise DrillError(f"Cannot run ssh-keygen: {stderr.strip()}.")
-        return status == 0
+        return output if status == 0 else None
 
 
 class TransitSigner:
@@ -109,7 +120,14 @@ class TransitSigner:
 
     def verify(self, digest: str, signature: str) -> bool:
         """Return whether any version of the key signed the digest. Raises VaultError, DrillError."""
+        # Vault answers a malformed signature with an error, which would hide the results of the other records.
+        if not re.fullmatch(r"vault:v\d+:[A-Za-z0-9+/]+={0,2}", signature):
+            return False
         return self._call("verify", {"input": _encode_input(digest), "signature": signature}).get("valid") is True
+
+    def has_signed(self, digest: str, signature: str) -> bool:
+        """Return the result of `verify`, because one transit key both signs and verifies."""
+        return self.verify(digest, signature)
 
     def _call(self, verb: str, body: Mapping[str, Any]) -> Mapping[str, Any]:
         response = self._request("POST", f"{self._mount}/{verb}/{self.key}", json=body)
@@ -129,7 +147,8 @@ def sign(file: Path, signer: Any, check_mode: bool = False) -> bool:
     """Sign a record that has no signature. Return whether it was signed, or would be in check mode.
 
     Raises:
-        DrillError: the record is missing or was modified, or it cannot be signed.
+        DrillError: the record is missing or was modified, it has a signature that this key did not make, or it cannot
+            be signed.
         FileError: the record cannot be read or written.
         VaultError: a request to Vault failed.
     """
@@ -139,12 +158,25 @@ def sign(file: Path, signer: Any, check_mode: bool = False) -> bool:
         raise DrillError(f"Cannot sign {file}: the record does not exist.") from error
     if record.get("sha256") != chain.digest(record):
         raise DrillError(f"Cannot sign {file}: it was modified after it was written. Nothing was signed.")
-    if record.get("signature"):
-        return False
+    if record.get("signature") is not None:
+        existing = _get_value(record["signature"], signer.method)
+        if existing and signer.has_signed(record["sha256"], existing):
+            return False
+        raise DrillError(
+            f"Cannot sign {file}: its signature field is not a valid signature by {signer.key}. Either the field was "
+            "forged, or another key signed the record. Nothing was signed. Compare the record with a backup. If the "
+            "record is genuine, set its signature field to null and sign it again."
+        )
     if not check_mode:
         value = signer.sign(record["sha256"])
         write_json(file, {**record, "signature": {"method": signer.method, "key": signer.key, "value": value}})
     return True
+
+
+def _get_value(field: object, method: str) -> str:
+    """Return the signature in a record's signature field. It is empty if the field is malformed for this method."""
+    value = field.get("value") if isinstance(field, Mapping) and field.get("method") == method else None
+    return value if isinstance(value, str) and value.isascii() else ""
 
 
 def verify_records(records: Sequence[tuple[str, Mapping[str, Any]]], signer: Any) -> tuple[list[str], list[str]]:
@@ -154,9 +186,10 @@ def verify_records(records: Sequence[tuple[str, Mapping[str, Any]]], signer: Any
     """
     invalid, unsigned = [], []
     for name, record in records:
-        signature: Optional[Mapping[str, Any]] = record.get("signature")
-        if not signature or signature.get("method") != signer.method:
+        field = record.get("signature")
+        other_methods = [method for method in (SshSigner.method, TransitSigner.method) if method != signer.method]
+        if field is None or any(_get_value(field, method) for method in other_methods):
             unsigned.append(name)
-        elif not signer.verify(chain.digest(record), str(signature.get("value"))):
+        elif not (value := _get_value(field, signer.method)) or not signer.verify(chain.digest(record), value):
             invalid.append(name)
     return invalid, unsigned

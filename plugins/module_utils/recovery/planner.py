@@ -14,6 +14,7 @@ from typing import Any
 
 from ..host.files import FileError, explain, read_json
 from ..snapshot.passport import get_passport
+from ..text import escape_line
 from ..vault.client import VaultClient
 from ..vault.cluster import read_cluster
 from ..vault.errors import VaultError
@@ -125,7 +126,7 @@ def plan_recovery(
         "changed": False,
         **decision.to_dict(),
         "key_threshold": shares,
-        "summary": summary,
+        "summary": [escape_line(line) for line in summary],
         "init_file": str(init_file),
     }
 

@@ -13,6 +13,7 @@ from typing import Any
 
 from ..host.user import user_name
 from ..snapshot.manifest import known_product
+from ..text import escape_line, escape_markdown
 from ..vault.products import VAULT, name_product
 from .journal import Journal
 
@@ -209,24 +210,23 @@ def summary_lines(record: Mapping[str, Any]) -> list[str]:
         lines.append(f"{secret['path']} at {secret['node']}: {state}")
     lines.append("")
     lines += [f"{name}: {value}" for name, value in _build_verdict_rows(record)]
-    return lines
+    return [escape_line(" ".join(line.splitlines())) for line in lines]
 
 
-def _escape_cell(value: object) -> str:
-    return " ".join(str(value).split()).replace("|", "\\|")
+def _format_row(*cells: object) -> str:
+    """Return a row of a Markdown table. Every cell is escaped."""
+    return f"| {' | '.join(map(escape_markdown, cells))} |"
 
 
 def markdown(record: Mapping[str, Any]) -> str:
     """Return the record as a Markdown page for the incident records."""
-    lines = [f"# {record['product']} recovery of {record['started_at']}", "", "| | |", "| --- | --- |"]
+    title = escape_markdown(f"{record['product']} recovery of {record['started_at']}")
+    lines = [f"# {title}", "", "| | |", "| --- | --- |"]
     rows = [*_build_verdict_rows(record), ("Operator", record["operator"]), ("Runs", record["runs"])]
-    lines += [f"| {_escape_cell(name)} | {_escape_cell(value)} |" for name, value in rows]
+    lines += [_format_row(*row) for row in rows]
     lines += ["", "## Steps", "", "| step | started | seconds | detail |", "| --- | --- | ---: | --- |"]
     for step in record["steps"]:
-        detail = step_detail(step)
-        lines.append(
-            f"| {_escape_cell(step['name'])} | {step['started_at']} | {step['seconds']:.1f} | {_escape_cell(detail)} |"
-        )
+        lines.append(_format_row(step["name"], step["started_at"], f"{step['seconds']:.1f}", step_detail(step)))
     lines += [
         "",
         "## Canaries read",
@@ -234,15 +234,12 @@ def markdown(record: Mapping[str, Any]) -> str:
         "| path | node | readable | fields | problem |",
         "| --- | --- | --- | --- | --- |",
     ]
-    lines += [
-        f"| {_escape_cell(item['path'])} | {item['node']} | {'yes' if item['readable'] else 'NO'} | "
-        f"{_escape_cell(', '.join(item['fields']))} | {_escape_cell(item['problem'] or '')} |"
-        for item in record["secrets"]
-    ]
+    for item in record["secrets"]:
+        readable = "yes" if item["readable"] else "NO"
+        lines.append(
+            _format_row(item["path"], item["node"], readable, ", ".join(item["fields"]), item["problem"] or "")
+        )
     lines += ["", "## Preflight", "", "| check | result | detail |", "| --- | --- | --- |"]
-    lines += [
-        f"| {_escape_cell(item['name'])} | {item['result']} | {_escape_cell(item['detail'])} |"
-        for item in record["checks"]
-    ]
-    lines += [f"| {risk['kind']} | risk | {_escape_cell(risk['message'])} |" for risk in record["risks"]]
+    lines += [_format_row(item["name"], item["result"], item["detail"]) for item in record["checks"]]
+    lines += [_format_row(risk["kind"], "risk", risk["message"]) for risk in record["risks"]]
     return "\n".join(lines) + "\n"

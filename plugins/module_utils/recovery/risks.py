@@ -12,6 +12,7 @@ from ..schema import sanitize
 from ..snapshot.key_check import shares_match
 from ..snapshot.manifest import known_dependencies
 from ..snapshot.passport import get_passport, secret_leases
+from ..text import escape_line
 from ..times import format_time, parse_time
 from .report import RUNBOOK, duration
 
@@ -65,14 +66,14 @@ def summarize(risks: Sequence[Risk], accepted: Sequence[str]) -> dict[str, Any]:
     """Return the result of the module vault_recovery_risk_info. Risks of the accepted kinds are only notes."""
     stopping = [risk for risk in risks if risk.stops and risk.kind not in accepted]
     kinds = ",".join(sorted({*accepted, *(risk.kind for risk in stopping)}))
-    reasons = "".join(f"- {risk.message}\n" for risk in stopping)
+    reasons = "".join(f"- {escape_line(risk.message)}\n" for risk in stopping)
     problem = (
         f"Cannot recover from this snapshot yet:\n{reasons}{RUNBOOK} To continue anyway, set "
         f"vault_recovery_accept_risks to {kinds}. Accepting a risk does not fix it."
     )
     return {
         "risks": [risk._asdict() for risk in risks],
-        "notes": [risk.message for risk in risks if risk not in stopping],
+        "notes": [escape_line(risk.message) for risk in risks if risk not in stopping],
         "problem": problem if stopping else "",
     }
 

@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from ..host.files import FileError
+from ..text import escape_line
 from .errors import StoreError
 from .stores.base import Store, StoredSnapshot
 
@@ -141,6 +142,7 @@ def _format_table(descriptions: Sequence[dict[str, Any]], total: int, now: datet
         rows.append([snapshot["name"], age, size, manifest.get("seal_type") or "unknown", status, snapshot["store"]])
     if len({snapshot["store"] for snapshot in descriptions}) < 2:
         rows = [row[:-1] for row in rows]
+    rows = [[escape_line(cell) for cell in row] for row in rows]
     widths = [max(map(len, column)) for column in zip(*rows)]
     lines = ["  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip() for row in rows]
     return [*lines, f"{len(descriptions)} of {total} snapshots. Each status was recorded at backup time."]

@@ -116,3 +116,9 @@ def test_read_ignores_other_files(tmp_path: Path) -> None:
     (tmp_path / "drill-002.json").write_text("{")
     with pytest.raises(DrillError, match=r"drill-002\.json"):
         chain.read_records(tmp_path)
+
+
+def test_lists_the_tampering_that_the_hashes_cannot_show() -> None:
+    assert "No known hash" in chain.list_unchecked(RECORDS, None)[0]
+    assert f"belongs to {RECORDS[0][0]}" in chain.list_unchecked(RECORDS, RECORDS[0][1]["sha256"])[0]
+    assert chain.list_unchecked(RECORDS, RECORDS[-1][1]["sha256"]) == []

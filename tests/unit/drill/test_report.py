@@ -174,3 +174,13 @@ def test_markdown_has_the_scorecard() -> None:
     text = render_markdown(RECORDS, [], TODAY)
     assert "| Alerts reach the receiver |" in text
     assert "| 2026-11-27 20:00 UTC | drill | completed | passed | none |" in text
+
+
+@pytest.mark.parametrize("forged", [{"method": "ssh", "value": "x"}, "yes"])
+def test_report_does_not_call_a_record_signed(forged: Any) -> None:
+    records = [(name, {**record, "signature": forged}) for name, record in RECORDS]
+    page = Page(render_html(records, [], TODAY)).text
+    assert "with an unverified signature field" in page
+    for text in (page, render_markdown(records, [], TODAY)):
+        assert "does not verify signatures" in text
+        assert not re.search(r"\bsigned\b", text)

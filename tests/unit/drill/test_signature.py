@@ -144,3 +144,24 @@ def test_check_mode_signs_nothing(record: Path) -> None:
     before, vault = record.read_bytes(), Vault()
     assert signature.sign(record, TransitSigner(vault, "k"), check_mode=True) is True
     assert (record.read_bytes(), vault.requests) == (before, [])
+
+
+@pytest.mark.parametrize(
+    "forged",
+    [True, "signed", ["ssh"], {}, {"method": "gpg", "value": "x"}]
+    + [{"method": "vault_transit", "value": value} for value in (None, "x", "\ud800", "vault:v1:AAAA")],
+)
+def test_forged_field_does_not_count_as_signed(record: Path, forged: Any) -> None:
+    content = {**json.loads(record.read_text()), "signature": forged}
+    record.write_text(json.dumps(content))
+    assert signature.verify_records([("r", content)], TransitSigner(Vault(), "k")) == (["r"], [])
+    with pytest.raises(DrillError, match="not a valid signature by k"):
+        signature.sign(record, TransitSigner(Vault(), "k"))
+    assert json.loads(record.read_text()) == content
+
+
+@needs_ssh
+def test_record_that_another_key_signed_does_not_count_as_signed(record: Path, tmp_path: Path) -> None:
+    signature.sign(record, SshSigner(str(generate_key(tmp_path, "other"))))
+    with pytest.raises(DrillError, match="not a valid signature by"):
+        signature.sign(record, SshSigner(str(generate_key(tmp_path, "drill"))))

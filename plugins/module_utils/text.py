@@ -1,0 +1,28 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Escape text from servers, stores and files before it is shown in a terminal or in a Markdown report."""
+
+from __future__ import annotations
+
+
+def escape_line(value: object) -> str:
+    """Return a value as one line. Control characters, including line breaks, become escape sequences."""
+    text = str(value)
+    if text.isprintable():
+        return text
+    return "".join(char if char.isprintable() else char.encode("unicode_escape").decode() for char in text)
+
+
+def escape_message(value: object) -> str:
+    """Return a value like `escape_line`, but keep its line breaks and tabs."""
+    lines = str(value).replace("\r\n", "\n").split("\n")
+    return "\n".join("\t".join(map(escape_line, line.split("\t"))) for line in lines)
+
+
+def escape_markdown(value: object) -> str:
+    """Return a value as one line of Markdown that cannot start a tag, a table cell, an image or other formatting."""
+    line = escape_line(" ".join(str(value).split()))
+    for char in "\\`*_[]<>|#~&$":
+        line = line.replace(char, f"\\{char}")
+    return line

@@ -1,0 +1,79 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test that text from outside cannot format a Markdown report or control a terminal."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+from ansible.module_utils.testing import patch_module_args
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent import watchdog
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import rollout
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import render_markdown
+from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import report, risks
+from lab.drill_records import sample_records
+from markdown_it import MarkdownIt
+from unit.recovery.test_report import make_record
+
+HOSTILE = "\x1b[2J\x9b\u202e\ud800`<b>|![a](//b) ~~c~~ *d* &rlm;\r\n\n# e"
+PARSER = MarkdownIt("commonmark").enable(["table", "strikethrough"])
+
+
+def poison(value: Any) -> Iterator[Any]:
+    """Yield one copy of a JSON value for each string in it, with hostile text appended to that string."""
+    if isinstance(value, str):
+        yield value + HOSTILE
+    elif isinstance(value, dict):
+        yield from ({**value, name: bad} for name, item in value.items() for bad in poison(item))
+    elif isinstance(value, list):
+        yield from ([*value[:at], bad, *value[at + 1 :]] for at, item in enumerate(value) for bad in poison(item))
+
+
+def assert_inert(page: str, original: str) -> None:
+    assert page.replace("\n", "").isprintable()
+    assert page.count("\n") <= original.count("\n")
+    for token in PARSER.parse(page):
+        for child in token.children or []:
+            assert child.type in ("text", "softbreak", "strong_open", "strong_close"), page
+            assert child.content.isprintable(), page
+
+
+def test_every_field_of_the_drill_report_is_escaped() -> None:
+    name, record = sample_records(1)[0]
+    finding = {"id": "F-1", "part": "logs", "text": "t", "owner": "o", "due": "2027-01-01", "status": "open"}
+    record = {**record, "parts": record["parts"][:1], "findings": [finding], "abort_reason": "r"}
+    original = render_markdown([(name, record)], ["p"], "2026-12-01")
+    for hostile in poison(record):
+        assert_inert(render_markdown([(name, hostile)], [HOSTILE], "2026-12-01"), original)
+
+
+def test_every_field_of_the_recovery_report_and_summary_is_escaped() -> None:
+    record = make_record(problem="p", risks=[{"kind": "k", "message": "m"}])
+    for hostile in poison(record):
+        assert_inert(report.markdown(hostile), report.markdown(record))
+        assert "".join(report.summary_lines(hostile)).isprintable()
+
+
+def test_summaries_have_no_control_characters() -> None:
+    results = [{"failed": True, "msg": HOSTILE}, {"version": HOSTILE, "baseline": {"state": HOSTILE}}]
+    hosts = {f"{HOSTILE}{number}": rollout.summarize_host(result) for number, result in enumerate(results)}
+    assert "".join(rollout.format_table(hosts, [])).isprintable()
+    assert risks.summarize([risks.Risk("login", HOSTILE)], ["login"])["notes"][0].isprintable()
+    run = {"findings": [], "blind_spots": [HOSTILE], "delivery": {}, "problem": None}
+    assert watchdog.format_report(run).removesuffix("\n").isprintable()
+
+
+def test_errors_keep_only_line_breaks_and_tabs() -> None:
+    assert str(CustodesError("ä\x1b[2J\r\n\tb\r\u202e")) == "ä\\x1b[2J\n\tb\\r\\u202e"
+
+
+def test_module_escapes_its_message_and_still_hides_secrets(capsys: pytest.CaptureFixture[str]) -> None:
+    with patch_module_args({"password": "hidden\r"}), pytest.raises(SystemExit):
+        SecurityDrModule({"password": {"no_log": True}}, vault=False).fail_json(msg="\x1b[2J hidden\r.")
+    assert json.loads(capsys.readouterr().out)["msg"] == "\\x1b[2J ********."
