@@ -100,6 +100,8 @@ options:
       ca_cert:
         description:
           - Path to a PEM file with the CA certificates used to verify the service's certificate.
+          - The default is the system trust store. E(AWS_CA_BUNDLE), E(REQUESTS_CA_BUNDLE) and C(ca_bundle) in the AWS
+            configuration are ignored.
         type: path
       proxies:
         description:
@@ -157,4 +159,18 @@ options:
         description:
           - Number of days for which the object lock protects an object.
         type: int
+      on_missing_protection:
+        description:
+          - Action if the service accepts a snapshot, but does not report the requested encryption or object lock.
+          - The default is V(fail). If you set none of the options for encryption and object lock, the default is
+            V(warn).
+        type: str
+        choices: [fail, warn]
+      checksum:
+        description:
+          - Checksum that is sent with each upload request. The default is V(auto), which tries V(sha256), V(crc32),
+            V(md5) and V(none) in this order, and uses the first one that the service accepts.
+          - If the service does not report a matching checksum, the module downloads the copy to verify it.
+        type: str
+        choices: [auto, sha256, crc32, md5, none]
 """

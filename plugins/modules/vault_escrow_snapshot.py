@@ -212,6 +212,7 @@ def main() -> None:
         **{name: options[name] for name in ("canaries", "must_not_reach", "timeout", "extra_config")},
         binary=options["vault_binary"],
         work_directory=Path(options["work_directory"] or tempfile.gettempdir()),
+        warn=module.warn,
     )
     module.run(lambda: run(request, os.environ, check_mode=module.check_mode))
 

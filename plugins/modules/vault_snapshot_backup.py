@@ -143,6 +143,7 @@ destinations:
       required: true
       verified: true
       verification_method: checksum
+      upload_checksum: sha256
       problem: null
       kept: 31
       pruned: [prod-20261024T020000Z.snap]

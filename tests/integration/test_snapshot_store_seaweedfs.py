@@ -1,24 +1,27 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test checksums, versions, object lock and pagination on a real SeaweedFS, because moto only simulates them."""
+"""Test checksums, versions, object lock, encryption, policies and paging on a real SeaweedFS. Moto simulates them."""
 
 from __future__ import annotations
 
 import itertools
+import json
 from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta, timezone
+from pathlib import Path
 from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import Store
 from botocore.exceptions import ClientError
 from integration.test_snapshot_stores import LARGE, NAME, OLD, PREFIX, SMALL, content, put
-from lab import Lab
+from lab import Lab, archives
 from lab.cloud import SeaweedFS
-from lab.faulty import FaultyS3
+from lab.faulty import FaultyS3, Refusal, like_backblaze, like_r2
 
 _numbers = itertools.count()
 
@@ -145,3 +148,94 @@ def test_listing_reads_every_page(s3: SeaweedFS, bucket: str, proxy: FaultyS3) -
     assert [stored.name for stored in entries] == names[::-1]
     assert all(stored.has_manifest for stored in entries)
     assert proxy.seen.count("ListObjectsV2") == 2
+    proxy.v1_only = True
+    assert make_store(s3, bucket, endpoint_url=proxy.endpoint).list_snapshots() == entries
+
+
+@pytest.mark.parametrize(
+    ("refusal", "data", "algorithm"),
+    [
+        (like_backblaze, SMALL, "md5"),
+        (like_backblaze, LARGE, "md5"),
+        (like_r2, SMALL, "sha256"),
+        (like_r2, LARGE, "crc32"),
+    ],
+    ids=["B2 in one request", "B2 in parts", "R2 in one request", "R2 in parts"],
+)
+def test_checksum_is_negotiated_with_a_simulated_service(
+    s3: SeaweedFS, bucket: str, proxy: FaultyS3, refusal: Refusal, data: bytes, algorithm: str
+) -> None:
+    store: Any = make_store(s3, bucket, endpoint_url=proxy.endpoint, server_side_encryption="none")
+    proxy.refusal = refusal
+
+    sha256 = put(store, data)
+    store.write_manifest(NAME, {})
+
+    assert store.upload_checksum == algorithm
+    assert store.checksum_matches(NAME, sha256) is True
+    assert content(store) == data
+    assert not s3.s3().list_multipart_uploads(Bucket=bucket).get("Uploads")
+
+
+@pytest.mark.parametrize("algorithm", ["crc32", "md5"])
+def test_server_verifies_the_fallback_checksums(s3: SeaweedFS, bucket: str, proxy: FaultyS3, algorithm: str) -> None:
+    proxy.fail("corrupt", "PutObject")
+
+    with pytest.raises(FileError, match="BadDigest"):
+        put(make_store(s3, bucket, endpoint_url=proxy.endpoint, retries=0, checksum=algorithm), SMALL)
+
+
+def test_failed_multipart_upload_is_aborted(s3: SeaweedFS, bucket: str, proxy: FaultyS3) -> None:
+    proxy.fail("denied", "UploadPart", part=2)
+
+    with pytest.raises(FileError, match="part 2"):
+        put(make_store(s3, bucket, endpoint_url=proxy.endpoint), LARGE)
+
+    assert not s3.s3().list_multipart_uploads(Bucket=bucket).get("Uploads")
+    assert versions(s3, bucket) == []
+
+
+@both_sizes
+def test_encryption_and_object_lock_are_confirmed(s3: SeaweedFS, proxy: FaultyS3, data: bytes) -> None:
+    bucket = s3.create_bucket(f"stores-{next(_numbers)}", locked=True)
+    store = make_store(s3, bucket, endpoint_url=proxy.endpoint, object_lock_mode="COMPLIANCE", object_lock_days=1)
+    put(store, data)
+
+    assert store.check_protection(NAME) == []
+    proxy.hidden_headers = "x-amz-object-lock-.*"
+    assert store.check_protection(NAME) == []
+    proxy.hidden_headers = "x-amz-server-side-encryption.*"
+    with pytest.raises(FileError, match="server_side_encryption is AES256, but the service reports none"):
+        store.check_protection(NAME)
+
+
+def test_object_lock_is_refused_in_a_bucket_without_it(s3: SeaweedFS, bucket: str) -> None:
+    with pytest.raises(FileError, match="400 InvalidRequest") as caught:
+        put(make_store(s3, bucket, object_lock_mode="COMPLIANCE", object_lock_days=1), SMALL)
+
+    assert "wait" not in str(caught.value)
+
+
+def test_kms_encryption_is_refused_without_a_kms(s3: SeaweedFS, bucket: str) -> None:
+    with pytest.raises(FileError, match="PutObject failed with 500 InternalError"):
+        put(make_store(s3, bucket, server_side_encryption="aws:kms", retries=0), SMALL)
+
+    assert versions(s3, bucket) == []
+
+
+def test_snapshot_is_fetched_by_name_if_the_policy_allows_only_reading(
+    s3: SeaweedFS, bucket: str, tmp_path: Path
+) -> None:
+    data = archives.archive()
+    writer = make_store(s3, bucket)
+    writer.write_manifest(NAME, {"sha256": put(writer, data)})
+    put(writer, data, OLD)
+    statement = {"Effect": "Deny", "Principal": "*", "Action": "s3:ListBucket", "Resource": f"arn:aws:s3:::{bucket}"}
+    s3.s3().put_bucket_policy(Bucket=bucket, Policy=json.dumps({"Version": "2012-10-17", "Statement": [statement]}))
+    store, now = make_store(s3, bucket), datetime.now(timezone.utc)
+
+    with pytest.raises(FileError, match="ListObjectsV2 failed with 403 AccessDenied"):
+        fetch([store], "latest", tmp_path, 1, now)
+    for name in (NAME, OLD):
+        fetched = fetch([store], name, tmp_path, 1, now)
+        assert (fetched.path.read_bytes(), fetched.manifest is not None) == (data, name == NAME)

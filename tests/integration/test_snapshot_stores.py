@@ -21,6 +21,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store, unlock_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import RefusedError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import Store
 from lab import Lab
@@ -193,6 +194,16 @@ def test_object_lock_protects_the_snapshot_and_its_manifest(moto: Moto) -> None:
         assert metadata["ObjectLockMode"] == "COMPLIANCE"
         remaining = metadata["ObjectLockRetainUntilDate"] - datetime.now(timezone.utc)
         assert timedelta(days=2, hours=23) < remaining <= timedelta(days=3)
+
+
+def test_archived_snapshot_is_refused_but_has_a_checksum(moto: Moto, bucket: str) -> None:
+    store = make_store(moto, bucket, storage_class="DEEP_ARCHIVE", kms_key_id=moto.key_id)
+    sha256 = put(store, SMALL)
+
+    with pytest.raises(RefusedError, match="InvalidObjectState"):
+        content(store)
+    assert store.checksum_matches(NAME, sha256) is True
+    assert store.check_protection(NAME) == []
 
 
 def test_versioned_bucket_keeps_deleted_objects(moto: Moto) -> None:

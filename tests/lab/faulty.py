@@ -6,11 +6,12 @@
 from __future__ import annotations
 
 import http.client
+import re
 import socket
 import struct
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -28,6 +29,21 @@ KINDS = (*_ERROR_RESPONSES, "hang", "cut", "lose_answer", "corrupt", "slow")
 """hang: there is no answer until `heal`. cut: the connection is reset in the middle of the request body, or of the
 response body if the request has none. lose_answer: the service processes the request, but the client gets no answer.
 corrupt: one byte of the request body is changed. slow: the request body is read at `FaultyS3.rate`."""
+
+Refusal = Callable[[str, str], "tuple[int, str, str] | None"]
+"""Takes the operation and the name of a request header. Returns status, code and message to refuse the request."""
+
+
+def like_backblaze(_operation: str, header: str) -> tuple[int, str, str] | None:
+    """Simulate the reported behavior of Backblaze B2: HTTP 400 for every checksum header."""
+    return (400, "InvalidArgument", f"Unsupported header '{header}'") if "checksum" in header else None
+
+
+def like_r2(operation: str, header: str) -> tuple[int, str, str] | None:
+    """Simulate the reported behavior of Cloudflare R2: HTTP 501 for SHA-256, but only in a multipart upload."""
+    refused = (operation, header) == ("UploadPart", "x-amz-checksum-sha256")
+    return (501, "NotImplemented", f"Header '{header}' not implemented") if refused else None
+
 
 _BY_QUERY = {
     ("POST", "uploads"): "CreateMultipartUpload",
@@ -64,6 +80,9 @@ class FaultyS3:
         endpoint: URL of the proxy, for the client.
         seen: received operations, in order. A part upload includes its number, as in ``UploadPart 2``.
         rate: transfer rate of the `slow` fault, in bytes per second.
+        refusal: simulates a service that does not support a request header.
+        hidden_headers: pattern of the response headers to remove, in lowercase.
+        v1_only: simulates a service without ListObjectsV2, which sends no continuation token.
     """
 
     def __init__(self, upstream: str) -> None:
@@ -75,6 +94,9 @@ class FaultyS3:
         self.endpoint = f"http://127.0.0.1:{self._server.server_port}"
         self.seen: list[str] = []
         self.rate = 2**20
+        self.refusal: Refusal = lambda _operation, _header: None
+        self.hidden_headers = ""
+        self.v1_only = False
 
     def __enter__(self) -> FaultyS3:
         threading.Thread(target=self._server.serve_forever, args=(0.05,), daemon=True).start()
@@ -150,6 +172,10 @@ class FaultyS3:
         if fault in _ERROR_RESPONSES:
             _send_error(request, *_ERROR_RESPONSES[fault])
             return
+        for header in request.headers:
+            if refusal := self.refusal(operation, header.lower()):
+                _send_error(request, *refusal)
+                return
         if fault == "corrupt" and body:
             body = bytes([body[0] ^ 1]) + body[1:]
         upstream = http.client.HTTPConnection(self._upstream, timeout=120)
@@ -163,6 +189,10 @@ class FaultyS3:
         if fault == "lose_answer":
             _reset(request)
             return
+        if self.v1_only and operation == "ListObjectsV2":
+            content = re.sub(rb"<(NextContinuationToken|KeyCount)>[^<]*</\1>", b"", content)
+        for header in {name for name in response.headers if re.fullmatch(self.hidden_headers, name.lower())}:
+            del response.headers[header]
         _relay(request, response, content, cut=fault == "cut")
 
     def _body(self, request: BaseHTTPRequestHandler, length: int, *, slow: bool) -> Iterator[bytes]:

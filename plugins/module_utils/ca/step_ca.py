@@ -17,6 +17,7 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any, Optional
 
+from ..tls_errors import explain_certificate_error
 from .certificates import describe_certificate
 from .errors import CaError
 from .jose import decrypt_key, sign_jwt
@@ -176,12 +177,12 @@ class StepCa:
                 method, request_url, json=body, timeout=self._timeout, verify=self._verify, allow_redirects=False
             )
         except (requests.RequestException, OSError) as error:
-            rejected = "CERTIFICATE_VERIFY_FAILED" in str(error)
-            hint = (
-                ("Check that ca_cert is the step-ca root certificate.")
-                if rejected
-                else "Check that step-ca is running."
-            )
+            hint = "Check that step-ca is running."
+            if "CERTIFICATE_VERIFY_FAILED" in str(error):
+                hint = "Check that ca_cert is the step-ca root certificate."
+                explanation = explain_certificate_error(str(error))
+                if explanation and "ca_cert" not in explanation:
+                    hint = f"Cause: {explanation}"
             # Only the type of the error is shown, as its text may contain parts of the request.
             raise CaError(f"{method} {request_url} failed ({type(error).__name__}). {hint}") from error
         try:

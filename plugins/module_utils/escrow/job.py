@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
@@ -13,12 +13,12 @@ from typing import Any, Optional
 
 from ..errors import CustodesError
 from ..host.files import FileError, new_file
-from ..snapshot.backup import verify_copy
 from ..snapshot.description import describe
 from ..snapshot.download import file_name
 from ..snapshot.errors import SnapshotError
 from ..snapshot.manifest import Origin, known_seal_type
 from ..snapshot.stores.base import Store, StoredSnapshot
+from ..snapshot.verification import verify_copy
 from ..vault.config_changes import read_stanzas
 from ..vault.products import OPENBAO
 from . import isolation
@@ -57,6 +57,7 @@ class Request:
     work_directory: Path
     timeout: float
     extra_config: str = ""
+    warn: Callable[[str], None] = lambda _message: None
 
     def create_node(self, directory: Path, environ: Mapping[str, str]) -> EphemeralNode:
         """Return an ephemeral node that is not started yet."""
@@ -165,7 +166,8 @@ def _create(
                 "escrow_of": {name: source[name] for name in ("sha256", "index")},
             }
             for store in stores:
-                _store(escrow_file, store, manifest)
+                for warning in _store(escrow_file, store, manifest):
+                    request.warn(warning)
     return {"name": manifest["name"], "manifest": manifest, "canaries": secrets, "steps": steps.completed}
 
 
@@ -192,8 +194,8 @@ def _verify_existing(
     return {"canaries": secrets, "steps": steps.completed}
 
 
-def _store(escrow_file: Path, store: Store, manifest: Mapping[str, Any]) -> None:
-    """Write the escrow snapshot to the store, read it back, and only then write its manifest."""
+def _store(escrow_file: Path, store: Store, manifest: Mapping[str, Any]) -> list[str]:
+    """Write the escrow snapshot to the store, read it back, and only then write its manifest. Return warnings."""
     name = str(manifest["name"])
     if any(entry.name == name and not entry.has_manifest for entry in store.list_snapshots()):
         # A killed run left this unverified file behind.
@@ -202,7 +204,9 @@ def _store(escrow_file: Path, store: Store, manifest: Mapping[str, Any]) -> None
         while chunk := file.read(CHUNK):
             writer.write(chunk)
     verify_copy(store, name, manifest["sha256"], read_back=True)
+    warnings = store.check_protection(name)
     store.write_manifest(name, manifest)
+    return warnings
 
 
 def _find_existing(store: Store, sha256: str) -> Optional[dict[str, Any]]:

@@ -24,11 +24,12 @@ from ..vault.client import VaultClient
 from .archive import SnapshotInfo, SnapshotReader
 from .catalog import Copy, find_future_dated, iter_valid_copies
 from .download import SNAPSHOT_API, file_name
-from .errors import SnapshotCorruptError, SnapshotError, StoreError
+from .errors import SnapshotCorruptError, StoreError
 from .generations import MAX_REPORTED, describe_previous, read_generations
 from .manifest import Origin
 from .retention import Retention, select_for_deletion
 from .stores.base import Store, StoredSnapshot
+from .verification import verify_new_copy
 
 MAX_QUEUED_CHUNKS = 8
 """Queue length per destination, in chunks (CHUNK in vault/client.py). These 2 MiB keep a destination busy."""
@@ -101,6 +102,7 @@ class Upload:
         return {
             "label": self.label,
             "required": self.destination.required,
+            "upload_checksum": getattr(self.store, "upload_checksum", None),
             **{name: getattr(self, name) for name in _REPORTED_FIELDS},
         }
 
@@ -217,7 +219,9 @@ class Upload:
             with self.store.writer(name) as writer:
                 for chunk in iter(self._next_chunk, None):
                     writer.write(chunk)
-            self.verification_method = verify_copy(self.store, name, self._manifest["sha256"], self._read_back)
+            self.verification_method = verify_new_copy(
+                self.store, name, self._manifest["sha256"], self._read_back, self.warnings.append
+            )
             self.store.write_manifest(name, self._manifest)
             self.verified = True
         except _DiscardedError:
@@ -232,35 +236,6 @@ class Upload:
         if self._cancelled:
             raise _DiscardedError
         return chunk
-
-
-def verify_copy(store: Store, name: str, sha256: str, read_back: bool) -> str:
-    """Verify the stored copy. Return the method: ``checksum`` or ``read back``.
-
-    Args:
-        read_back: download the complete copy, even if the store reports its checksum.
-
-    Raises:
-        FileError: the copy is different, or the store cannot be read.
-    """
-    matches = None if read_back else store.checksum_matches(name, sha256)
-    if matches:
-        return "checksum"
-    problem = "its checksum is different"
-    if matches is None:
-        reader = SnapshotReader()
-        try:
-            with store.reader(name) as chunks:
-                for chunk in chunks:
-                    reader.feed(chunk)
-            if reader.finish().sha256 == sha256:
-                return "read back"
-        except SnapshotError as error:
-            problem = str(error)
-    raise StoreError(
-        f"The copy {name} in {store.label} is different from the data that was sent: {problem}. A recovery never "
-        "selects a copy automatically if it has no manifest. Check the disk and the network, then run this again."
-    )
 
 
 def scan_destinations(uploads: Sequence[Upload], now: datetime, clean: bool = True) -> None:

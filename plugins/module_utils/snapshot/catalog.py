@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from ..host.files import FileError
-from .errors import StoreError
+from .errors import RefusedError, StoreError
 from .stores.base import Store, StoredSnapshot
 
 MAX_CLOCK_SKEW = timedelta(days=1)
@@ -33,22 +33,35 @@ class Copy:
         return self.store.read_manifest(self.entry.name)
 
 
-def list_copies(stores: Sequence[Store]) -> tuple[list[Copy], list[dict[str, str]]]:
+def list_copies(stores: Sequence[Store], name: str | None = None) -> tuple[list[Copy], list[dict[str, str]]]:
     """Return all copies in all stores, and the stores that could not be read.
 
-    Raises FileError if none could be read.
+    If a store refuses the listing and `name` is set, only that snapshot is looked up in the store.
+    Raises FileError if no store could be read.
     """
     copies: list[Copy] = []
     unreachable = []
     for store in stores:
         try:
-            copies += [Copy(store, entry) for entry in store.list_snapshots()]
+            copies += [Copy(store, entry) for entry in _list_or_look_up(store, name)]
         except FileError as error:
             unreachable.append({"store": store.label, "problem": str(error)})
     if len(unreachable) == len(stores):
         reasons = " ".join(f"[{failure['store']}] {failure['problem']}" for failure in unreachable)
         raise StoreError(f"Cannot read any store: {reasons or 'the list of stores is empty'}")
     return copies, unreachable
+
+
+def _list_or_look_up(store: Store, name: str | None) -> list[StoredSnapshot]:
+    try:
+        return store.list_snapshots()
+    except RefusedError as refusal:
+        if name is None:
+            raise
+        try:
+            return [store.look_up(name)]
+        except FileError as error:
+            raise StoreError(f"{refusal} {error}") from error
 
 
 def find_future_dated(entries: Iterable[StoredSnapshot], now: datetime) -> list[StoredSnapshot]:

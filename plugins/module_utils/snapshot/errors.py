@@ -23,3 +23,7 @@ class SnapshotMismatchError(SnapshotError):
 
 class StoreError(FileError):
     """A store (a directory or a bucket) cannot be used, or does not have the snapshot."""
+
+
+class RefusedError(StoreError):
+    """A store denies access, or has archived the object. The same request would be refused again."""

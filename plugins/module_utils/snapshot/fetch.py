@@ -106,7 +106,7 @@ def fetch(
         SnapshotError: there is no valid candidate. The message lists each copy and the reason.
         FileError: no store can be read, or the file cannot be written.
     """
-    copies, unreachable = list_copies(stores)
+    copies, unreachable = list_copies(stores, name if name.endswith(SUFFIX) else None)
 
     def load_copy(copy: Copy, manifest: dict[str, Any] | None) -> FetchResult:
         # In check mode, the directory may not exist yet.

@@ -20,6 +20,7 @@ _BACKUP_ONLY_OPTIONS = {
     "required",
     "retention",
     "vault_region",
+    "on_missing_protection",
     "object_lock_mode",
     "object_lock_days",
     "storage_class",

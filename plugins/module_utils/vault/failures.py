@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from typing import Any, Union
 from urllib.parse import urlsplit
 
+from ..tls_errors import explain_certificate_error
 from .errors import (
     VaultApiError,
     VaultAuthError,
@@ -78,7 +79,8 @@ def from_exception(
     label = f"{method} {path.replace('/v1/', '', 1)} at {base}"
 
     if "CERTIFICATE_VERIFY_FAILED" in texts or "certificate verify failed" in texts:
-        return VaultConfigError(f"{label}: {_describe_certificate_problem(texts)}"), True
+        explanation = explain_certificate_error(texts, "ca_cert (or VAULT_CACERT)")
+        return VaultConfigError(f"{label}: {explanation or _get_root_cause(causes)}"), True
     if any(mark in texts for mark in ("invalid path:", "NO_CERTIFICATE_OR_CRL")):
         return VaultConfigError(f"{label}: the CA bundle has no certificate in PEM format. Check ca_cert."), True
     if isinstance(error, exceptions.SSLError) or any(isinstance(c, urllib3_exceptions.SSLError) for c in causes):
@@ -148,19 +150,6 @@ def _describe_proxy_problem(causes: list[BaseException], connect: float) -> str:
         return f"no connection to the proxy within {connect:g} s"
     tunnel = next((str(cause) for cause in causes if str(cause).startswith("Tunnel connection failed")), "")
     return f"the proxy did not connect to Vault ({tunnel})" if tunnel else ""
-
-
-def _describe_certificate_problem(texts: str) -> str:
-    if "has expired" in texts:
-        return "the server's certificate has expired. Renew it."
-    if "not yet valid" in texts:
-        return "the server's certificate is not valid yet. Compare the clocks of both hosts."
-    if "mismatch" in texts or "doesn't match" in texts or "not valid for" in texts:
-        return "the server's certificate is for another host name. Use a host name that the certificate lists."
-    return (
-        "the server's certificate was not issued by a trusted CA. Set ca_cert (or VAULT_CACERT) to the CA that issued "
-        "it."
-    )
 
 
 def _get_root_cause(causes: list[BaseException]) -> str:

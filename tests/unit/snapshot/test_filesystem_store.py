@@ -34,6 +34,15 @@ def put(store: filesystem.FilesystemStore, name: str, data: bytes = b"snapshot")
         writer.write(data[3:])
 
 
+def test_looks_up_only_regular_files(tmp_path: Path) -> None:
+    store = open_store({"type": "filesystem", "path": str(tmp_path)})
+    (tmp_path / NEW_NAME).write_bytes(b"data")
+    (tmp_path / OLD_NAME).symlink_to(NEW_NAME)
+    assert [store.look_up(NEW_NAME)] == store.list_snapshots()
+    with pytest.raises(FileError, match="not a regular file"):
+        store.look_up(OLD_NAME)
+
+
 def test_written_files_are_readable_only_by_their_owner(store: filesystem.FilesystemStore, directory: Path) -> None:
     put(store, NEW_NAME)
     store.write_manifest(NEW_NAME, {"index": 7})

@@ -17,6 +17,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import settings
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import SnapshotReader
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import RefusedError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.job import Report
 from lab import archives
@@ -126,7 +127,28 @@ class TestSuccess:
         assert world.metric("verified", '{destination="a"}') == 1
 
 
+class TestPermanentRefusals:
+    def test_archived_copy_is_verified_by_its_checksum(self, world: World) -> None:
+        add_nightly_snapshots(world, "a")
+        world.store("a").errors["reader"] = RefusedError("403 InvalidObjectState")
+        report = world.run(destinations=PRUNED_STORES, read_back_every=1)
+        assert [destination["verification_method"] for destination in report.destinations] == ["checksum", "read back"]
+        assert report.warnings == ["The copy in a was verified only by its checksum. 403 InvalidObjectState"]
+        assert len(report.destinations[0]["pruned"]) == 10
+
+    @pytest.mark.parametrize(("error", "checksum"), [(RefusedError, None), (RefusedError, False), (FileError, True)])
+    def test_other_failed_read_backs_fail_the_run(self, world: World, error: Any, checksum: bool | None) -> None:
+        world.store("a").errors["reader"] = error("unreadable")
+        world.store("a").checksum = lambda: checksum
+        assert world.run(read_back_every=1).result == "failed"
+
+
 class TestVerification:
+    def test_copy_without_the_requested_protection_gets_no_manifest(self, world: World) -> None:
+        world.store("a").errors["check_protection"] = FileError("not locked")
+        assert world.run().result == "failed"
+        assert world.store("a").manifests == {}
+
     def test_reads_back_the_copy_if_the_store_has_no_checksum(self, world: World) -> None:
         world.store("a").checksum = lambda: None
         report = world.run()

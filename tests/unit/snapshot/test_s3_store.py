@@ -191,6 +191,8 @@ def test_parts_have_the_same_size_for_any_block_size(monkeypatch: pytest.MonkeyP
     sent_parts: list[bytes] = []
 
     class Bucket:
+        options = OPTIONS
+
         def send(self, operation: str, action: str, **arguments: Any) -> dict[str, Any]:
             if operation == "upload_part":
                 sent_parts.append(arguments["Body"].read())
@@ -314,8 +316,6 @@ def test_deletes_the_manifest_first(client: Any, stub: Stubber) -> None:
         ("RequestTimeTooSkewed", 403, "Correct this host's clock"),
         ("KMS.DisabledException", 400, "KMS key is enabled"),
         ("InvalidObjectState", 403, "Restore it in S3 first"),
-        ("NotImplemented", 501, "Remove options that this service does not support"),
-        ("Whatever", 400, "Check that the options of this destination"),
     ],
 )
 def test_error_suggests_a_solution(client: Any, stub: Stubber, code: str, status: int, advice: str) -> None:

@@ -78,6 +78,13 @@ class MemoryStore:
         self._fail("checksum")
         return self.checksum()
 
+    def look_up(self, name: str) -> StoredSnapshot:
+        return StoredSnapshot(name, taken_at(name, 0), len(self.data[name]), name in self.manifests)
+
+    def check_protection(self, name: str) -> list[str]:
+        self._fail("check_protection")
+        return []
+
     def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
         self._fail("write_manifest")
         self.manifests[name] = dict(manifest)

@@ -68,11 +68,20 @@ class Store(Protocol):
     def list_snapshots(self) -> list[StoredSnapshot]:
         """Return all complete snapshots, newest first."""
 
+    def look_up(self, name: str) -> StoredSnapshot:
+        """Return one snapshot without listing the store. Raise StoreError if the snapshot does not exist."""
+
     def reader(self, name: str) -> AbstractContextManager[Iterator[bytes]]:
         """Return a context manager that streams the bytes of a snapshot."""
 
     def checksum_matches(self, name: str, sha256: str) -> bool | None:
         """Return whether the store's checksum matches the written data, or None if the store reports no checksum."""
+
+    def check_protection(self, name: str) -> list[str]:
+        """Compare the encryption and the object lock of a new snapshot with the options, and return warnings.
+
+        Raise StoreError if a protection is missing and the options require it.
+        """
 
     def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
         """Write ``<name>.json``."""

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import IO, Any
 
 from ...host.files import explain, new_file, remove_unless_in_use, sync_directory, write_json
-from ..errors import StoreError
+from ..errors import RefusedError, StoreError
 from ..manifest import read_manifest
 from ..names import SUFFIX, taken_at
 from .base import LOCK, MANIFEST_SUFFIX, StoredSnapshot, check_name, is_valid_name, sort_newest_first
@@ -79,6 +79,17 @@ class FilesystemStore:
             raise self._unreadable(error) from error
         return sort_newest_first(snapshots)
 
+    def look_up(self, name: str) -> StoredSnapshot:
+        path = self._path(name)
+        try:
+            status = path.lstat()
+        except OSError as error:
+            raise StoreError(f"Cannot read {path}: {explain(error)}.") from error
+        if not stat.S_ISREG(status.st_mode):
+            raise StoreError(f"Cannot read {path}: it is not a regular file.")
+        has_manifest = os.path.lexists(self._path(name, MANIFEST_SUFFIX))
+        return StoredSnapshot(name, taken_at(name, status.st_mtime), status.st_size, has_manifest)
+
     @contextmanager
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:
         path = self._path(name)
@@ -96,6 +107,10 @@ class FilesystemStore:
     def checksum_matches(self, name: str, sha256: str) -> bool | None:  # noqa: ARG002 - Store interface
         """Return None, because a file system reports no checksum. The caller reads the file back."""
         return None
+
+    def check_protection(self, name: str) -> list[str]:  # noqa: ARG002 - Store interface
+        """Return no warnings, because a directory has no options for encryption or object lock."""
+        return []
 
     def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
         self._make_directory()
@@ -175,4 +190,5 @@ class FilesystemStore:
             )
 
     def _unreadable(self, error: OSError) -> StoreError:
-        return StoreError(f"Cannot read {self._directory}: {explain(error)}. Check its owner, mode and mount.")
+        kind = RefusedError if isinstance(error, PermissionError) else StoreError
+        return kind(f"Cannot read {self._directory}: {explain(error)}. Check its owner, mode and mount.")

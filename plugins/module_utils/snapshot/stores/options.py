@@ -33,6 +33,8 @@ OPTIONS: dict[str, dict[str, dict[str, Any]]] = {
         "tags": {"type": "dict"},
         "object_lock_mode": {"type": "str", "choices": ["GOVERNANCE", "COMPLIANCE"]},
         "object_lock_days": {"type": "int"},
+        "on_missing_protection": {"type": "str", "choices": ["fail", "warn"]},
+        "checksum": {"type": "str", "choices": ["auto", "sha256", "crc32", "md5", "none"]},
     },
 }
 """Options by type of store."""

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import base64
 import json
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
@@ -20,7 +19,9 @@ from ..manifest import MAX_LENGTH, parse_manifest
 from ..names import taken_at
 from .base import LOCK, MANIFEST_SUFFIX, StoredSnapshot, check_name, is_valid_name, sort_newest_first
 from .s3_client import Bucket, S3Error
+from .s3_listing import list_pages
 from .s3_preflight import check_bucket
+from .s3_protection import check_object
 from .s3_upload import Upload, UploadedObject, is_stored, put_object
 
 _CHUNK = 1024 * 1024
@@ -48,7 +49,11 @@ class S3Store:
         self._bucket = Bucket(options, client)
         self._now = now
         self._written: dict[str, UploadedObject] = {}
+        self._requested: dict[str, dict[str, Any]] = {}
+        self._without_manifest: set[str] = set()
         self.label = self._bucket.label
+        self.upload_checksum: str | None = None
+        """Checksum algorithm that the service accepted for the last snapshot."""
         self.clock_offset: int | None = None
         """Seconds by which the clock of the service was ahead of this host's clock in the last listing."""
 
@@ -56,7 +61,12 @@ class S3Store:
     def writer(self, name: str) -> Iterator[Upload]:
         key = self._key(name)
         # If the key exists, it sorts first among the keys with this prefix.
-        response = self._bucket.send("list_objects_v2", f"upload {name}", Prefix=key, MaxKeys=1)
+        try:
+            response = self._bucket.send("list_objects_v2", f"upload {name}", Prefix=key, MaxKeys=1)
+        except S3Error as error:
+            if error.status != 501:
+                raise
+            response = self._bucket.send("list_objects", f"upload {name}", Prefix=key, MaxKeys=1)
         if any(entry["Key"] == key for entry in response.get("Contents", ())):
             raise StoreError(
                 f"{self.label}/{name} already exists and was not overwritten. Check the clock of this host, and run "
@@ -73,11 +83,13 @@ class S3Store:
             upload.abort()
             raise
         upload.close()
+        self._requested[name] = attributes
+        self.upload_checksum = self._written[name].algorithm
 
     def list_snapshots(self) -> list[StoredSnapshot]:
         objects: dict[str, Any] = {}
-        for page in self._bucket.pages(
-            "list_objects_v2", "list the snapshots", Prefix=self._bucket.prefix, Delimiter="/"
+        for page in list_pages(
+            self._bucket, "list_objects_v2", "list the snapshots", Prefix=self._bucket.prefix, Delimiter="/"
         ):
             self.clock_offset = seconds_until(page.get("ResponseMetadata", {}).get("HTTPHeaders", {}).get("date"))
             for entry in page.get("Contents", ()):
@@ -93,6 +105,24 @@ class S3Store:
             if is_valid_name(name)
         )
 
+    def look_up(self, name: str) -> StoredSnapshot:
+        key = self._key(name)
+        try:
+            head = self._bucket.send("head_object", f"read {name}", Key=key)
+        except S3Error as error:
+            if error.status != 403:
+                raise
+            raise StoreError(f"{error} Without s3:ListBucket, a missing object causes the same error.") from error
+        try:
+            self._bucket.send("head_object", f"read {name}{MANIFEST_SUFFIX}", Key=key + MANIFEST_SUFFIX)
+        except S3Error as error:
+            # Without s3:ListBucket, S3 reports a missing object as 403.
+            if error.status not in (403, 404):
+                raise
+            self._without_manifest.add(name)
+        timestamp = taken_at(name, head.get("LastModified", self._now()).timestamp())
+        return StoredSnapshot(name, timestamp, head.get("ContentLength", 0), name not in self._without_manifest)
+
     @contextmanager
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:
         action = f"read {name}"
@@ -107,9 +137,12 @@ class S3Store:
         written = self._written.get(name)
         if written is None:
             return None
-        if written.single_part and written.checksum != base64.b64encode(bytes.fromhex(sha256)).decode():
+        if written.single_part and written.algorithm == "sha256" and written.digest.hex() != sha256:
             return False
         return is_stored(self._bucket, self._key(name), f"read the checksum of {name}", written)
+
+    def check_protection(self, name: str) -> list[str]:
+        return check_object(self._bucket, name, self._requested.get(name, {}))
 
     def write_manifest(self, name: str, manifest: Mapping[str, Any]) -> None:
         data = (json.dumps(manifest, indent=2, sort_keys=True) + "\n").encode()
@@ -128,7 +161,7 @@ class S3Store:
         try:
             body = self._bucket.send("get_object", action, Key=self._key(name) + MANIFEST_SUFFIX)["Body"]
         except S3Error as error:
-            if error.code == "NoSuchKey":
+            if error.code == "NoSuchKey" or (error.status == 403 and name in self._without_manifest):
                 return None
             raise
         data = bytearray()
@@ -143,7 +176,7 @@ class S3Store:
 
     def list_locks(self) -> list[str]:
         prefix = self._bucket.prefix + LOCK.partition("{")[0]
-        pages = self._bucket.pages("list_objects_v2", "list the recovery locks", Prefix=prefix)
+        pages = list_pages(self._bucket, "list_objects_v2", "list the recovery locks", Prefix=prefix)
         keys = [entry["Key"] for page in pages for entry in page.get("Contents", ())]
         return [key[len(self._bucket.prefix) : -len(MANIFEST_SUFFIX)] for key in keys if key.endswith(MANIFEST_SUFFIX)]
 
@@ -156,7 +189,7 @@ class S3Store:
         action = "look for unfinished uploads"
         limit = self._now() - older_than
         cleaned = []
-        for page in self._bucket.pages("list_multipart_uploads", action, Prefix=self._bucket.prefix):
+        for page in list_pages(self._bucket, "list_multipart_uploads", action, Prefix=self._bucket.prefix):
             for upload in page.get("Uploads", ()):
                 name = upload["Key"][len(self._bucket.prefix) :]
                 if is_valid_name(name) and upload["Initiated"] <= limit:

@@ -1,11 +1,12 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""A client for one S3 bucket. Every request has a timeout, and every error message includes the next step."""
+"""A client for one S3 bucket. Every request has a timeout, and every error message includes the response."""
 
 from __future__ import annotations
 
 import os
+import ssl
 import sys
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
@@ -14,7 +15,8 @@ from functools import partial
 from typing import Any
 
 from ...times import parse_retry_after
-from ..errors import StoreError
+from ...tls_errors import explain_certificate_error
+from ..errors import RefusedError, StoreError
 
 CONNECT_TIMEOUT = 5
 """Timeout in seconds. urllib3 also uses it while it sends a body, so a stalled upload times out too."""
@@ -29,7 +31,6 @@ _ADVICE = {
     "RequestTimeTooSkewed": "Correct this host's clock.",
     "InvalidObjectState": "The object is in an archive storage class. Restore it in S3 first, or use another copy.",
     "InvalidStorageClass": "Correct the storage_class option.",
-    "NotImplemented": "Remove options that this service does not support, such as server_side_encryption aws:kms.",
     "PermanentRedirect": "Correct the region option.",
     "AuthorizationHeaderMalformed": "Correct the region option.",
     "IllegalLocationConstraintException": "Correct the region option.",
@@ -42,6 +43,9 @@ _CREDENTIAL_ERRORS = {
     "InvalidToken",
     "TokenRefreshRequired",
 }
+_KMS_KEY_ERRORS = {"KMS.DisabledException", "KMS.NotFoundException", "KMS.KMSInvalidStateException"}
+_THROTTLING_ERRORS = {"SlowDown", "Throttling", "RequestLimitExceeded", "TooManyRequests", "KMS.ThrottlingException"}
+_MAX_MESSAGE_LENGTH = 500
 _HEAD_CODES = {"403": "AccessDenied", "Forbidden": "AccessDenied", "404": "NoSuchKey", "301": "PermanentRedirect"}
 """Error codes for responses to HEAD requests, which have no body with a code."""
 
@@ -52,12 +56,18 @@ class S3Error(StoreError):
     Attributes:
         code: S3 error code, such as ``NoSuchKey``.
         status: HTTP status.
+        recognized: True if the cause is known, and the message includes the next step.
     """
 
-    def __init__(self, message: str, code: str, status: int) -> None:
+    def __init__(self, message: str, code: str, status: int, recognized: bool = False) -> None:
         super().__init__(message)
         self.code = code
         self.status = status
+        self.recognized = recognized
+
+
+class S3RefusedError(S3Error, RefusedError):
+    """The service denies access, or has archived the object."""
 
 
 def format_label(options: Mapping[str, Any]) -> str:
@@ -70,8 +80,8 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
 
     If the options have no credentials, the default AWS credential chain is used: the environment, the AWS
     profile, or the instance role.
-    Other environment variables are ignored, because AWS_ENDPOINT_URL or a proxy could send snapshots to an
-    unexpected host.
+    Endpoints, proxies and CA bundles in the environment or the AWS configuration are ignored, because they could send
+    snapshots to an unexpected host.
 
     Args:
         options: Options of the destination.
@@ -97,30 +107,36 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
     ca_cert = options.get("ca_cert")
     if ca_cert and not os.access(ca_cert, os.R_OK):
         raise StoreError(f"Cannot use {label}: its ca_cert {ca_cert} cannot be read. Correct the path or its mode.")
+    # These settings select other AWS host names or signatures, so they would override or break endpoint_url.
+    variants = {"use_dualstack_endpoint": False, "use_fips_endpoint": False, "signature_version": "s3v4"}
     config = Config(
+        **(variants if options.get("endpoint_url") else {}),
+        defaults_mode="legacy",
         connect_timeout=CONNECT_TIMEOUT,
         read_timeout=timeout,
         retries={"mode": "standard", "total_max_attempts": retries + 1},
         proxies=dict(options.get("proxies") or {}),
         ignore_configured_endpoint_urls=True,
-        # The upload has its own SHA-256, computed once. The caller verifies data that is read back.
+        # The upload has its own checksum, computed once. The caller verifies data that is read back.
         request_checksum_calculation="when_required",
         response_checksum_validation="when_required",
         s3={
             "addressing_style": options.get("addressing_style") or "auto",
+            "use_accelerate_endpoint": False,
+            **({"use_dualstack_endpoint": False} if options.get("endpoint_url") else {}),
             # The signature covers the checksum, and the checksum covers the body. With TLS, one hash is enough.
             "payload_signing_enabled": str(options.get("endpoint_url") or "").startswith("http://"),
         },
         user_agent_extra="custodes.security_dr",
     )
     try:
-        session = Session(profile=options.get("profile"))
+        session = Session(profile=options.get("profile"), session_vars=_get_session_variables(options))
         session.get_component("response_parser_factory").set_parser_defaults(timestamp_parser=timestamp)
         client = session.create_client(
             "s3",
             region_name=options.get("region"),
             endpoint_url=options.get("endpoint_url"),
-            verify=ca_cert,
+            verify=ca_cert or _find_system_trust_store(),
             aws_access_key_id=options.get("access_key"),
             aws_secret_access_key=options.get("secret_key"),
             aws_session_token=options.get("session_token"),
@@ -130,6 +146,23 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
         raise StoreError(f"Cannot use {label}: {error}. Correct the options of this destination.") from error
     client.meta.events.register_first("needs-retry.s3", partial(_get_rate_limit_delay, retries))
     return client
+
+
+def _get_session_variables(options: Mapping[str, Any]) -> dict[str, tuple[None, None, Any, None]]:
+    """Return the botocore settings that have a fixed value, regardless of the environment."""
+    # Client-side monitoring sends the access key and the session token of each request to a UDP port.
+    fixed: dict[str, Any] = {"csm_enabled": False}
+    if options.get("access_key") and options.get("region") and not options.get("profile"):
+        # The options are complete, so an unknown AWS_PROFILE or a damaged file must not stop a backup.
+        fixed.update(profile=None, config_file=os.devnull, credentials_file=os.devnull)
+    return {name: (None, None, value, None) for name, value in fixed.items()}
+
+
+def _find_system_trust_store() -> str | bool:
+    """Return the path of OpenSSL's CA bundle. If there is none, return True, which selects botocore's own bundle."""
+    paths = ssl.get_default_verify_paths()
+    bundles = (paths.openssl_cafile, os.path.join(paths.openssl_capath, "ca-certificates.crt"))
+    return next((path for path in bundles if os.path.isfile(path)), True)
 
 
 def _get_rate_limit_delay(retries: int, response: Any, attempts: int, **_event: Any) -> float | None:
@@ -194,21 +227,19 @@ class Bucket:
             StoreError: The service did not respond.
         """
         from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
+        from botocore.parsers import ResponseParserError  # noqa: PLC0415
 
         try:
             response: dict[str, Any] = getattr(self._client, operation)(Bucket=self.name, **arguments)
         except (ClientError, BotoCoreError) as error:
             raise self._explain(error, action, operation) from error
+        except (ResponseParserError, ValueError) as error:
+            raise self.invalid_response(action, operation, str(error)[:_MAX_MESSAGE_LENGTH]) from error
         return response
 
-    def pages(self, operation: str, action: str, **arguments: Any) -> Iterator[dict[str, Any]]:
-        """Yield every page of a paginated response. Raise the same errors as `send`."""
-        from botocore.exceptions import BotoCoreError, ClientError  # noqa: PLC0415
-
-        try:
-            yield from self._client.get_paginator(operation).paginate(Bucket=self.name, **arguments)
-        except (ClientError, BotoCoreError) as error:
-            raise self._explain(error, action, operation) from error
+    def invalid_response(self, action: str, operation: str, reason: str) -> StoreError:
+        """Return the error for a successful response that cannot be used."""
+        return StoreError(f"{self._describe(action, operation)} returned an invalid response: {reason}.")
 
     def chunks(self, body: Any, action: str, size: int) -> Iterator[bytes]:
         """Stream the body of a response. Raise StoreError if the body is incomplete."""
@@ -219,57 +250,60 @@ class Bucket:
         except BotoCoreError as error:
             raise self._explain(error, action, "get_object") from error
 
-    def _explain(self, error: Any, action: str, operation: str) -> StoreError:
+    def _describe(self, action: str, operation: str) -> str:
         endpoint = str(self._client.meta.endpoint_url)
         proxy = (self.options.get("proxies") or {}).get(endpoint.partition(":")[0], "")
         proxy_note = f" through the proxy {proxy.rpartition('@')[2]}" if proxy else ""
-        location = f"in {self.label} at {endpoint}{proxy_note}"
         request = self._client.meta.method_to_api_mapping[operation]
+        return f"Cannot {action} in {self.label} at {endpoint}{proxy_note}: {request}"
+
+    def _explain(self, error: Any, action: str, operation: str) -> StoreError:
+        start = self._describe(action, operation)
         if not isinstance(getattr(error, "response", None), dict):
             reason = str(error).rstrip(".")
-            return StoreError(
-                f"Cannot {action} {location}: {request} got no response: {reason}. {_get_no_response_advice(error)}"
-            )
+            return StoreError(f"{start} got no response: {reason}. {_get_no_response_advice(error)}".rstrip())
         response, meta = error.response.get("Error", {}), error.response.get("ResponseMetadata", {})
         code, status = str(response.get("Code") or "?"), int(meta.get("HTTPStatusCode") or 0)
         code = "NoSuchBucket" if (operation, code) == ("head_bucket", "404") else _HEAD_CODES.get(code, code)
         tries = f" (tried {meta['RetryAttempts'] + 1} times)" if meta.get("RetryAttempts") else ""
-        message = f"{status} {code}: {str(response.get('Message') or 'no reason given').rstrip('.')}"
-        return S3Error(
-            f"Cannot {action} {location}: {request} failed with {message}{tries}. {_get_advice(code, status, message)}",
-            code,
-            status,
-        )
+        reason = str(response.get("Message") or "no reason given")[:_MAX_MESSAGE_LENGTH].rstrip(".")
+        advice = _get_advice(operation, code, status, reason)
+        kind = S3RefusedError if code in ("AccessDenied", "InvalidObjectState") else S3Error
+        message = f"{start} failed with {status} {code}: {reason}{tries}. {advice}"
+        return kind(message.rstrip(), code, status, recognized=bool(advice))
 
 
-def _get_advice(code: str, status: int, message: str) -> str:
+def _get_advice(operation: str, code: str, status: int, reason: str) -> str:
+    """Return the next step, or an empty string if the error is not recognized."""
+    words = reason.lower().replace(" ", "")
     if code in _CREDENTIAL_ERRORS:
         return "Check that the credentials are valid and have not expired, and that this host's clock is correct."
-    if code.startswith("KMS"):
+    if code in _KMS_KEY_ERRORS:
         return "Check that the KMS key is enabled, is in the bucket's region, and can be used with these credentials."
-    if (status >= 500 and status != 501) or code in (
-        "SlowDown",
-        "Throttling",
-        "RequestLimitExceeded",
-        "TooManyRequests",
-    ):
+    if status in (429, 502, 503, 504) or code in _THROTTLING_ERRORS:
         return "The service is overloaded or unavailable: run this again later, or contact its operator."
-    if "object lock" in message.lower() or "worm" in message.lower():
+    if "missingobjectlockconfiguration" in words:
+        return "Enable object lock for the bucket, or remove object_lock_mode and object_lock_days."
+    if operation == "delete_object" and ("protectedbyobjectlock" in words or "wormprotected" in words):
         return (
             "Object lock protects the object: wait until the lock expires, and set a retention that is longer than "
             "object_lock_days."
         )
-    return _ADVICE.get(code, "Check that the options of this destination match the bucket's settings.")
+    return _ADVICE.get(code, "")
 
 
 def _get_no_response_advice(error: Exception) -> str:
+    """Return the next step, or an empty string if the error is not recognized."""
     name = type(error).__name__
-    if "Credential" in name or "Token" in name or "SSO" in name:
+    if name in ("NoCredentialsError", "PartialCredentialsError"):
         return "Set access_key and secret_key, profile, or AWS_ACCESS_KEY_ID, or assign a role to this host."
-    if "SSL" in name:
-        return "Set ca_cert to the CA certificate of this endpoint."
-    if "Proxy" in name:
+    if name == "SSLError":
+        explanation = explain_certificate_error(str(error)) or ""
+        return explanation[:1].upper() + explanation[1:]
+    if name == "ProxyConnectionError":
         return "Correct or remove this destination's proxies option. Then run this again."
-    if "Param" in name:
+    if name == "ParamValidationError":
         return "Correct the options of this destination."
-    return "Check endpoint_url, region, network and firewall, then run this again."
+    if name in ("EndpointConnectionError", "ConnectTimeoutError", "ReadTimeoutError", "ConnectionClosedError"):
+        return "Check endpoint_url, region, network and firewall, then run this again."
+    return ""

@@ -8,12 +8,13 @@ from __future__ import annotations
 import base64
 import contextlib
 import hashlib
+import zlib
 from collections import deque
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
 from io import BytesIO
-from typing import Any
+from typing import Any, TypeVar
 
 from ..errors import StoreError
 from .s3_client import Bucket, S3Error
@@ -25,6 +26,19 @@ _SMALL_PART_COUNT = 5000
 _LARGE_PART_FACTOR = 8
 _PARALLEL_UPLOADS = 2
 
+_CHECKSUM_FIELDS = {"sha256": "ChecksumSHA256", "crc32": "ChecksumCRC32", "md5": "ContentMD5", "none": ""}
+"""Request field of each checksum algorithm, in order of preference."""
+_TRANSFER_ERRORS = {
+    "BadDigest",
+    "XAmzContentSHA256Mismatch",
+    "XAmzContentChecksumMismatch",
+    "RequestTimeout",
+    "IncompleteBody",
+}
+"""Errors that show damaged data. A weaker checksum would only hide the damage."""
+
+_Result = TypeVar("_Result")
+
 
 @dataclass(frozen=True)
 class UploadedObject:
@@ -32,13 +46,14 @@ class UploadedObject:
 
     Attributes:
         size: Size in bytes.
-        checksum: SHA-256 in base64, as S3 reports it: the checksum of the object, or for a multipart upload the
-            checksum of the parts' checksums.
+        algorithm: ``sha256``, ``crc32``, ``md5`` or ``none``.
+        digest: Checksum of the object, or for a multipart upload the checksum of the parts' checksums.
         single_part: True if the object was sent in a single request.
     """
 
     size: int
-    checksum: str
+    algorithm: str
+    digest: bytes
     single_part: bool
 
 
@@ -48,9 +63,9 @@ class _Part:
     tag: str
     digest: bytes
 
-    @property
-    def api_fields(self) -> dict[str, Any]:
-        return {"PartNumber": self.number, "ETag": self.tag, "ChecksumSHA256": _encode_base64(self.digest)}
+    def to_api_fields(self, algorithm: str) -> dict[str, Any]:
+        checksum = {} if algorithm == "md5" else _get_checksum_field(algorithm, self.digest)
+        return {"PartNumber": self.number, "ETag": self.tag, **checksum}
 
 
 def part_size(number: int) -> int:
@@ -78,6 +93,7 @@ class Upload:
         self._number = 1
         self._size = 0
         self._id: str | None = None
+        self._algorithm = "none"
         self._pool = ThreadPoolExecutor(_PARALLEL_UPLOADS, thread_name_prefix="s3-upload")
         self._in_flight: deque[Future[_Part]] = deque()
         self._sent: list[_Part] = []
@@ -97,51 +113,72 @@ class Upload:
     def finish(self) -> UploadedObject:
         """Complete the upload. Raise StoreError if that fails."""
         if self._id is None:
-            checksum = put_object(self._bucket, self._key, self._action, self._part, self._attributes)
-            return UploadedObject(self._size, checksum, single_part=True)
+            return put_object(self._bucket, self._key, self._action, self._part, self._attributes)
         self._send_part()
         self._wait_for_parts(0)
-        digests = b"".join(part.digest for part in self._sent)
-        written = UploadedObject(self._size, _encode_base64(hashlib.sha256(digests).digest()), single_part=False)
+        digest = _hash(self._algorithm, b"".join(part.digest for part in self._sent))
+        written = UploadedObject(self._size, self._algorithm, digest, single_part=False)
+        try:
+            self._complete(self._algorithm, written)
+        except S3Error as error:
+            if self._algorithm in ("md5", "none") or not _may_reject_checksum(error):
+                raise
+            # The service has accepted the checksum of each part, but not the list of these checksums.
+            self._complete("none", written)
+        return written
+
+    def abort(self) -> None:
+        """Abort the upload and remove its parts. If the service is unavailable, a later `clean` removes them."""
+        self._pool.shutdown(cancel_futures=True)
+        self._discard_parts()
+
+    def close(self) -> None:
+        """Stop the threads."""
+        self._pool.shutdown()
+
+    def _discard_parts(self) -> None:
+        if self._id is not None:
+            with contextlib.suppress(StoreError):
+                self._bucket.without_retries().send(
+                    "abort_multipart_upload", self._action, Key=self._key, UploadId=self._id
+                )
+            self._id = None
+
+    def _complete(self, algorithm: str, written: UploadedObject) -> None:
         try:
             self._bucket.send(
                 "complete_multipart_upload",
                 self._action,
                 Key=self._key,
                 UploadId=self._id,
-                MultipartUpload={"Parts": [part.api_fields for part in self._sent]},
+                MultipartUpload={"Parts": [part.to_api_fields(algorithm) for part in self._sent]},
             )
         except S3Error as error:
             # If the response to the first try was lost, the retry finds no upload, but the object exists.
-            if error.code != "NoSuchUpload" or not is_stored(self._bucket, self._key, self._action, written):
+            # If the service reports no checksum, the caller reads the object back.
+            if error.code != "NoSuchUpload" or is_stored(self._bucket, self._key, self._action, written) is False:
                 raise
-        return written
 
-    def abort(self) -> None:
-        """Abort the upload and remove its parts. If the service is unavailable, a later `clean` removes them."""
-        self._pool.shutdown(cancel_futures=True)
-        if self._id is not None:
-            with contextlib.suppress(StoreError):
-                self._bucket.without_retries().send(
-                    "abort_multipart_upload", self._action, Key=self._key, UploadId=self._id
-                )
-
-    def close(self) -> None:
-        """Stop the threads."""
-        self._pool.shutdown()
+    def _start(self, algorithm: str) -> _Part:
+        """Start the upload and send the first part. A service can reject the checksum in either request."""
+        self._discard_parts()
+        self._algorithm = algorithm
+        response = self._bucket.send(
+            "create_multipart_upload",
+            self._action,
+            Key=self._key,
+            **_get_algorithm_field(algorithm),
+            **self._attributes,
+        )
+        self._id = str(response["UploadId"])
+        return self._upload(self._id, 1, self._part)
 
     def _send_part(self) -> None:
         if self._id is None:
-            response = self._bucket.send(
-                "create_multipart_upload",
-                self._action,
-                Key=self._key,
-                ChecksumAlgorithm="SHA256",
-                **self._attributes,
-            )
-            self._id = str(response["UploadId"])
-        self._wait_for_parts(_PARALLEL_UPLOADS - 1)
-        self._in_flight.append(self._pool.submit(self._upload, self._id, self._number, self._part))
+            self._sent.append(_negotiate(self._bucket, self._start))
+        else:
+            self._wait_for_parts(_PARALLEL_UPLOADS - 1)
+            self._in_flight.append(self._pool.submit(self._upload, self._id, self._number, self._part))
         self._number += 1
         self._part = BytesIO()
 
@@ -151,7 +188,7 @@ class Upload:
             self._sent.append(self._in_flight.popleft().result())
 
     def _upload(self, upload: str, number: int, body: BytesIO) -> _Part:
-        digest = _compute_digest(body)
+        digest = _compute_digest(self._algorithm, body)
         response = self._bucket.send(
             "upload_part",
             f"{self._action} (part {number})",
@@ -159,40 +196,96 @@ class Upload:
             UploadId=upload,
             PartNumber=number,
             Body=body,
-            ChecksumSHA256=_encode_base64(digest),
+            **_get_checksum_field(self._algorithm, digest),
         )
         return _Part(number, str(response["ETag"]), digest)
 
 
-def put_object(bucket: Bucket, key: str, action: str, body: BytesIO, attributes: Mapping[str, Any]) -> str:
-    """Send an object in a single request and return its SHA-256 in base64. Raise StoreError if that fails."""
-    checksum = _encode_base64(_compute_digest(body))
-    bucket.send(
-        "put_object", action, Key=key, Body=body, ChecksumAlgorithm="SHA256", ChecksumSHA256=checksum, **attributes
-    )
-    return checksum
+def put_object(bucket: Bucket, key: str, action: str, body: BytesIO, attributes: Mapping[str, Any]) -> UploadedObject:
+    """Send an object in a single request. Raise StoreError if that fails."""
+
+    def send(algorithm: str) -> UploadedObject:
+        digest = _compute_digest(algorithm, body)
+        fields = {**_get_algorithm_field(algorithm), **_get_checksum_field(algorithm, digest)}
+        size = body.getbuffer().nbytes
+        bucket.send("put_object", action, Key=key, Body=body, **fields, **attributes)
+        return UploadedObject(size, algorithm, digest, single_part=True)
+
+    return _negotiate(bucket, send)
+
+
+def _negotiate(bucket: Bucket, send: Callable[[str], _Result]) -> _Result:
+    """Call `send` with each allowed checksum algorithm until the service accepts one.
+
+    Every upload negotiates with its real requests, because a service can accept an algorithm for a single request
+    and reject it for a multipart upload.
+    """
+    option = bucket.options.get("checksum") or "auto"
+    if option != "auto":
+        return send(option)
+    errors: dict[str, S3Error] = {}
+    for algorithm in _CHECKSUM_FIELDS:
+        try:
+            return send(algorithm)
+        except S3Error as error:
+            if not _may_reject_checksum(error):
+                raise
+            errors[algorithm] = error
+    first, last = errors["sha256"], errors["none"]
+    detail = "" if str(first) == str(last) else f" The result with sha256 was: {first}"
+    raise S3Error(f"{last} The request failed with every checksum, and without one.{detail}", last.code, last.status)
+
+
+def _may_reject_checksum(error: S3Error) -> bool:
+    """Return True if another checksum could succeed. Services have no common error code for an unknown header."""
+    return error.status in (400, 501) and not error.recognized and error.code not in _TRANSFER_ERRORS
 
 
 def is_stored(bucket: Bucket, key: str, action: str, written: UploadedObject) -> bool | None:
     """Return whether the service reports the expected size and checksum, or None if it reports no checksum."""
+    mode = {"ChecksumMode": "ENABLED"} if _get_algorithm_field(written.algorithm) else {}
     try:
-        head = bucket.send("head_object", action, Key=key, ChecksumMode="ENABLED")
+        head = bucket.send("head_object", action, Key=key, **mode)
     except S3Error as error:
         if error.status == 404:
             return False
+        if mode and _may_reject_checksum(error):
+            return None
         raise
     if head["ContentLength"] != written.size:
         return False
-    reported_checksum = head.get("ChecksumSHA256")
+    if written.algorithm == "md5":
+        reported, expected = head.get("ETag", "").strip('"'), written.digest.hex()
+    else:
+        reported, expected = head.get(_CHECKSUM_FIELDS[written.algorithm]), _encode_base64(written.digest)
+    if not reported:
+        return None
     # The checksum may end with a dash and the part count.
-    return None if reported_checksum is None else reported_checksum.split("-")[0] == written.checksum
+    if reported.split("-")[0] == expected:
+        return True
+    # An ETag is not always an MD5, and a CRC may cover the whole object instead of the checksums of its parts.
+    return False if written.algorithm == "sha256" else None
 
 
-def _compute_digest(body: BytesIO) -> bytes:
-    """Return the SHA-256 of the body, and rewind the body to its start."""
+def _get_algorithm_field(algorithm: str) -> dict[str, str]:
+    return {"ChecksumAlgorithm": algorithm.upper()} if algorithm in ("sha256", "crc32") else {}
+
+
+def _get_checksum_field(algorithm: str, digest: bytes) -> dict[str, str]:
+    return {} if algorithm == "none" else {_CHECKSUM_FIELDS[algorithm]: _encode_base64(digest)}
+
+
+def _compute_digest(algorithm: str, body: BytesIO) -> bytes:
+    """Return the checksum of the body, and rewind the body to its start."""
     body.seek(0)
     with body.getbuffer() as view:
-        return hashlib.sha256(view).digest()
+        return _hash(algorithm, view)
+
+
+def _hash(algorithm: str, data: bytes | memoryview) -> bytes:
+    if algorithm == "crc32":
+        return zlib.crc32(data).to_bytes(4, "big")
+    return b"" if algorithm == "none" else hashlib.new(algorithm, data, usedforsecurity=False).digest()
 
 
 def _encode_base64(digest: bytes) -> str:
