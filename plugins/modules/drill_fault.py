@@ -101,7 +101,8 @@ options:
     default: 60.0
   directory:
     description:
-      - Directory for the state of the injected faults.
+      - Directory for the state of the injected faults. The state holds the rollback command, so the module refuses a
+        directory that another user can write to or replace.
     type: path
     default: /run/custodes-drill
 """

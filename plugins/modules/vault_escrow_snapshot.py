@@ -103,7 +103,7 @@ options:
     description:
       - Parent directory for the temporary data of the ephemeral nodes. The module creates a subdirectory with mode 0700
         there. It needs free space of six times the snapshot's C(state_size). Defaults to the system's temporary
-        directory.
+        directory. The module refuses a directory in which another user can replace that subdirectory.
     type: path
   timeout:
     description:

@@ -13,7 +13,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
-from ..host.files import FileError, explain, new_file, read_json
+from ..host.files import FileError, explain, is_refusal, new_file, read_own_json
+from ..host.paths import is_masked, open_for_reading
 from . import zipapp
 from .config import CREDENTIAL_SUFFIX, SECRET_OPTIONS
 from .errors import ServiceError
@@ -102,16 +103,20 @@ class Host:
     def read(self, path: str) -> bytes:
         """Return the content of a file, empty if it does not exist. Raises ServiceError."""
         try:
-            return self.path(path).read_bytes()
+            if is_masked(self.path(path)):
+                return b""
+            with open_for_reading(self.path(path)) as file:
+                return file.read()
         except FileNotFoundError:
             return b""
         except OSError as error:
-            raise ServiceError(f"Cannot read {path}: {explain(error)}. This task needs root (become).") from error
+            advice = "Find out who created it." if is_refusal(error) else "This task needs root (become)."
+            raise ServiceError(f"Cannot read {path}: {explain(error)}. {advice}") from error
 
     def read_config(self, path: str) -> dict[str, Any]:
         """Return a parsed configuration. A missing or invalid file is treated as empty because it will be replaced."""
         with suppress(FileNotFoundError, FileError):
-            return read_json(self.path(path))
+            return read_own_json(self.path(path))
         return {}
 
     def is_up_to_date(self, file: File) -> bool:

@@ -13,14 +13,21 @@ from __future__ import annotations
 import fcntl
 import json
 import os
-import shutil
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from datetime import datetime
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
-from ..host.files import explain
+from ..host.files import explain, new_file
+from ..host.paths import (
+    discard_tree,
+    make_directory,
+    open_private_directory,
+    remove_empty_directory,
+    remove_file,
+    set_up_directory,
+)
 from ..host.run_lock import LOCK
 from ..notify.events import SEVERITIES
 from .desired_state import (
@@ -148,7 +155,7 @@ class Service:
         for directory in [] if self._check_mode else directories:
             # rmdir() fails if the directory contains other files, which means that it is still in use.
             with suppress(OSError):
-                self.host.path(directory).rmdir()
+                remove_empty_directory(self.host.path(directory))
         diffs = [
             {"before_header": path, "after_header": path, "before": before.get(path) or f"{path}\n", "after": ""}
             for path in removed
@@ -172,7 +179,7 @@ class Service:
 
     def _remove(self, path: str) -> None:
         try:
-            self.host.path(path).unlink(missing_ok=True)
+            remove_file(self.host.path(path))
         except OSError as error:
             raise ServiceError(f"Cannot remove {path}: {explain(error)}. Fix the cause and run this again.") from error
 
@@ -198,11 +205,8 @@ class Service:
                 self._apply_change(f"directory {path}", self._create_directory, path, mode)
 
     def _create_directory(self, path: str, mode: int) -> None:
-        directory = self.host.path(path)
         try:
-            directory.parent.mkdir(mode=0o755, parents=True, exist_ok=True)
-            directory.mkdir(mode=mode, exist_ok=True)
-            directory.chmod(mode)
+            set_up_directory(self.host.path(path), mode)
         except OSError as error:
             raise ServiceError(f"Cannot create {path}: {explain(error)}. Fix the cause and run this again.") from error
 
@@ -210,23 +214,21 @@ class Service:
     def _staging_directory(self) -> Iterator[Path]:
         """Yield a locked, root-only temporary directory in memory. Delete any files left by a killed run."""
         directory = self.host.path(f"/run/custodes-{self.desired.command}.new")
-        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
-        handle = os.open(directory, os.O_RDONLY | os.O_NOFOLLOW)
-        try:
-            fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            os.close(handle)
-            raise ServiceError(
-                "Another run is installing the agent on this host. Nothing was changed. Run this again later."
-            ) from None
-        try:
-            for name in ("agent", "config", "credentials", "units"):
-                shutil.rmtree(directory / name, ignore_errors=True)
-                (directory / name).mkdir(mode=0o700)
+        with ExitStack() as stack:
+            try:
+                staging = stack.enter_context(open_private_directory(directory, create=True))
+                fcntl.flock(staging.handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                stack.callback(discard_tree, directory)
+                for name in ("agent", "config", "credentials", "units"):
+                    staging.remove(name)
+                    make_directory(directory / name)
+            except BlockingIOError:
+                raise ServiceError(
+                    "Another run is installing the agent on this host. Nothing was changed. Run this again later."
+                ) from None
+            except OSError as error:
+                raise ServiceError(f"Cannot use {directory}: {explain(error)}. Nothing was changed.") from error
             yield directory
-        finally:
-            shutil.rmtree(directory, ignore_errors=True)
-            os.close(handle)
 
     def _validate_files(self, all_files: Sequence[File], changed_files: Sequence[File], interpreter: str) -> None:
         """Validate the new configuration with the new agent, and the new units with systemd. Raises ServiceError."""
@@ -239,8 +241,7 @@ class Service:
                     self.desired.config_file: config,
                     **{credential_path(name): credentials / name for name in self.desired.credentials},
                 }.get(file.path, directory / "units" / os.path.basename(file.path))
-                handle = os.open(target, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600)
-                with os.fdopen(handle, "wb") as stream:
+                with new_file(target, sync=False) as stream:
                     stream.write(self._get_staged_content(file, interpreter))
             if any(file.description == "agent" for file in changed_files):
                 self._check_python(interpreter)
@@ -254,8 +255,7 @@ class Service:
         for name in credential_names(self.desired.config) - set(self.desired.credentials):
             content = self.host.read(credential_path(name))
             if content:
-                handle = os.open(directory / name, os.O_WRONLY | os.O_CREAT, 0o600)
-                with os.fdopen(handle, "wb") as stream:
+                with new_file(directory / name, sync=False) as stream:
                     stream.write(content)
 
     def _get_staged_content(self, file: File, interpreter: str) -> bytes:

@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import Optional
 
 from ..host.files import FileError, explain, new_file
+from ..host.paths import open_for_reading
 
 # This import makes Ansible send the CLI and all its dependencies to the host with every module that imports
 # this file.
@@ -176,7 +177,8 @@ def describe(content: bytes) -> str:
 def read_installed(dest: Path) -> tuple[bytes, int]:
     """Return the file's content and mode, or (b"", 0) if it does not exist. Raises FileError."""
     try:
-        return dest.read_bytes(), dest.stat().st_mode & 0o7777
+        with open_for_reading(dest) as file:
+            return file.read(), os.fstat(file.fileno()).st_mode & 0o7777
     except FileNotFoundError:
         return b"", 0
     except OSError as error:

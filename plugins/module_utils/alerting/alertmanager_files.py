@@ -20,8 +20,10 @@ from contextlib import suppress
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
+from ..host.directories import open_directory
 from ..host.files import FileError, explain
 from ..host.owned_files import Change, Content, put, read
+from ..host.paths import remove_empty_directory, set_up_directory
 from .errors import AlertingError
 from .prometheus import Http
 
@@ -183,7 +185,8 @@ class ConfigFiles:
 
     def _plan_secret_removal(self, names_to_keep: Sequence[str] | Mapping[str, str]) -> list[Change]:
         try:
-            names = sorted(os.listdir(self.secrets_directory))
+            with open_directory(self.secrets_directory) as directory:
+                names = directory.names()
         except FileNotFoundError:
             return []
         except OSError as error:
@@ -201,8 +204,7 @@ class ConfigFiles:
             put(temp_path, after._replace(mode=0o600))
             code, output = self._check(temp_path)
         finally:
-            with suppress(FileNotFoundError):
-                os.unlink(temp_path)
+            put(temp_path, None)
         if code != 0:
             output = output.replace(temp_path, self.dest).strip()[-1500:]
             raise AlertingError(f"amtool rejects {self.dest}: {output} Nothing was changed.")
@@ -254,19 +256,11 @@ class ConfigFiles:
         if not any(change.after and os.path.dirname(change.path) == self.secrets_directory for change in changes):
             return
         try:
-            # Never follow a link that Alertmanager's user may have created.
-            if not os.path.islink(self.secrets_directory):
-                os.makedirs(self.secrets_directory, exist_ok=True)
-            handle = os.open(self.secrets_directory, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC)
-            try:
-                os.fchown(handle, -1, self._gid)
-                os.fchmod(handle, DIRECTORY_MODE)
-            finally:
-                os.close(handle)
+            set_up_directory(self.secrets_directory, DIRECTORY_MODE, gid=self._gid)
         except OSError as error:
             raise AlertingError(f"Cannot create {self.secrets_directory}: {explain(error)}.") from error
 
     def _remove_directory(self) -> None:
         # Keep the directory if it still contains secrets.
         with suppress(OSError):
-            os.rmdir(self.secrets_directory)
+            remove_empty_directory(self.secrets_directory)

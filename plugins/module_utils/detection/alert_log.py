@@ -16,7 +16,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from typing import Any, Optional
 
-from ..host.files import explain
+from ..host.files import explain, sync_directory
+from ..host.paths import open_or_create_directory, split
 from .errors import DetectionError
 from .findings import Finding, create_finding, one_line
 from .scan_state import format_utc
@@ -117,21 +118,18 @@ def _translate_os_errors(path: str) -> Iterator[None]:
 def _open_directory(path: str) -> Iterator[int]:
     """Open the log's directory, so that it cannot be replaced while in use. Raises OSError and DetectionError."""
     directory = os.path.dirname(path)
-    with suppress(FileExistsError):
-        os.mkdir(directory, 0o700)
-        _sync(os.path.dirname(directory))
-    handle = os.open(directory, _READ | os.O_DIRECTORY)
-    try:
-        info = os.fstat(handle)
+    is_new = not os.path.lexists(directory)
+    with open_or_create_directory(directory) as opened:
+        if is_new:
+            sync_directory(split(directory)[0])
+        info = opened.status
         if info.st_uid != os.geteuid() or info.st_mode & 0o022:
             raise DetectionError(
                 f"{directory} belongs to user ID {info.st_uid} and has mode {stat.S_IMODE(info.st_mode):04o}, so "
                 f"others could replace the log. Set the directory's owner to user ID {os.geteuid()} and its mode "
                 "to 0700."
             )
-        yield handle
-    finally:
-        os.close(handle)
+        yield opened.handle
 
 
 def _append(directory: int, path: str, text: bytes, max_bytes: int, keep: int, *, sync: bool = True) -> dict[str, Any]:
@@ -200,14 +198,6 @@ def _exists(directory: int, name: str) -> bool:
     except FileNotFoundError:
         return False
     return True
-
-
-def _sync(directory: str) -> None:
-    handle = os.open(directory or ".", _READ | os.O_DIRECTORY)
-    try:
-        os.fsync(handle)
-    finally:
-        os.close(handle)
 
 
 def _find_logged_ids(directory: int, name: str, event_ids: Iterable[str], search_bytes: int, keep: int) -> set[str]:

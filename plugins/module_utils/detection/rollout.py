@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
 from ..host.files import FileError, explain, new_file, read_json, write_json
+from ..host.paths import make_directory
 from ..notify.events import SEVERITIES
 
 SUMMARY, UNFINISHED = "summary.json", "unfinished"
@@ -109,7 +110,7 @@ def format_table(hosts: Mapping[str, Mapping[str, Any]], waiting: Sequence[str])
 
 def _write(directory: Path, hosts: Hosts, unfinished: Iterable[str], now: datetime) -> None:
     try:
-        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        make_directory(directory)
     except OSError as error:
         raise FileError(f"Cannot create {directory}: {explain(error)}. Choose a directory that is writable.") from error
     write_json(directory / SUMMARY, {"updated": now.strftime("%Y-%m-%dT%H:%M:%SZ"), "hosts": hosts})

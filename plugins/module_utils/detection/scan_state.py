@@ -27,7 +27,9 @@ import time
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple, Optional
 
-from ..host.files import FileError, Name, explain, new_file
+from ..host.directories import open_directory
+from ..host.files import FileError, Name, explain, is_refusal, new_file
+from ..host.paths import open_for_reading, split
 from .errors import DetectionError
 from .findings import Finding, Scan, create_finding
 from .rules import RULES, SEVERITIES
@@ -98,11 +100,13 @@ class ScanState:
         Raises DetectionError if this user lacks permission to read the file.
         """
         try:
-            with open(path, "rb") as file:
+            with open_for_reading(path, own=True) as file:
                 data = file.read()
         except FileNotFoundError:
             return cls()
         except PermissionError as error:
+            if is_refusal(error):
+                return cls(load_error=explain(error))
             raise DetectionError(f"Cannot read {path}: {explain(error)}. Run this as root.") from error
         except OSError as error:
             return cls(load_error=explain(error))
@@ -359,16 +363,18 @@ def _parse_open_finding(row: Mapping[str, Any]) -> OpenFinding:
 
 def _back_up_damaged_file(path: str) -> None:
     """Keep a damaged file under a backup name. If MAX_DAMAGED_COPIES backups exist, replace the last backup."""
-    names = [f"{path}.damaged.{number}" for number in range(1, MAX_DAMAGED_COPIES + 1)]
+    parent, source = split(path)
+    names = [f"{source}.damaged.{number}" for number in range(1, MAX_DAMAGED_COPIES + 1)]
     try:
-        for name in names:
-            if not os.path.exists(name):
-                os.link(path, name)
+        with open_directory(parent) as directory:
+            handle, existing = directory.handle, directory.names()
+            status = os.lstat(source, dir_fd=handle)
+            if any(os.path.samestat(status, os.lstat(name, dir_fd=handle)) for name in names if name in existing):
                 return
-            if os.path.samefile(name, path):
-                return
-        os.unlink(names[-1])
-        os.link(path, names[-1])
+            backup = next((name for name in names if name not in existing), names[-1])
+            if backup in existing:
+                os.unlink(backup, dir_fd=handle)
+            os.link(source, backup, src_dir_fd=handle, dst_dir_fd=handle, follow_symlinks=False)
     except FileNotFoundError:
         return
     except OSError as error:

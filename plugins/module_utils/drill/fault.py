@@ -21,7 +21,8 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
-from ..host.files import FileError, explain, read_json, write_json
+from ..host.files import FileError, explain, is_refusal, read_own_json, write_json
+from ..host.paths import open_private_directory, remove_file
 from .errors import DrillError
 from .times import format_timestamp
 
@@ -321,22 +322,40 @@ class FaultInjector:
         return self._directory / f"{name}.rolled-back"
 
     def state(self, name: str) -> Optional[dict[str, Any]]:
-        """Return the state of an injected fault, or None if no fault of this name is injected. Raises FileError."""
+        """Return the state of an injected fault, or None if no fault of this name is injected.
+
+        Raises:
+            FileError: the state cannot be read, or another user could have written its rollback command.
+        """
         try:
-            return read_json(self._state_file(name))
+            with open_private_directory(self._directory) as directory:
+                directory.check_private(self._state_file(name).name)
+            return read_own_json(self._state_file(name))
         except FileNotFoundError:
             return None
+        except OSError as error:
+            raise self._directory_error("read the state in", error) from error
+
+    def _directory_error(self, action: str, error: OSError) -> FileError:
+        advice = (
+            "The state holds a command that this user runs. Use a directory that no other user can write to or replace."
+            if is_refusal(error)
+            else "Use become."
+        )
+        return FileError(f"Cannot {action} {self._directory}: {explain(error)}. {advice}")
 
     def _write_state(self, name: str, state: dict[str, Any]) -> None:
         try:
-            self._directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+            # The rollback timer later writes to this directory by name, which is safe only in a private directory.
+            with open_private_directory(self._directory, create=True):
+                pass
         except OSError as error:
-            raise FileError(f"Cannot create {self._directory}: {explain(error)}. Use become.") from error
+            raise self._directory_error("create", error) from error
         write_json(self._state_file(name), state)
 
     def _delete_state(self, name: str) -> None:
-        self._state_file(name).unlink(missing_ok=True)
-        self._timer_file(name).unlink(missing_ok=True)
+        remove_file(self._state_file(name))
+        remove_file(self._timer_file(name))
 
 
 def _check_name(name: str) -> None:

@@ -16,7 +16,8 @@ from pathlib import Path
 from typing import Any, Optional
 
 from ..host import playbook_lock, textfile
-from ..host.files import FileError, explain, read_json, write_json
+from ..host.files import FileError, explain, read_json, read_own_json, write_json
+from ..host.paths import make_directory, remove_file
 from . import chain
 from .errors import DrillError
 from .times import format_timestamp, parse_timestamp
@@ -69,7 +70,7 @@ class Drill:
         killed_record = None
         if not self.check_mode:
             try:
-                self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+                make_directory(self.directory)
             except OSError as error:
                 raise FileError(f"Cannot create {self.directory}: {explain(error)}. Use another directory.") from error
             playbook_lock.acquire(self.directory, playbook_lock.current_holder(), LOCK)
@@ -215,12 +216,12 @@ class Drill:
             write_json(
                 self.directory / name, {**chain.link(record, records[-1] if records else None), "signature": None}
             )
-        (self.directory / JOURNAL).unlink(missing_ok=True)
+        remove_file(self.directory / JOURNAL)
         return name
 
     def _read_journal(self) -> Optional[Json]:
         try:
-            return read_json(self.directory / JOURNAL)
+            return read_own_json(self.directory / JOURNAL)
         except FileNotFoundError:
             return None
 

@@ -71,6 +71,7 @@ class SshSigner:
             raise DrillError("Cannot verify an SSH signature without allowed_signers. Set this option.")
         if not os.path.exists(self._signers):
             raise DrillError(f"Cannot verify an SSH signature: the allowed signers file {self._signers} is missing.")
+        # Not through host/: the file is created exclusively under a random name, and a signature is public.
         with tempfile.NamedTemporaryFile("w", suffix=".sig") as file:
             file.write(signature)
             file.flush()

@@ -10,11 +10,9 @@ import ctypes
 import fcntl
 import json
 import os
-import shutil
 import signal
 import socket
 import subprocess
-import tempfile
 import time
 from collections.abc import Callable, Iterator, Mapping
 from datetime import datetime, timezone
@@ -23,7 +21,8 @@ from types import FrameType
 from typing import Any, Optional
 
 from ..host.directories import Directory, open_directory
-from ..host.files import FileError, explain
+from ..host.files import FileError, explain, new_file
+from ..host.paths import discard_tree, make_directory, make_temporary_directory, open_file, remove_tree
 from ..vault.client import Connection, VaultClient
 from ..vault.errors import VaultError, VaultUnreachableError
 from ..vault.health import read_health
@@ -53,8 +52,8 @@ def temporary_directory(parent: Path) -> Iterator[Path]:
             for name in parent_directory.names():
                 if name.startswith(PREFIX):
                     _remove_unless_in_use(parent_directory, name)
-        directory = Path(tempfile.mkdtemp(prefix=PREFIX, dir=parent))
-        lock = os.open(directory / "lock", os.O_RDWR | os.O_CREAT, 0o600)
+        directory = Path(make_temporary_directory(parent, PREFIX))
+        lock = open_file(directory / "lock", os.O_RDWR | os.O_CREAT)
     except OSError as error:
         raise FileError(
             f"Cannot create a work directory in {parent}: {explain(error)}. Choose another directory."
@@ -68,7 +67,7 @@ def temporary_directory(parent: Path) -> Iterator[Path]:
         for number in exit_signals:
             signal.signal(number, signal.SIG_IGN)
         try:
-            shutil.rmtree(directory)
+            remove_tree(directory)
         except OSError as error:
             raise FileError(
                 f"Cannot remove {directory}: {explain(error)}. It contains a copy of Vault's data: remove it now."
@@ -119,7 +118,7 @@ class EphemeralNode:
         self._sleep, self._monotonic = sleep, monotonic
         self._process: Optional[subprocess.Popen[bytes]] = None
         self._log = directory / "vault.log"
-        (directory / "data").mkdir(mode=0o700, parents=True)
+        make_directory(directory / "data")
         certificate, key = loopback_certificate(datetime.now(timezone.utc))
         self._write("ca.pem", certificate)
         self._write("key.pem", key)
@@ -135,7 +134,7 @@ class EphemeralNode:
             found = find_cause(self._log.read_text(errors="replace"))
             if found["cause"]:
                 error.args = (f"{error} {found['cause']} Log of the ephemeral node on this host: '{found['line']}'.",)
-        shutil.rmtree(self.directory, ignore_errors=True)
+        discard_tree(self.directory)
 
     @property
     def address(self) -> str:
@@ -162,7 +161,7 @@ class EphemeralNode:
             if os.getppid() != parent:
                 os._exit(1)
 
-        with self._log.open("ab") as log:
+        with os.fdopen(open_file(self._log, os.O_WRONLY | os.O_APPEND | os.O_CREAT), "ab") as log:
             try:
                 self._process = subprocess.Popen(
                     command,
@@ -223,7 +222,7 @@ class EphemeralNode:
         return " / ".join((problem_lines or lines)[-4:]) or "(nothing)"
 
     def _write(self, name: str, content: bytes) -> None:
-        with os.fdopen(os.open(self.directory / name, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "wb") as file:
+        with new_file(self.directory / name, sync=False) as file:
             file.write(content)
 
     def _config(self, seal: Mapping[str, Mapping[str, Any]]) -> dict[str, Any]:

@@ -15,12 +15,15 @@ import os
 import stat
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from typing import IO
+from typing import IO, Union
 
-from .files import Name
+PathName = Union[str, "os.PathLike[str]"]
+"""A path. Host scans avoid pathlib, because importing it takes 3 ms."""
 
 _DIRECTORY_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
-_MAX_LINKS = 40
+# With O_PATH, which only Linux has, the parents of a directory need only the search permission.
+_SEARCH_FLAGS = _DIRECTORY_FLAGS | getattr(os, "O_PATH", 0)
+MAX_LINKS = 40
 
 
 class Directory:
@@ -39,6 +42,18 @@ class Directory:
         """Return the names of all entries, sorted."""
         return sorted(os.listdir(self.handle))
 
+    def contains(self, name: str) -> bool:
+        """Return whether an entry exists. A link is not followed."""
+        try:
+            self.mode(name)
+        except FileNotFoundError:
+            return False
+        return True
+
+    def is_shared(self) -> bool:
+        """Return whether a user other than root and the current user can add or replace entries."""
+        return self.status.st_uid not in (0, os.geteuid()) or bool(self.status.st_mode & 0o022)
+
     def mode(self, name: str) -> int:
         """Return the type and permissions of an entry. A link is not followed."""
         return os.stat(name, dir_fd=self.handle, follow_symlinks=False).st_mode
@@ -56,17 +71,67 @@ class Directory:
         """Create a subdirectory that only the current user can open, and open it."""
         os.mkdir(name, 0o700, dir_fd=self.handle)
         with self.open_subdirectory(name) as subdirectory:
-            if subdirectory.status.st_uid != os.geteuid():
+            if subdirectory.status.st_uid != os.geteuid() or subdirectory.names():
                 raise _make_permission_error(subdirectory.path, "was replaced by another directory")
             yield subdirectory
 
+    @contextmanager
+    def open_or_create(self, name: str, mode: int) -> Iterator[Directory]:
+        """Open a subdirectory, and create it if it is missing. `open_directory` describes the accepted owners."""
+        with suppress(FileExistsError):
+            os.mkdir(name, mode, dir_fd=self.handle)
+        with self._enter(name) as directory:
+            _check_owner(self, directory)
+            yield directory
+
     def read(self, name: str) -> IO[bytes]:
         """Open a regular file for reading. Fail without blocking for other file types, such as a FIFO."""
-        handle = self.open(name, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
-        if not stat.S_ISREG(os.fstat(handle).st_mode):
+        return os.fdopen(self.open_file(name, os.O_RDONLY), "rb")
+
+    def open_file(self, name: str, flags: int, mode: int = 0o600, *, own: bool = False) -> int:
+        """Open a regular file and return its descriptor. Refuse a link that another user could have planted.
+
+        In a world-writable directory, the file must belong to root, the current user or the owner of the directory.
+
+        Args:
+            flags: flags for os.open. They must not include O_TRUNC, which would act before the checks.
+            mode: permissions of the file if it is created.
+            own: whether the rule about the file's owner applies in every directory that other users can write to.
+        """
+        handle = self.open(name, flags | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC, mode)
+        try:
+            self._check_file(name, os.fstat(handle), own=own)
+        except OSError:
             os.close(handle)
-            raise _make_permission_error(os.path.join(self.path, name), "is not a regular file")
-        return os.fdopen(handle, "rb")
+            raise
+        return handle
+
+    def _check_file(self, name: str, status: os.stat_result, *, own: bool) -> None:
+        path = os.path.join(self.path, name)
+        if not stat.S_ISREG(status.st_mode):
+            raise _make_permission_error(path, "is not a regular file")
+        if not self.is_shared():
+            return
+        is_foreign = status.st_uid not in (0, os.geteuid(), self.status.st_uid)
+        if is_foreign and (own or self.status.st_mode & stat.S_IWOTH):
+            raise _make_permission_error(path, f"belongs to another user (ID {status.st_uid})")
+        # The only user who can write to the directory gains nothing from a hard link to that user's own file.
+        if status.st_uid == self.status.st_uid and not self.status.st_mode & 0o022:
+            return
+        # Count the links by name, because an attacker can remove the planted name after the file is open.
+        entry = os.stat(name, dir_fd=self.handle, follow_symlinks=False)
+        if entry.st_nlink != 1 or not os.path.samestat(entry, status):
+            raise _make_permission_error(path, "is a hard link or was replaced while it was opened")
+
+    def check_private(self, name: str) -> None:
+        """Raise PermissionError unless the entry is a regular file that only root or the current user can change."""
+        with self.read(name) as file:
+            status = os.fstat(file.fileno())
+        if status.st_uid not in (0, os.geteuid()) or status.st_mode & 0o022:
+            raise _make_permission_error(
+                os.path.join(self.path, name),
+                f"is writable by another user (owner ID {status.st_uid}, mode {stat.S_IMODE(status.st_mode):04o})",
+            )
 
     def write(self, name: str) -> IO[bytes]:
         """Create a file with mode 0600 and open it for writing. Fails if the file exists."""
@@ -92,7 +157,7 @@ class Directory:
 
     def rename(self, name: str, destination: Directory, new_name: str) -> None:
         """Move an entry to another open directory on the same file system. A link is moved, not followed."""
-        os.rename(name, new_name, src_dir_fd=self.handle, dst_dir_fd=destination.handle)
+        os.replace(name, new_name, src_dir_fd=self.handle, dst_dir_fd=destination.handle)
 
     def remove(self, name: str) -> None:
         """Remove a file, a link or a directory with its content, if it exists. A link is not followed."""
@@ -113,10 +178,10 @@ class Directory:
         finally:
             os.close(directory.handle)
 
-    def open(self, name: str, flags: int) -> int:
+    def open(self, name: str, flags: int, mode: int = 0o600) -> int:
         """Open an entry and return its file descriptor. The flags must include O_NOFOLLOW."""
         try:
-            return os.open(name, flags, dir_fd=self.handle)
+            return os.open(name, flags, mode, dir_fd=self.handle)
         except OSError as error:
             # If O_DIRECTORY is set, a link is reported as "Not a directory".
             if error.errno in (errno.ELOOP, errno.ENOTDIR) and stat.S_ISLNK(self.mode(name)):
@@ -127,36 +192,52 @@ class Directory:
 
 
 @contextmanager
-def open_directory(path: Name) -> Iterator[Directory]:
+def open_directory(path: PathName) -> Iterator[Directory]:
     """Open a directory by its path.
 
     A link in the path is followed only if root or the current user created the link and no other user can replace it.
     A directory that belongs to another user is opened only if root or the current user owns its parent. Subdirectories
     of that directory must belong to the same user, to root or to the current user.
     """
-    current, remaining_parts, links = (
-        Directory(os.open("/", _DIRECTORY_FLAGS), "/"),
-        _split_path(os.path.abspath(path)),
-        0,
-    )
+    with open_path(path) as directory:
+        yield directory
+
+
+@contextmanager
+def open_path(path: PathName, *, create_mode: int | None = None, protected: bool = False) -> Iterator[Directory]:
+    """Open a directory as `open_directory` does.
+
+    Args:
+        create_mode: if set, create a missing directory with this mode, and missing parents with mode 0755. The missing
+            target of a link is not created, because it may be a missing mount.
+        protected: whether to refuse a path in which another user can replace an entry.
+    """
+    path = os.path.join(os.getcwd(), path) if protected and not os.path.isabs(path) else os.fspath(path)
+    current = _open_start("/" if path.startswith("/") else ".")
+    remaining_parts, links = [(name, create_mode) for name in _split_path(path)], 0
     try:
         while remaining_parts:
-            name = remaining_parts.pop(0)
-            target = _read_trusted_link(current, name)
+            name, mode = remaining_parts.pop(0)
+            if mode is not None and not current.contains(name):
+                with suppress(FileExistsError):
+                    os.mkdir(name, 0o755 if remaining_parts else mode, dir_fd=current.handle)
+            target = read_trusted_link(current, name)
             if target is not None:
                 links += 1
-                if links > _MAX_LINKS:
-                    raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), os.fspath(path))
-                remaining_parts = [*_split_path(target), *remaining_parts]
+                if links > MAX_LINKS:
+                    raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), path)
+                remaining_parts = [*((part, None) for part in _split_path(target)), *remaining_parts]
                 if target.startswith("/"):
-                    current = _close_and_switch(current, Directory(os.open("/", _DIRECTORY_FLAGS), "/"))
+                    current = _close_and_switch(current, _open_start("/"))
                 continue
-            child = Directory(current.open(name, _DIRECTORY_FLAGS), os.path.join(current.path, name))
-            owners = {0, os.geteuid(), current.status.st_uid}
-            foreign = child.status.st_uid not in owners and not _is_trusted(current)
-            current = _close_and_switch(current, child)
-            if foreign:
-                raise _make_owner_error(child)
+            parent = current
+            current = _close_and_switch(
+                parent, Directory(parent.open(name, _SEARCH_FLAGS), os.path.join(parent.path, name))
+            )
+            _check_owner(parent, current)
+            if protected:
+                _check_protected(current)
+        current = _close_and_switch(current, Directory(current.open(".", _DIRECTORY_FLAGS), current.path))
         yield current
     finally:
         os.close(current.handle)
@@ -172,6 +253,27 @@ def _split_path(path: str) -> list[str]:
     return [part for part in path.split("/") if part not in ("", ".")]
 
 
+def _open_start(path: str) -> Directory:
+    return Directory(os.open(path, _SEARCH_FLAGS), path)
+
+
+def _check_owner(parent: Directory, child: Directory) -> None:
+    if child.status.st_uid not in (0, os.geteuid(), parent.status.st_uid) and not _is_trusted(parent):
+        raise _make_owner_error(child)
+
+
+def _check_protected(directory: Directory) -> None:
+    """Raise PermissionError if another user can replace the current user's entries in the directory."""
+    status = directory.status
+    if status.st_uid not in (0, os.geteuid()):
+        raise _make_owner_error(directory)
+    # Many systems give each user a group of their own and the umask 002.
+    write_bits = stat.S_IWOTH if status.st_gid in (0, os.getegid()) else stat.S_IWOTH | stat.S_IWGRP
+    if status.st_mode & write_bits and not status.st_mode & stat.S_ISVTX:
+        mode = stat.S_IMODE(status.st_mode)
+        raise _make_permission_error(directory.path, f"is writable by other users (mode {mode:04o})")
+
+
 def _close_and_switch(old: Directory, new: Directory) -> Directory:
     os.close(old.handle)
     return new
@@ -182,11 +284,12 @@ def _is_trusted(directory: Directory) -> bool:
     return directory.status.st_uid in (0, os.geteuid()) and not directory.status.st_mode & stat.S_IWOTH
 
 
-def _read_trusted_link(directory: Directory, name: str) -> str | None:
+def read_trusted_link(directory: Directory, name: str) -> str | None:
     """Return the target of a link that no other user controls, or None for any other entry."""
     status = os.stat(name, dir_fd=directory.handle, follow_symlinks=False)
-    # In a sticky directory, such as /tmp, no other user can replace the link.
-    is_protected = _is_trusted(directory) or (directory.status.st_uid == 0 and directory.status.st_mode & stat.S_ISVTX)
+    # In a sticky directory, such as /tmp, no other user can replace the link, but one can add a hard link to a link.
+    is_sticky = directory.status.st_uid == 0 and directory.status.st_mode & stat.S_ISVTX
+    is_protected = _is_trusted(directory) or (is_sticky and status.st_nlink == 1)
     if not stat.S_ISLNK(status.st_mode) or status.st_uid not in (0, os.geteuid()) or not is_protected:
         return None
     return os.readlink(name, dir_fd=directory.handle)

@@ -12,16 +12,17 @@ import os
 import signal
 import stat
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager, suppress
-from typing import IO, TYPE_CHECKING, Any, Union
+from contextlib import ExitStack, contextmanager, suppress
+from typing import IO, TYPE_CHECKING, Any
 
 from ..errors import CustodesError
+from .directories import Directory, PathName, open_directory
+from .paths import open_for_reading, split
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-Name = Union[str, "os.PathLike[str]"]
-"""A path. Host scans avoid pathlib, because importing it takes 3 ms."""
+Name = PathName
 
 RESERVED_BYTES = 64 * 1024
 """Bytes to reserve for a key file. Five key shares encrypted with 4096-bit PGP keys use a fifth of this space."""
@@ -44,69 +45,76 @@ def new_file(dest: Name, *, sync: bool = True) -> Iterator[IO[bytes]]:
     """Write a temporary file that is renamed to `dest` when the block succeeds, and is deleted when it fails.
 
     Partial files left by killed runs are deleted the next time that `dest` is written. If `sync` is false, the file
-    may have its old content or be empty after a power failure.
+    may have its old content or be empty after a power failure. A link at `dest` is replaced, not followed.
 
     Raises:
-        FileError: the directory cannot be written, or the disk is full.
+        FileError: the directory cannot be written, `open_directory` refuses its path, or the disk is full.
     """
-    directory, name = os.path.split(os.fspath(dest))
-    directory = directory or "."
+    parent, name = split(dest)
     prefix, suffix = f".{name}.", ".partial"
     # Avoid tempfile: importing it would account for a tenth of a host scan's run time.
-    partial = os.path.join(directory, f"{prefix}{os.urandom(8).hex()}{suffix}")
-    try:
-        for entry in os.listdir(directory):
-            if entry.startswith(prefix) and entry.endswith(suffix):
-                remove_unless_in_use(os.path.join(directory, entry))
-        handle = os.open(partial, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
-    except OSError as error:
-        raise FileError(
-            f"Cannot write to {directory}: {explain(error)}. "
-            "Create the directory, or choose one that this user can write to."
-        ) from error
-    try:
-        with os.fdopen(handle, "wb") as file:
-            fcntl.flock(file, fcntl.LOCK_EX)
-            yield file
-            file.flush()
-            if sync:
-                os.fsync(file.fileno())
-            os.replace(partial, dest)
-            if sync:
-                sync_directory(directory)
-    except OSError as error:
-        if error.filename is not None and os.fspath(error.filename) not in (partial, os.fspath(dest)):
-            raise
-        raise FileError(
-            f"Cannot write {dest}: {explain(error)}. No partial file was left, and any existing file is unchanged. "
-            "Free disk space or choose another directory, then run this again."
-        ) from error
-    finally:
-        with suppress(FileNotFoundError):
-            os.unlink(partial)
+    partial = f"{prefix}{os.urandom(8).hex()}{suffix}"
+    with ExitStack() as stack:
+        try:
+            directory = stack.enter_context(open_directory(parent))
+            for entry in directory.names():
+                if entry.startswith(prefix) and entry.endswith(suffix):
+                    _remove_unless_in_use(directory, entry)
+            handle = directory.open(partial, os.O_RDWR | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW | os.O_CLOEXEC)
+        except OSError as error:
+            advice = (
+                "Nothing was written. Choose a path that no other user controls."
+                if is_refusal(error)
+                else "Create the directory, or choose one that this user can write to."
+            )
+            raise FileError(f"Cannot write to {parent}: {explain(error)}. {advice}") from error
+        try:
+            with os.fdopen(handle, "wb") as file:
+                fcntl.flock(file, fcntl.LOCK_EX)
+                yield file
+                file.flush()
+                if sync:
+                    os.fsync(file.fileno())
+                directory.rename(partial, directory, name)
+                if sync:
+                    os.fsync(directory.handle)
+        except OSError as error:
+            if error.filename is not None and os.fspath(error.filename) not in (partial, os.fspath(dest)):
+                raise
+            raise FileError(
+                f"Cannot write {dest}: {explain(error)}. No partial file was left, and any existing file is unchanged. "
+                "Free disk space or choose another directory, then run this again."
+            ) from error
+        finally:
+            with suppress(FileNotFoundError):
+                os.unlink(partial, dir_fd=directory.handle)
+
+
+def is_refusal(error: OSError) -> bool:
+    """Return whether this package refused a path that another user controls. The system did not raise such an error."""
+    return error.errno == errno.EPERM and error.strerror != os.strerror(errno.EPERM)
 
 
 def remove_unless_in_use(path: Name) -> bool:
     """Delete a partial file if no process is still writing to it. Return whether it was deleted."""
-    with suppress(OSError), open(path, "rb", opener=_open_nonblocking) as file:
+    parent, name = split(path)
+    with suppress(OSError), open_directory(parent) as directory:
+        return _remove_unless_in_use(directory, name)
+    return False
+
+
+def _remove_unless_in_use(directory: Directory, name: str) -> bool:
+    with suppress(OSError), directory.read(name) as file:
         fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        os.unlink(path)
+        os.unlink(name, dir_fd=directory.handle)
         return True
     return False
 
 
-def _open_nonblocking(path: str, flags: int) -> int:
-    """Open a file without following a symlink or blocking on a FIFO, since an attacker could have planted either."""
-    return os.open(path, flags | os.O_NOFOLLOW | os.O_NONBLOCK)
-
-
 def sync_directory(directory: Name) -> None:
     """Sync a directory, so that renames and deletions in it survive a power failure. Raises OSError."""
-    handle = os.open(directory, os.O_RDONLY)
-    try:
-        os.fsync(handle)
-    finally:
-        os.close(handle)
+    with open_directory(directory) as opened:
+        os.fsync(opened.handle)
 
 
 def write_json(dest: Name, value: Mapping[str, Any]) -> None:
@@ -118,7 +126,10 @@ def write_json(dest: Name, value: Mapping[str, Any]) -> None:
 def check_unused(dest: Path) -> None:
     """Raise FileError if the file is not empty or cannot be read."""
     try:
-        has_content = dest.exists() and dest.read_bytes().strip()
+        with open_for_reading(dest) as file:
+            has_content = file.read(MAX_JSON_BYTES).strip()
+    except FileNotFoundError:
+        return
     except OSError as error:
         raise FileError(
             f"Cannot write {dest}: {explain(error)}. Choose a directory that this user can write to."
@@ -142,13 +153,14 @@ def reserved_json(dest: Path) -> Iterator[Callable[[Mapping[str, Any]], None]]:
         FileError: the file exists, or there is not enough space. Nothing was fetched yet.
     """
     blocked_signals = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
-    try:
-        handle = _open_for_keys(dest)
-    except OSError as error:
-        raise FileError(
-            f"Cannot write {dest}: {explain(error)}. Choose a directory that this user can write to."
-        ) from error
-    with os.fdopen(handle, "r+b") as file:
+    with ExitStack() as stack:
+        try:
+            directory = stack.enter_context(open_directory(dest.parent))
+            file = stack.enter_context(os.fdopen(_open_for_keys(directory, dest), "r+b"))
+        except OSError as error:
+            raise FileError(
+                f"Cannot write {dest}: {explain(error)}. Choose a directory that this user can write to."
+            ) from error
         if file.read().strip():
             raise _exists_error(dest)
         try:
@@ -158,7 +170,8 @@ def reserved_json(dest: Path) -> Iterator[Callable[[Mapping[str, Any]], None]]:
             file.flush()
             os.fsync(file.fileno())
         except OSError as error:
-            dest.unlink(missing_ok=True)
+            with suppress(FileNotFoundError):
+                os.unlink(dest.name, dir_fd=directory.handle)
             raise FileError(
                 f"Not enough space for {dest}: {explain(error)}. Nothing was changed. Free disk space first."
             ) from error
@@ -177,11 +190,11 @@ def reserved_json(dest: Path) -> Iterator[Callable[[Mapping[str, Any]], None]]:
             signal.pthread_sigmask(signal.SIG_UNBLOCK, blocked_signals)
 
 
-def _open_for_keys(dest: Path) -> int:
+def _open_for_keys(directory: Directory, dest: Path) -> int:
     """Create the file, or open the reserved empty file left by a killed run. Raises FileError and OSError."""
     flags = os.O_RDWR | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
     with suppress(FileExistsError):
-        return os.open(dest, flags | os.O_CREAT | os.O_EXCL, 0o600)
+        return os.open(dest.name, flags | os.O_CREAT | os.O_EXCL, 0o600, dir_fd=directory.handle)
     # In a directory that other users can write to, an attacker could prepare a file or a link, and would then receive
     # the keys.
     refusal = FileError(
@@ -189,9 +202,9 @@ def _open_for_keys(dest: Path) -> int:
         "changed. Find out who created it, rename it, and choose a directory that only this user can write to."
     )
     try:
-        handle = os.open(dest, flags)
+        handle = directory.open_file(dest.name, flags)
     except OSError as error:
-        if error.errno in (errno.ELOOP, errno.EACCES, errno.ENXIO, errno.EISDIR):
+        if error.errno in (errno.EPERM, errno.EACCES, errno.ENXIO, errno.EISDIR):
             raise refusal from error
         raise
     status = os.fstat(handle)
@@ -213,6 +226,31 @@ def read_regular(path: Name, max_bytes: int) -> bytes:
             data += part
     finally:
         os.close(handle)
+    if len(data) > max_bytes:
+        raise OSError(0, f"it is larger than {max_bytes} bytes")
+    return data
+
+
+def read_own_json(path: Name) -> dict[str, Any]:
+    """Read a JSON object that an earlier run wrote. Refuse a file or a link that another user planted.
+
+    Raises:
+        FileNotFoundError: the file does not exist.
+        FileError: the file is refused, cannot be read, or is not a JSON object.
+    """
+    try:
+        with open_for_reading(path, own=True) as file:
+            data = read_at_most(file, MAX_JSON_BYTES)
+    except FileNotFoundError:
+        raise
+    except OSError as error:
+        raise FileError(f"Cannot read {path}: {explain(error)}.") from error
+    return parse_json(data, path)
+
+
+def read_at_most(file: IO[bytes], max_bytes: int) -> bytes:
+    """Return the content of an open file. Raises OSError if it has more than `max_bytes` bytes."""
+    data = file.read(max_bytes + 1)
     if len(data) > max_bytes:
         raise OSError(0, f"it is larger than {max_bytes} bytes")
     return data

@@ -7,10 +7,13 @@ from __future__ import annotations
 
 import os
 import stat
-from contextlib import suppress
 from typing import NamedTuple, Optional
 
-from .files import FileError, explain, new_file, read_regular
+from .files import FileError, explain, new_file, read_at_most
+from .paths import open_for_reading, remove_file
+
+NOT_OURS = "(not written by this module, and not shown: it may hold secrets)\n"
+"""The text that a diff shows instead of content from another author."""
 
 
 class Content(NamedTuple):
@@ -33,11 +36,12 @@ class Change(NamedTuple):
 def read(path: str, max_bytes: int) -> Optional[Content]:
     """Return the file's content, or None if it does not exist.
 
-    Raises FileError if the file is unreadable or exceeds `max_bytes` bytes.
+    Raises FileError if the file is unreadable, exceeds `max_bytes` bytes, or is reached through a symbolic or hard link
+    that another user controls.
     """
     try:
-        status = os.stat(path)
-        data = read_regular(path, max_bytes)
+        with open_for_reading(path) as file:
+            status, data = os.fstat(file.fileno()), read_at_most(file, max_bytes)
     except FileNotFoundError:
         return None
     except OSError as error:
@@ -49,11 +53,11 @@ def put(path: str, content: Optional[Content]) -> None:
     """Replace the file, or delete it if the content is None. Raises FileError."""
     try:
         if content is None:
-            with suppress(FileNotFoundError):
-                os.unlink(path)
+            remove_file(path)
             return
         with new_file(path) as file:
             file.write(content.data)
+            file.flush()
             os.fchown(file.fileno(), content.uid, content.gid)
             os.fchmod(file.fileno(), content.mode)
     except OSError as error:

@@ -24,7 +24,8 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import IO
 
-from .files import FileError, explain
+from .files import FileError, explain, is_refusal
+from .paths import open_file
 from .user import user_name
 
 _KEEPER_SCRIPT = """
@@ -199,12 +200,14 @@ def _try_lock(file: IO[str], path: Path) -> bool:
 
 def _open(path: Path, run_kind: str) -> IO[str]:
     try:
-        return os.fdopen(os.open(path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600), "r+", encoding="utf-8")
+        return os.fdopen(open_file(path, os.O_RDWR | os.O_CREAT, own=True), "r+", encoding="utf-8")
     except OSError as error:
         hint, foreign_owner = "Choose a directory that this user can write to.", False
         with suppress(OSError):
             foreign_owner = path.parent.stat().st_uid not in (os.geteuid(), 0)
-        if isinstance(error, PermissionError) and (foreign_owner or os.path.lexists(path)):
+        if is_refusal(error):
+            hint = "Find out who created it, or choose a directory that only this user can write to."
+        elif isinstance(error, PermissionError) and (foreign_owner or os.path.lexists(path)):
             hint = (
                 f"It belongs to another user, whose {run_kind} may be running. Ask them before you choose another "
                 "directory."

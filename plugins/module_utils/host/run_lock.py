@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
 from .files import FileError, Name, explain
+from .paths import make_directory, open_file
 
 LOCK = "run.lock"
 
@@ -33,8 +34,8 @@ def locked(directory: Name, run_kind: str) -> Iterator[None]:
     """
     path = os.path.join(directory, LOCK)
     try:
-        os.makedirs(directory, mode=0o700, exist_ok=True)
-        handle = os.open(path, os.O_RDWR | os.O_CREAT, 0o600)
+        make_directory(directory)
+        handle = open_file(path, os.O_RDWR | os.O_CREAT, own=True)
     except OSError as error:
         raise FileError(
             f"Cannot write {path}: {explain(error)}. Set state_directory to a directory that this user can write to."

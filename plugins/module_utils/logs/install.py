@@ -12,7 +12,6 @@ from __future__ import annotations
 import http.client
 import os
 import re
-import shutil
 import tempfile
 import time
 import urllib.request
@@ -21,6 +20,15 @@ from contextlib import suppress
 from typing import NamedTuple, Optional
 
 from ..host.files import FileError, explain, new_file
+from ..host.owned_files import NOT_OURS
+from ..host.paths import (
+    discard_tree,
+    is_masked,
+    make_directory,
+    make_temporary_directory,
+    open_for_reading,
+    remove_file,
+)
 from .errors import LogsError
 from .fluent_bit import PRIMARY, SECONDARY
 
@@ -48,10 +56,14 @@ class File(NamedTuple):
 
 
 class Change(NamedTuple):
-    """A file to change. `before` is its current content, or None if it does not exist."""
+    """A file to change. `before` is its current content, or None if it does not exist.
+
+    `is_foreign` is true if the current file belongs to another user. The diff then omits the current content.
+    """
 
     desired: File
     before: Optional[str]
+    is_foreign: bool = False
 
     @property
     def diff(self) -> dict[str, str]:
@@ -61,7 +73,7 @@ class Change(NamedTuple):
             # Show that a value has changed without showing the value.
             after += "# A value has changed.\n" if before == after else ""
         header = {"before_header": self.desired.path, "after_header": self.desired.path}
-        return {**header, "before": before, "after": after}
+        return {**header, "before": NOT_OURS if self.is_foreign else before, "after": after}
 
 
 def mask_values(environment: str) -> str:
@@ -122,7 +134,7 @@ class Installation:
 
     def plan_changes(self) -> list[Change]:
         """Return the files whose content or mode differs. Raises LogsError."""
-        candidates = [Change(file, self._read(file)) for file in self._files]
+        candidates = [self._read(file) for file in self._files]
         return [
             change
             for change in candidates
@@ -149,18 +161,24 @@ class Installation:
                     "Nothing was changed."
                 )
             return False
-        directory = tempfile.mkdtemp(prefix="custodes-fluent-bit-")
+        try:
+            directory = make_temporary_directory(tempfile.gettempdir(), "custodes-fluent-bit-")
+        except OSError as error:
+            raise LogsError(
+                f"Cannot create a temporary directory in {tempfile.gettempdir()}: {explain(error)}. Nothing was "
+                "changed. Set TMPDIR to another directory."
+            ) from error
         try:
             temp_paths = {
                 file.path: os.path.join(directory, os.path.basename(file.path)) for file in self._files_to_validate
             }
             for file in self._files_to_validate:
-                with open(temp_paths[file.path], "w", encoding="utf-8", opener=_open_private) as stream:
-                    stream.write(file.content or "")
+                with new_file(temp_paths[file.path], sync=False) as stream:
+                    stream.write((file.content or "").encode())
             self._validate_units(temp_paths)
             return self._dry_run(temp_paths[self._files_to_validate[0].path], directory)
         finally:
-            shutil.rmtree(directory, ignore_errors=True)
+            discard_tree(directory)
 
     def _dry_run(self, config: str, directory: str) -> bool:
         code, output = self._run([self._binary, "--dry-run", "-c", config], self._secrets)
@@ -304,12 +322,14 @@ class Installation:
             return True
         return os.stat(self._path(change.desired)).st_mode & 0o7777 == change.desired.mode
 
-    def _read(self, file: File) -> Optional[str]:
+    def _read(self, file: File) -> Change:
         try:
-            with open(self._path(file), encoding="utf-8") as stream:
-                return stream.read()
+            if is_masked(self._path(file)):
+                return Change(file, "")
+            with open_for_reading(self._path(file)) as stream:
+                return Change(file, stream.read().decode(), os.fstat(stream.fileno()).st_uid != os.geteuid())
         except FileNotFoundError:
-            return None
+            return Change(file, None)
         except (OSError, UnicodeDecodeError) as error:
             reason = explain(error) if isinstance(error, OSError) else "it is not text"
             raise LogsError(f"Cannot read {file.path}: {reason}.") from error
@@ -318,10 +338,9 @@ class Installation:
         path = self._path(file)
         try:
             if content is None:
-                with suppress(FileNotFoundError):
-                    os.unlink(path)
+                remove_file(path)
                 return
-            os.makedirs(os.path.dirname(path), mode=0o755, exist_ok=True)
+            make_directory(os.path.dirname(path), 0o755)
             with new_file(path) as stream:
                 stream.write(content.encode())
                 os.fchmod(stream.fileno(), file.mode)
@@ -329,7 +348,3 @@ class Installation:
             raise LogsError(str(error)) from error
         except OSError as error:
             raise LogsError(f"Cannot write {file.path}: {explain(error)}.") from error
-
-
-def _open_private(path: str, flags: int) -> int:
-    return os.open(path, flags, 0o600)

@@ -8,14 +8,13 @@ Sources: systemd's "Native Journal Protocol"; Kubernetes' format of container lo
 
 from __future__ import annotations
 
-import errno
 import os
 import secrets
 import socket
-import stat
 import time
 from datetime import datetime, timezone
 
+from ..host.paths import open_file
 from .errors import LogsError
 
 JOURNAL = "/run/systemd/journal/socket"
@@ -57,12 +56,9 @@ def append_to_file(marker: str, path: str, line_format: str = "plain") -> float:
         if line_format == "cri"
         else f"{stamp} {_format_message(marker)}\n"
     )
-    flags = os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
     try:
-        handle = os.open(path, flags, 0o644)
+        handle = open_file(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o644)
         try:
-            if not stat.S_ISREG(os.fstat(handle).st_mode):
-                raise OSError(errno.EINVAL, "it is not a regular file")
             # Use a single write so that the line is not interleaved with output from other programs.
             os.write(handle, line.encode())
         finally:

@@ -10,7 +10,8 @@ from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
 
-from ..host.files import FileError, explain, read_json, write_json
+from ..host.files import FileError, explain, read_own_json, write_json
+from ..host.paths import remove_file, rename
 
 JOURNAL_FILE = "journal.json"
 INIT_FILE = "init.json"
@@ -39,7 +40,7 @@ class Journal:
     def load(cls, directory: Path) -> Journal | None:
         """Return the journal of a previous run, or None if there is none. Raises FileError if it is damaged."""
         try:
-            return cls(directory, read_json(directory / JOURNAL_FILE))
+            return cls(directory, read_own_json(directory / JOURNAL_FILE))
         except FileNotFoundError:
             return None
 
@@ -66,7 +67,7 @@ class Journal:
         path = self.directory / JOURNAL_FILE
         start_time = datetime.fromisoformat(self.data["started_at"])
         try:
-            path.rename(self.directory / f"journal-{start_time:%Y%m%dT%H%M%SZ}.json")
+            rename(path, f"journal-{start_time:%Y%m%dT%H%M%SZ}.json")
         except OSError as error:
             raise FileError(
                 f"Cannot rename {path}: {explain(error)}. Move the file to another directory yourself."
@@ -105,12 +106,13 @@ class Journal:
 
     def close(self) -> None:
         """Remove the journal and the temporary cluster's keys. Raises FileError."""
-        try:
-            # Keep any keys that this recovery did not create.
-            for name in (JOURNAL_FILE, INIT_FILE) if self.data.get("initializing") else (JOURNAL_FILE,):
-                (self.directory / name).unlink(missing_ok=True)
-        except OSError as error:
-            raise FileError(f"Cannot remove {error.filename}: {explain(error)}. Remove the file yourself.") from error
+        # Keep any keys that this recovery did not create.
+        for name in (JOURNAL_FILE, INIT_FILE) if self.data.get("initializing") else (JOURNAL_FILE,):
+            path = self.directory / name
+            try:
+                remove_file(path)
+            except OSError as error:
+                raise FileError(f"Cannot remove {path}: {explain(error)}. Remove the file yourself.") from error
 
     def _write(self) -> None:
         write_json(self.directory / JOURNAL_FILE, self.data)

@@ -19,7 +19,7 @@ from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from typing import Any
 
-from ..host.directories import Directory
+from ..host.directories import Directory, open_directory
 from ..host.files import FileError, explain, read_json
 
 RACE_GRACE_PERIOD = 15.0
@@ -77,14 +77,10 @@ def _open_parent_directory(path: str) -> Iterator[Directory]:
     """Open the directory of the lock. Converts any OSError raised in the block to a FileError."""
     parent = os.path.dirname(path)
     try:
-        handle = os.open(parent, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC)
-        try:
-            directory = Directory(handle, parent)
-            if directory.status.st_uid not in (0, os.geteuid()) or directory.status.st_mode & 0o022:
+        with open_directory(parent) as directory:
+            if directory.is_shared():
                 raise FileError(f"Cannot lock {path}: other users can write to {parent}.")
             yield directory
-        finally:
-            os.close(handle)
     except OSError as error:
         raise FileError(f"Cannot lock {path}: {explain(error)}.") from error
 

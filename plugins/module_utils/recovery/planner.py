@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from ..host.files import FileError, explain, read_json
+from ..host.paths import rename
 from ..snapshot.passport import get_passport
 from ..vault.client import VaultClient
 from ..vault.cluster import read_cluster
@@ -190,4 +191,4 @@ def _archive_keys(init_file: Path) -> None:
     number = 1
     while (backup_path := init_file.with_suffix(f".{number}.json")).exists():
         number += 1
-    init_file.rename(backup_path)
+    rename(init_file, backup_path.name)

@@ -14,6 +14,7 @@ from typing import Any
 
 from ..host import playbook_lock as lock
 from ..host.files import FileError, explain, new_file, write_json
+from ..host.paths import make_directory
 from .diagnosis import explain_failure
 from .errors import RecoveryError
 from .journal import Journal
@@ -53,7 +54,7 @@ class Recovery:
         """
         if self.writes:
             try:
-                self.directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+                make_directory(self.directory)
             except OSError as error:
                 raise FileError(
                     f"Cannot create {self.directory}: {explain(error)}. Choose another directory."

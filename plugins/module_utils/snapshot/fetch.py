@@ -268,6 +268,7 @@ def _download_if_needed(fetched: FetchResult, check: bool) -> None:
             if info.sha256 == manifest.get("sha256"):
                 fetched.info, fetched.changed = info, not manifest_path(path).is_file()
     if check and fetched.info is None and not (manifest or {}).get("passport"):
+        # Not through host/: this opens the null device.
         with Path(os.devnull).open("wb") as sink:
             fetched.info = _receive(fetched.copy, path, sink)
     if check or not fetched.changed:

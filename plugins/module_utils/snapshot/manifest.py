@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import IO, Any
 
 from ..host.files import damaged_file_error, parse_json, read_json, write_json
+from ..host.paths import remove_file
 from ..host.user import user_name
 from ..schema import sanitize
 from ..vault.products import OPENBAO, VAULT, detect_product, reports_seal_type
@@ -147,7 +148,7 @@ def remove_stale_manifest(snapshot: Path, new_file: IO[bytes]) -> None:
     new_file.flush()
     os.fsync(new_file.fileno())
     with suppress(IsADirectoryError):
-        manifest_path(snapshot).unlink(missing_ok=True)
+        remove_file(manifest_path(snapshot))
 
 
 def read_manifest(snapshot: Path) -> dict[str, Any] | None:

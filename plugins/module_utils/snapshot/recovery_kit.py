@@ -6,11 +6,12 @@
 from __future__ import annotations
 
 import json
-import os
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from ..host.directories import open_directory
 from ..host.files import FileError, explain, read_regular
+from ..host.paths import split
 
 VAULT_CA, STORE_CA = "vault-ca.pem", "store-ca.pem"
 MAX_BUNDLE_BYTES = 4 * 2**20
@@ -94,7 +95,7 @@ def write_kit(directory: str, vault: Mapping[str, Any], destinations: list[Mappi
             f"Cannot create {directory}: it already exists. Nothing was changed. Choose a new directory."
         ) from error
     except OSError as error:
-        raise FileError(f"Cannot write the recovery kit: {error.filename or directory}: {explain(error)}.") from error
+        raise FileError(f"Cannot write the recovery kit: {directory}: {explain(error)}.") from error
     return list(_collect_warnings(store))
 
 
@@ -105,15 +106,11 @@ def _format_yaml(value: object) -> str:
 
 
 def _create(directory: str, files: Mapping[str, bytes]) -> None:
-    os.mkdir(directory, 0o700)
-    # The owner of the parent directory could replace the new directory, for example with a link to /etc/ansible.
-    handle = os.open(directory, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
-    try:
+    parent_path, directory_name = split(directory)
+    with open_directory(parent_path) as parent, parent.create(directory_name) as kit:
         for name, content in files.items():
-            with open(os.open(name, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600, dir_fd=handle), "wb") as file:
+            with kit.write(name) as file:
                 file.write(content)
-    finally:
-        os.close(handle)
 
 
 def _collect_warnings(store: Mapping[str, Any]) -> Iterator[str]:

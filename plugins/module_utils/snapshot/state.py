@@ -9,7 +9,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
-from ..host.files import FileError, read_json, write_json
+from ..host.files import FileError, read_own_json, write_json
 
 STATE = "state.json"
 
@@ -41,7 +41,7 @@ def load(directory: Path) -> State:
     """Read the state, which is empty before the first run. Raises FileError if it is damaged."""
     path = directory / STATE
     try:
-        return State(**read_json(path))
+        return State(**read_own_json(path))
     except FileNotFoundError:
         return State()
     except TypeError as error:

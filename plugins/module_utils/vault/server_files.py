@@ -14,7 +14,6 @@ import grp
 import os
 import pwd
 import re
-import shutil
 import stat
 import tempfile
 from collections.abc import Callable, Iterator, Sequence
@@ -22,7 +21,8 @@ from contextlib import contextmanager
 from typing import NamedTuple, Optional
 
 from ..host.files import explain
-from ..host.owned_files import Content, put, read
+from ..host.owned_files import NOT_OURS, Content, put, read
+from ..host.paths import discard_tree, make_temporary_directory, set_up_directory
 from .config_changes import find_harmful_changes, hide_secrets
 from .errors import VaultConfigError
 
@@ -31,6 +31,7 @@ STAGE = "@STAGE@"
 MAX_FILE_BYTES = 1024 * 1024
 """Maximum number of bytes to read from an existing file."""
 HIDDEN = "(hidden)\n"
+_MARKER = b"# Managed by Ansible (role custodes.security_dr.vault_server)."
 
 # The disk check also fails for other disks of the host, such as read-only images, which are always full. The telemetry
 # check reports any telemetry as an incomplete Stackdriver configuration.
@@ -190,14 +191,7 @@ class ServerFiles:
 
     def _create_directory(self, directory: Directory) -> None:
         try:
-            os.makedirs(directory.path, mode=0o755, exist_ok=True)
-            # Use a descriptor, because the owner of the parent directory could replace the path.
-            handle = os.open(directory.path, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
-            try:
-                os.fchown(handle, *self._owner(directory))
-                os.fchmod(handle, directory.mode)
-            finally:
-                os.close(handle)
+            set_up_directory(directory.path, directory.mode, *self._owner(directory))
         except OSError as error:
             raise VaultConfigError(
                 f"Cannot create the directory {directory.path}: {explain(error)}. Fix the cause, then run this again."
@@ -207,12 +201,16 @@ class ServerFiles:
     def _stage(self) -> Iterator[str]:
         """Create the temporary directory for the validation. Root can write to it; Vault's user can only read it."""
         desired, user = self._desired, self._desired.user
-        stage = tempfile.mkdtemp(prefix="vault-check-")
         try:
-            os.chown(stage, self._root[0], user.gid)
-            os.chmod(stage, 0o750)  # noqa: S103 - Vault's group reads it
-            os.mkdir(f"{stage}/data", 0o700)
-            os.chown(f"{stage}/data", user.uid, user.gid)
+            stage = make_temporary_directory(tempfile.gettempdir(), "vault-check-")
+        except OSError as error:
+            raise VaultConfigError(
+                f"Cannot create a temporary directory in {tempfile.gettempdir()}: {explain(error)}. Nothing was "
+                "changed. Set TMPDIR to another directory."
+            ) from error
+        try:
+            set_up_directory(stage, 0o750, self._root[0], user.gid)
+            set_up_directory(f"{stage}/data", 0o700, user.uid, user.gid)
             texts = {certificate.name: (certificate.content, user.gid, 0o640) for certificate in desired.certificates}
             texts["vault.hcl"] = (desired.validation_config.replace(STAGE, stage), user.gid, 0o640)
             texts["vault.env"] = (desired.environment.content, self._root[1], 0o600)
@@ -220,7 +218,7 @@ class ServerFiles:
                 put(f"{stage}/{name}", Content(text.encode(), mode, self._root[0], gid))
             yield stage
         finally:
-            shutil.rmtree(stage, ignore_errors=True)
+            discard_tree(stage)
 
     def _check_changes(self, before: dict[str, Optional[Content]]) -> None:
         config, environment = self._desired.config, self._desired.environment
@@ -302,7 +300,13 @@ def _build_diff(file: _File, before: Optional[Content]) -> dict[str, str]:
     def render(content: Optional[Content]) -> str:
         if content is None:
             return ""
-        return HIDDEN if file.secret else hide_secrets(content.data.decode(errors="replace"))
+        if file.secret:
+            return HIDDEN
+        # `hide_secrets` knows only the secrets that this collection can write.
+        lost_marker = _MARKER in file.content.data and _MARKER not in content.data
+        if content.uid != file.content.uid or lost_marker:
+            return NOT_OURS
+        return hide_secrets(content.data.decode(errors="replace"))
 
     after = f"{HIDDEN}new\n" if file.secret else render(file.content)
     return {"before_header": file.path, "after_header": file.path, "before": render(before), "after": after}

@@ -313,9 +313,10 @@ class TestFile:
         def refuse(*_arguments: object) -> None:
             raise PermissionError(13, "Permission denied")
 
-        monkeypatch.setattr("builtins.open", refuse)
-        with pytest.raises(DetectionError, match="Run this as root"):
-            ScanState.load(path)
+        with monkeypatch.context() as patch:
+            patch.setattr(os, "open", refuse)
+            with pytest.raises(DetectionError, match="Run this as root"):
+                ScanState.load(path)
 
     @pytest.mark.parametrize("change", ["cut", "flip", "empty", "text", "append"])
     def test_damaged_file_is_kept_and_reported(self, path: Path, change: str) -> None:

@@ -114,7 +114,6 @@ def test_the_directory_of_a_killed_run_is_removed_but_an_active_one_is_kept(tmp_
 def test_files_of_another_user_are_not_opened(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Merely opening another user's file in /tmp can do harm, for example if it is a tape device."""
     tmp_path.chmod(0o1777)
-    os.chown(tmp_path, 65534, 65534)
     foreign_directory, planted, victim = (
         tmp_path / f"{node.PREFIX}theirs",
         tmp_path / f"{node.PREFIX}planted",

@@ -371,3 +371,19 @@ def test_another_service_on_the_metrics_port_does_not_count_as_ready(
 
     monkeypatch.setattr(urllib.request.OpenerDirector, "open", fail)
     assert not install.metrics_ready("http://127.0.0.1:2020/api/v2/metrics/prometheus")
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can give files to another user")
+def test_diff_shows_neither_a_file_of_another_user_nor_the_target_of_a_link(host: Host) -> None:
+    host.configure()
+    config, private = host.root / "etc/fluent-bit/custodes.yaml", host.root / "private"
+    config.write_text("of another user")
+    os.chown(config, 65533, 65533)
+    (diff,) = host.configure()["diff"]
+    assert "not shown" in diff["before"]
+    private.write_text("of root")
+    config.unlink()
+    config.symlink_to(private)
+    os.lchown(config, 65533, 65533)
+    with pytest.raises(LogsError, match="is a link, which is not followed"):
+        host.configure()

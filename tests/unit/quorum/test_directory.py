@@ -185,7 +185,7 @@ def test_the_copy_does_not_write_through_a_planted_link(
             (data / name / planted).symlink_to(elsewhere / "file" if planted == "vault.db" else elsewhere)
 
     monkeypatch.setattr(os, "mkdir", mkdir_and_plant)
-    with pytest.raises(FileError, match=r"Cannot back up the data in .* to .*: File exists"):
+    with pytest.raises(FileError, match=r"Cannot back up the data in .* to .*partial was replaced"):
         directory.back_up_data(data, "s", move=False)
     assert read_files(elsewhere) == {"file": b"of root"}
     assert read_files(data) == before

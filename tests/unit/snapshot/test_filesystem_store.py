@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import os
 import stat
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
@@ -149,8 +150,8 @@ def test_deletes_the_manifest_before_the_snapshot(
     put(store, NEW_NAME)
     store.write_manifest(NEW_NAME, {})
     deleted: list[str] = []
-    unlink = Path.unlink
-    monkeypatch.setattr(Path, "unlink", lambda path, **options: (deleted.append(path.name), unlink(path, **options)))
+    unlink = os.unlink
+    monkeypatch.setattr(os, "unlink", lambda name, **options: (deleted.append(name), unlink(name, **options)))
 
     store.delete(NEW_NAME)
     store.delete(NEW_NAME)

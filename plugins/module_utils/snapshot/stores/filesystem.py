@@ -15,12 +15,22 @@ from pathlib import Path
 from typing import IO, Any
 
 from ...host.files import explain, new_file, remove_unless_in_use, sync_directory, write_json
+from ...host.paths import make_directory, remove_file
 from ..errors import StoreError
 from ..manifest import read_manifest
 from ..names import SUFFIX, taken_at
 from .base import LOCK, MANIFEST_SUFFIX, StoredSnapshot, check_name, is_valid_name, sort_newest_first
 
 _CHUNK = 1024 * 1024
+
+
+def _open_regular(path: str, _flags: int) -> int:
+    """Open a file for reading. Refuse a link or a FIFO, which the listing omits too. Raises OSError."""
+    handle = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
+    if not stat.S_ISREG(os.fstat(handle).st_mode):
+        os.close(handle)
+        raise OSError(0, f"{path} is not a regular file")
+    return handle
 
 
 class _FileWriter:
@@ -83,7 +93,8 @@ class FilesystemStore:
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:
         path = self._path(name)
         try:
-            file = path.open("rb")
+            # A recovery must be able to read a mounted store whatever its owners are, so only the file is checked.
+            file = open(path, "rb", opener=_open_regular)  # noqa: SIM115 - closed below
         except FileNotFoundError as error:
             raise StoreError(
                 f"{path} does not exist. List the snapshots in this store, and use one of them."
@@ -110,8 +121,8 @@ class FilesystemStore:
 
     def delete(self, name: str) -> None:
         try:
-            self._path(name, MANIFEST_SUFFIX).unlink(missing_ok=True)
-            self._path(name).unlink(missing_ok=True)
+            remove_file(self._path(name, MANIFEST_SUFFIX))
+            remove_file(self._path(name))
             sync_directory(self._directory)
         except OSError as error:
             raise StoreError(
@@ -160,7 +171,7 @@ class FilesystemStore:
     def _make_directory(self) -> None:
         self._check_parent()
         try:
-            self._directory.mkdir(mode=0o700, exist_ok=True)
+            make_directory(self._directory)
         except OSError as error:
             raise StoreError(
                 f"Cannot create the directory {self._directory}: {explain(error)}. Create it manually."

@@ -1,0 +1,131 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Create, open, rename and remove entries by path, without following a link that another user controls.
+
+Each function reaches the entry's directory with `directories.open_directory`, and then works on the descriptor.
+The functions raise OSError. If the path is refused, the error is a PermissionError that states the reason.
+"""
+
+from __future__ import annotations
+
+import errno
+import os
+import stat
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from typing import IO
+
+from .directories import MAX_LINKS, Directory, PathName, open_directory, open_path, read_trusted_link
+
+
+def split(path: PathName) -> tuple[str, str]:
+    """Return the directory of a path, which is "." for a bare name, and the last name in the path."""
+    directory, name = os.path.split(os.fspath(path).rstrip("/") or "/")
+    return directory or ".", name or "."
+
+
+def open_file(path: PathName, flags: int, mode: int = 0o600, *, own: bool = False) -> int:
+    """Open a regular file and return its descriptor. See `Directory.open_file` for the arguments."""
+    parent, name = split(path)
+    with open_directory(parent) as directory:
+        return directory.open_file(name, flags, mode, own=own)
+
+
+def open_for_reading(path: PathName, *, own: bool = False) -> IO[bytes]:
+    """Open a regular file for reading. The file itself may be a link if no other user controls that link."""
+    for _attempt in range(MAX_LINKS):
+        parent, name = split(path)
+        with open_directory(parent) as directory:
+            target = read_trusted_link(directory, name)
+            if target is None:
+                return os.fdopen(directory.open_file(name, os.O_RDONLY, own=own), "rb")
+        path = os.path.join(parent, target)
+    raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), os.fspath(path))
+
+
+def make_directory(path: PathName, mode: int = 0o700) -> None:
+    """Create a directory and its parents (mode 0755) if they are missing. The umask applies."""
+    with open_path(path, create_mode=mode):
+        pass
+
+
+@contextmanager
+def open_or_create_directory(path: PathName, mode: int = 0o700) -> Iterator[Directory]:
+    """Open a directory that is not itself a link, and create it if it is missing. Its parent must exist."""
+    parent, name = split(path)
+    with open_directory(parent) as directory, directory.open_or_create(name, mode) as child:
+        yield child
+
+
+def set_up_directory(path: PathName, mode: int, uid: int = -1, gid: int = -1) -> None:
+    """Create a directory and its parents if they are missing, then set its mode and owner. -1 keeps an ID."""
+    make_directory(split(path)[0], 0o755)
+    with open_or_create_directory(path) as directory:
+        if (uid, gid) != (-1, -1):
+            os.fchown(directory.handle, uid, gid)
+        os.fchmod(directory.handle, mode)
+
+
+def make_temporary_directory(parent: PathName, prefix: str) -> str:
+    """Create a directory with mode 0700 and a random name, and return its absolute path.
+
+    No other user can redirect the path, so it is safe to use by name and to pass to another program.
+    """
+    name, parent = f"{prefix}{os.urandom(6).hex()}", os.path.abspath(parent)
+    with open_path(parent, protected=True) as directory, directory.create(name):
+        return os.path.join(parent, name)
+
+
+@contextmanager
+def open_private_directory(path: PathName, *, create: bool = False) -> Iterator[Directory]:
+    """Open a directory that no other user can write to or replace, so that its content can be trusted.
+
+    If `create` is true, a missing directory is created with mode 0700.
+    """
+    with open_path(path, create_mode=0o700 if create else None, protected=True) as directory:
+        if directory.is_shared():
+            mode = stat.S_IMODE(directory.status.st_mode)
+            raise PermissionError(errno.EPERM, f"{directory.path} is writable by other users (mode {mode:04o})")
+        yield directory
+
+
+def rename(path: PathName, new_name: str) -> None:
+    """Give an entry another name in the same directory."""
+    parent, name = split(path)
+    with open_directory(parent) as directory:
+        directory.rename(name, directory, new_name)
+
+
+def remove_file(path: PathName) -> None:
+    """Remove a file or a link if it exists."""
+    parent, name = split(path)
+    with suppress(FileNotFoundError), open_directory(parent) as directory:
+        os.unlink(name, dir_fd=directory.handle)
+
+
+def remove_empty_directory(path: PathName) -> None:
+    """Remove a directory. Fail if it is missing or not empty."""
+    parent, name = split(path)
+    with open_directory(parent) as directory:
+        os.rmdir(name, dir_fd=directory.handle)
+
+
+def remove_tree(path: PathName) -> None:
+    """Remove an entry with all its content, if it exists. Links in the content are removed, not followed."""
+    parent, name = split(path)
+    with suppress(FileNotFoundError), open_directory(parent) as directory:
+        directory.remove(name)
+
+
+def discard_tree(path: PathName) -> None:
+    """Remove a temporary directory as `remove_tree` does, but ignore errors."""
+    with suppress(OSError):
+        remove_tree(path)
+
+
+def is_masked(path: PathName) -> bool:
+    """Return whether the path is a link to /dev/null, which is how systemd masks a unit. Raises no error."""
+    with suppress(OSError):
+        return os.readlink(path) == os.devnull
+    return False
