@@ -21,6 +21,7 @@ from typing import Any
 
 from ..host.directories import Directory, open_directory
 from ..host.files import FileError, explain, read_json
+from ..host.paths import split
 
 RACE_GRACE_PERIOD = 15.0
 """Seconds allowed for a recovery that lost the race on one node to release its locks on the other nodes."""
@@ -77,7 +78,8 @@ def _open_parent_directory(path: str) -> Iterator[Directory]:
     """Open the directory of the lock. Converts any OSError raised in the block to a FileError."""
     parent = os.path.dirname(path)
     try:
-        with open_directory(parent) as directory:
+        grandparent, name = split(parent)
+        with open_directory(grandparent) as outer, outer.open_subdirectory(name) as directory:
             if directory.is_shared():
                 raise FileError(f"Cannot lock {path}: other users can write to {parent}.")
             yield directory
