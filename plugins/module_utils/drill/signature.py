@@ -82,6 +82,7 @@ class SshSigner:
 
     def _check(self, arguments: Sequence[str], digest: str, signature: str) -> str | None:
         """Return the output of ssh-keygen, or None if it rejects the signature."""
+        # Not through host/: the file is created exclusively under a random name, and a signature is public.
         with tempfile.NamedTemporaryFile("w", suffix=".sig") as file:
             file.write(signature)
             file.flush()
