@@ -63,7 +63,7 @@ options:
     suboptions:
       path:
         description:
-          - Path to the keystore.
+          - Path to the keystore. A link that another user could have created or renamed is refused.
         type: path
         required: true
       password_file:
@@ -85,7 +85,7 @@ options:
     suboptions:
       path:
         description:
-          - Path to the file, in an existing directory.
+          - Path to the file, in an existing directory. A link that another user controls is refused.
         type: path
         required: true
       system:

@@ -11,10 +11,15 @@ from __future__ import annotations
 import os
 import re
 import tempfile
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import Optional
 
+from ..host.owned_files import Content
+from ..safe_paths import read, resolve
 from .errors import TlsError
 from .roots import Root, split_bundle
+from .store_files import MAX_STORE_BYTES
 
 Run = Callable[[Sequence[str]], "tuple[int, str]"]
 """Function that runs a command and returns its exit code (127 if the program does not exist) and its output."""
@@ -32,42 +37,55 @@ class Keystore:
         run: function that runs keytool.
         keytool: name or path of keytool.
 
-    The constructor and all methods raise TlsError if keytool fails.
+    The constructor and all methods raise TlsError if keytool fails, and FileError if a file cannot be read safely.
     """
 
     def __init__(self, path: str, password_file: str, run: Run, keytool: str = "keytool") -> None:
-        self.path = os.path.realpath(path)
+        self.path = resolve(path)
         self._password_file = password_file
         self._run = run
         self._keytool = keytool
-        if not os.path.isfile(password_file):
+        password = read(password_file, MAX_STORE_BYTES)
+        if password is None:
             raise TlsError(
                 f"Cannot open {path}: password_file {password_file} does not exist. Create it with mode 0600."
             )
+        self._password = password.data
 
-    def entries(self, path: str = "") -> dict[str, str]:
+    def entries(self) -> dict[str, str]:
         """Map each lowercase alias to its fingerprint, or to an empty string if the entry has no certificate."""
-        path = path or self.path
-        if not os.path.exists(path):
+        content = read(self.path, MAX_STORE_BYTES)
+        if content is None:
             return {}
-        return parse_listing(self._run_keytool("-list", "-rfc", path=path))
+        with self._private_copy(content) as copy:
+            return self._list_entries(copy)
 
-    def build_content(self, roots: Sequence[Root]) -> bytes:
-        """Apply the roots to a copy of the keystore, verify the copy, and return its content."""
-        # The directory of the keystore may belong to an application, which could replace the copy with a link.
+    def build_content(self, roots: Sequence[Root], before: Optional[Content]) -> bytes:
+        """Apply the roots to a copy of `before` (None for a new keystore), verify the copy, and return its content."""
+        with self._private_copy(before) as copy:
+            self._update_copy(copy, f"{copy}.pem", roots)
+            return _read(copy)
+
+    @contextmanager
+    def _private_copy(self, content: Optional[Content]) -> Iterator[str]:
+        """Copy the keystore and its password to a private directory. Yield the path of the keystore's copy."""
+        # keytool follows links, and an application may own the directories of the keystore and of the password file.
         directory = tempfile.gettempdir()
         try:
             with tempfile.TemporaryDirectory(prefix="custodes-", dir=directory) as work_directory:
                 copy = os.path.join(work_directory, "keystore")
-                self._update_copy(copy, os.path.join(work_directory, "root.pem"), roots)
-                return _read(copy)
+                _write(f"{copy}.password", self._password)
+                if content:
+                    _write(copy, content.data)
+                yield copy
         except OSError as error:
             raise TlsError(f"Cannot change a copy of {self.path} in {directory}: {error.strerror}.") from error
 
+    def _list_entries(self, copy: str) -> dict[str, str]:
+        return parse_listing(self._run_keytool("-list", "-rfc", path=copy)) if os.path.exists(copy) else {}
+
     def _update_copy(self, copy: str, file: str, roots: Sequence[Root]) -> None:
-        if os.path.exists(self.path):
-            _write(copy, _read(self.path))
-        entries = self.entries(copy)
+        entries = self._list_entries(copy)
         for root in roots:
             alias = root.name.lower()
             if root.present and alias not in entries:
@@ -75,7 +93,7 @@ class Keystore:
                 self._run_keytool("-importcert", "-noprompt", "-alias", root.name, "-file", file, path=copy)
             elif not root.present and alias in entries:
                 self._run_keytool("-delete", "-alias", root.name, path=copy)
-        entries = self.entries(copy)
+        entries = self._list_entries(copy)
         for root in roots:
             aliases = [
                 alias for alias, fingerprint in entries.items() if not root.present and fingerprint == root.fingerprint
@@ -99,7 +117,7 @@ class Keystore:
             "-keystore",
             path,
             "-storepass:file",
-            self._password_file,
+            f"{path}.password",
         ]
         code, output = self._run(command)
         if code == 127:

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Bundle files: their options, owner and permissions."""
+"""Bundle files: their options, owner, permissions and diff."""
 
 from __future__ import annotations
 
@@ -11,11 +11,14 @@ import pwd
 from collections.abc import Mapping
 from typing import Any, NamedTuple, Optional
 
-from ..host.owned_files import Content
+from ..host.owned_files import Change, Content
 from .errors import TlsError
+from .roots import split_bundle
 
 MAX_STORE_BYTES = 64 * 1024 * 1024
 """Maximum size of a bundle or keystore in bytes."""
+
+HEADER = b"# Written by custodes.security_dr.trust_store, which replaces it whole.\n"
 
 
 class BundleFile(NamedTuple):
@@ -57,3 +60,19 @@ def inherit_permissions(data: bytes, before: Optional[Content]) -> Content:
     if before:
         return before._replace(data=data)
     return Content(data, 0o644, os.geteuid(), os.getegid())
+
+
+def format_for_diff(change: Change) -> tuple[str, str]:
+    """Return the text of a PEM file before and after the change.
+
+    The existing file may contain a private key or any other secret. Therefore, the diff shows only its certificates
+    and the lines that the new file also contains.
+    """
+    before, after = (content.data if content else b"" for content in (change.before, change.after))
+    certificates = b"".join(split_bundle(before, change.path).values())
+    public_lines = {b"", *(HEADER + certificates + after).splitlines()}
+    lines = before.splitlines()
+    shown = [line + b"\n" for line in lines if line in public_lines]
+    if len(shown) < len(lines):
+        shown.append(b"# Lines that are not shown: %d\n" % (len(lines) - len(shown)))
+    return b"".join(shown).decode(), after.decode()

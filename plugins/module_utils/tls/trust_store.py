@@ -16,16 +16,15 @@ from contextlib import suppress
 from typing import NamedTuple, Optional
 
 from ..host.files import FileError
-from ..host.owned_files import Change, Content, put, read
+from ..host.owned_files import Change, Content
+from ..safe_paths import put, read, resolve
 from .errors import TlsError
 from .keystore import Keystore, Run
 from .roots import Root, split_bundle
-from .store_files import MAX_STORE_BYTES, BundleFile, inherit_permissions
+from .store_files import HEADER, MAX_STORE_BYTES, BundleFile, format_for_diff, inherit_permissions
 
 _HASH_LINK = re.compile(r"[0-9a-f]{8}\.[0-9]+")
 """Name of a link that OpenSSL uses to find a root: the hash of its subject, and a number."""
-
-HEADER = b"# Written by custodes.security_dr.trust_store, which replaces it whole.\n"
 
 
 class SystemStore(NamedTuple):
@@ -90,11 +89,8 @@ class Plan(NamedTuple):
         ]
 
     def diff(self) -> list[dict[str, str]]:
-        """Return the diff for the operator: the content of each PEM file and the aliases in each keystore."""
-        files = [
-            (change.path, _decode_content(change.before), _decode_content(change.after))
-            for change in (*self.anchors, *self.bundles)
-        ]
+        """Return the diff for the operator: the certificates in each PEM file and the aliases in each keystore."""
+        files = [(change.path, *format_for_diff(change)) for change in (*self.anchors, *self.bundles)]
         stores = [
             (keystore.path, _format_aliases(current), _format_aliases(desired))
             for keystore, current, desired in self.keystores
@@ -221,7 +217,7 @@ class TrustStore:
         return changes, bool(changes) or stale
 
     def _plan_bundle(self, file: BundleFile, trusted: set[str]) -> Change:
-        path = os.path.realpath(file.path)
+        path = resolve(file.path)
         before = read(path, MAX_STORE_BYTES)
         existing = split_bundle(before.data, path) if before else {}
         system: Mapping[str, bytes] = {}
@@ -271,8 +267,9 @@ class TrustStore:
         return current, {root.name: root.fingerprint for root in self._roots if root.present}
 
     def _keystore_change(self, keystore: Keystore) -> Change:
+        # Read only once. Otherwise, the entries of one file could get the owner of another file that replaced it.
         before = read(keystore.path, MAX_STORE_BYTES)
-        return Change(keystore.path, before, inherit_permissions(keystore.build_content(self._roots), before))
+        return Change(keystore.path, before, inherit_permissions(keystore.build_content(self._roots, before), before))
 
     def _system_roots(self) -> dict[str, bytes]:
         """Return the roots that the system trusts, by fingerprint."""
@@ -375,10 +372,6 @@ def _reject_expired(roots: Iterable[Root], existing: Iterable[str], location: st
                 f"The root {root.name} expired on {root.not_after:%Y-%m-%d %H:%M} UTC, so it was not added to "
                 f"{location}. Nothing was changed. Provide the new root."
             )
-
-
-def _decode_content(content: Optional[Content]) -> str:
-    return content.data.decode("utf-8", "replace") if content else ""
 
 
 def _format_aliases(entries: Mapping[str, str]) -> str:

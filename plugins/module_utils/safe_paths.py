@@ -1,0 +1,245 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read and change paths that an operator configured, in directories that may belong to a service.
+
+A link is followed only if no other user could have created or renamed it. Each operation opens the directory again
+and works on descriptors, so a link that appears after an earlier check is refused as well.
+"""
+
+from __future__ import annotations
+
+import errno
+import fcntl
+import grp
+import os
+import pwd
+import stat
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from typing import NamedTuple, Optional
+
+from .host.directories import Directory, open_directory
+from .host.files import FileError, explain
+from .host.owned_files import Content
+
+_MAX_LINKS = 40
+_DIRECTORY_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
+
+
+class Permissions(NamedTuple):
+    """The mode, user ID and group ID of a directory. An ID of -1 keeps the existing owner or group."""
+
+    mode: int
+    uid: int = -1
+    gid: int = -1
+
+    def matches(self, status: os.stat_result) -> bool:
+        """Return whether an entry already has these permissions."""
+        has_owner = self.uid in (-1, status.st_uid) and self.gid in (-1, status.st_gid)
+        return has_owner and stat.S_IMODE(status.st_mode) == self.mode
+
+
+def parse_permissions(mode: str, owner: Optional[str], group: Optional[str]) -> Permissions:
+    """Parse an octal mode and optional names. Raises KeyError for an unknown name, and FileError for a bad mode."""
+    try:
+        bits = int(mode, 8)
+    except ValueError as error:
+        raise FileError(f"The mode {mode!r:.40} is not an octal number. Use a mode such as '0755'.") from error
+    return Permissions(bits, pwd.getpwnam(owner).pw_uid if owner else -1, grp.getgrnam(group).gr_gid if group else -1)
+
+
+def resolve(path: str) -> str:
+    """Return the absolute path without links. The path need not exist.
+
+    Raises:
+        FileError: the path contains a link that another user controls, or a directory cannot be opened.
+    """
+    resolved, links = "/", 0
+    remaining = (path if os.path.isabs(path) else os.path.join(os.getcwd(), path)).split("/")
+    with _report_errors("use", path):
+        while remaining:
+            name = remaining.pop(0)
+            target = None if name in ("", ".", "..") else _read_link(resolved, name)
+            if target is None:
+                resolved = os.path.normpath(os.path.join(resolved, name))
+                continue
+            links += 1
+            if links > _MAX_LINKS:
+                raise OSError(errno.ELOOP, os.strerror(errno.ELOOP))
+            remaining = [*target.split("/"), *remaining]
+            resolved = "/" if os.path.isabs(target) else resolved
+    return resolved
+
+
+def is_exposed(path: str) -> bool:
+    """Return whether another user can replace the path or one of its parent directories. Raises FileError."""
+    resolved = resolve(path)
+    with _report_errors("use", path):
+        while resolved != "/":
+            resolved, name = os.path.split(resolved)
+            with suppress(FileNotFoundError), open_directory(resolved) as directory:
+                if _is_shared(directory) and not _is_protected(directory, _stat_entry(directory, name)):
+                    return True
+    return False
+
+
+def read(path: str, max_bytes: int) -> Optional[Content]:
+    """Return the data, mode and owner of one and the same regular file, or None if the file does not exist.
+
+    Raises:
+        FileError: the file is unreadable, exceeds `max_bytes` bytes, or may be a link that another user created.
+    """
+    parent, name = os.path.split(resolve(path))
+    with _report_errors("read", path), suppress(FileNotFoundError):
+        with open_directory(parent) as directory, directory.read(name) as file:
+            status = os.fstat(file.fileno())
+            belongs_to_service = status.st_uid == directory.status.st_uid != 0
+            if _is_shared(directory) and not belongs_to_service:
+                # Count the links by name, because an attacker can remove the planted name after the file is open.
+                entry = _stat_entry(directory, name)
+                if entry is None or entry.st_nlink != 1 or not os.path.samestat(entry, status):
+                    raise OSError(0, "it is a hard link, or another user replaced it while it was opened")
+            data = file.read(min(status.st_size, max_bytes) + 1)
+        if len(data) > max_bytes:
+            raise OSError(0, f"it is larger than {max_bytes} bytes")
+        if len(data) > status.st_size:
+            raise OSError(0, "it grew while it was read")
+        return Content(data, stat.S_IMODE(status.st_mode), status.st_uid, status.st_gid)
+    return None
+
+
+def put(path: str, content: Optional[Content]) -> None:
+    """Replace the file atomically, or delete it if the content is None. Raises FileError.
+
+    If the last part of the path is a link, the link itself is replaced or deleted.
+    """
+    parent, name = os.path.split(path)
+    try:
+        with open_directory(resolve(parent)) as directory:
+            if content is None:
+                os.unlink(name, dir_fd=directory.handle)
+            else:
+                _replace(directory, name, content)
+            os.fsync(directory.handle)
+    except FileNotFoundError as error:
+        if content is not None:
+            raise FileError(f"Cannot write to {parent}: {explain(error)}. Create the directory.") from error
+    except OSError as error:
+        raise FileError(f"Cannot write {path}: {explain(error)}.") from error
+
+
+def ensure_directory(path: str, permissions: Permissions, check_mode: bool = False) -> bool:
+    """Create a directory or correct its permissions, but not those of its content. Return whether anything changes.
+
+    Missing parent directories belong to the current user and get mode 0755, so that the owner of the new directory
+    cannot replace it or its siblings.
+
+    Raises:
+        FileError: the path is not a directory, or another user controls a link in it or has prepared the directory.
+    """
+    resolved = resolve(path)
+    parent, name = os.path.split(resolved)
+    if not os.path.lexists(parent):
+        if check_mode:
+            return True
+        ensure_directory(parent, Permissions(0o755))
+    with _report_errors("set up the directory", path), open_directory(parent) as directory:
+        status = _stat_entry(directory, name)
+        if status:
+            _check_directory(directory, status, permissions)
+            # Root cannot open a private directory on an NFS share with root_squash, so compare before opening.
+            if permissions.matches(status):
+                return False
+        if check_mode:
+            return True
+        if status is None:
+            # Hosts that share a file system can create the directory simultaneously.
+            with suppress(FileExistsError):
+                os.mkdir(name, 0o700, dir_fd=directory.handle)
+        handle = directory.open(name, _DIRECTORY_FLAGS)
+        try:
+            _check_directory(directory, os.fstat(handle), permissions)
+            os.fchown(handle, permissions.uid, permissions.gid)
+            os.fchmod(handle, permissions.mode)
+        finally:
+            os.close(handle)
+    return True
+
+
+def _check_directory(parent: Directory, status: os.stat_result, permissions: Permissions) -> None:
+    if not stat.S_ISDIR(status.st_mode):
+        raise OSError(0, "it exists and is not a directory")
+    owners = (0, os.geteuid(), parent.status.st_uid, permissions.uid)
+    if parent.status.st_mode & stat.S_IWOTH and status.st_uid not in owners:
+        raise OSError(0, f"it belongs to another user (ID {status.st_uid}), and every user can write to {parent.path}")
+
+
+def _replace(directory: Directory, name: str, content: Content) -> None:
+    # Delete the partial files of killed runs. A run that is still writing holds a lock.
+    for entry in directory.names():
+        if entry.startswith(f".{name}.") and entry.endswith(".partial"):
+            with suppress(OSError), directory.read(entry) as leftover:
+                fcntl.flock(leftover, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                os.unlink(entry, dir_fd=directory.handle)
+    partial = f".{name}.{os.urandom(8).hex()}.partial"
+    try:
+        with directory.write(partial) as file:
+            fcntl.flock(file, fcntl.LOCK_EX)
+            file.write(content.data)
+            file.flush()
+            os.fchown(file.fileno(), content.uid, content.gid)
+            os.fchmod(file.fileno(), content.mode)
+            os.fsync(file.fileno())
+            directory.rename(partial, directory, name)
+    finally:
+        with suppress(FileNotFoundError):
+            os.unlink(partial, dir_fd=directory.handle)
+
+
+def _read_link(parent: str, name: str) -> Optional[str]:
+    """Return the target of a link, or None for any other entry. Raises FileError if another user controls the link."""
+    # If a link appears after this test, the caller refuses the link when it opens the path.
+    if not os.path.islink(os.path.join(parent, name)):
+        return None
+    with suppress(FileNotFoundError), open_directory(parent) as directory:
+        status = _stat_entry(directory, name)
+        if status is None or not stat.S_ISLNK(status.st_mode):
+            return None
+        # A user who can write to the directory can also rename a link that belongs to root.
+        if status.st_uid not in (0, os.geteuid()) or (_is_shared(directory) and not _is_protected(directory, status)):
+            raise FileError(
+                f"Cannot use {os.path.join(parent, name)}: it is a link that another user could have created or "
+                "renamed. The link was not followed. If you expect this link, configure the path of its target "
+                "instead. Otherwise, find out who created the link, and remove it."
+            )
+        return os.readlink(name, dir_fd=directory.handle)
+    return None
+
+
+def _stat_entry(directory: Directory, name: str) -> Optional[os.stat_result]:
+    with suppress(FileNotFoundError):
+        return os.stat(name, dir_fd=directory.handle, follow_symlinks=False)
+    return None
+
+
+def _is_shared(directory: Directory) -> bool:
+    """Return whether a user other than root and the current user can create entries in the directory."""
+    status = directory.status
+    group_can_write = status.st_mode & stat.S_IWGRP and status.st_gid not in (0, os.getegid())
+    return bool(status.st_uid not in (0, os.geteuid()) or status.st_mode & stat.S_IWOTH or group_can_write)
+
+
+def _is_protected(directory: Directory, entry: Optional[os.stat_result]) -> bool:
+    """Return whether the sticky bit keeps other users from replacing the entry, as in /tmp."""
+    if entry is None or not directory.status.st_mode & stat.S_ISVTX:
+        return False
+    return {directory.status.st_uid, entry.st_uid} <= {0, os.geteuid()}
+
+
+@contextmanager
+def _report_errors(verb: str, path: str) -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        raise FileError(f"Cannot {verb} {path}: {explain(error)}.") from error
