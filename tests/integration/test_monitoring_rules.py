@@ -23,6 +23,7 @@ from lab.cases import refusals
 from lab.debian import debian_program
 from lab.playbook import FORKED_MODULES, Finished, Playbook
 from lab.prometheus import Prometheus
+from unit.local_attacker import start_attacker
 
 PROMTOOL = debian_program("prometheus", "promtool")
 SECRET = "scrape-password-7f3a"
@@ -345,6 +346,16 @@ def test_the_operators_configuration_is_kept_and_not_shown(site: Site, tmp_path:
     config.write_text("scrape_configs: []\n")
     assert count_changes(run.run()) > 0
     assert backup.read_text() == OPERATOR_CONFIG
+
+
+def test_link_of_the_prometheus_user_is_refused(site: Site, tmp_path: Path) -> None:
+    with start_attacker() as attacker:
+        attacker.run("ln -s ../private/file prometheus.yml")
+        run = make_configure_playbook(site, tmp_path)
+        result = run.run("--diff", __monitoring_rules_config_file=str(attacker.home / "prometheus.yml"))
+        assert result.rc != 0
+        assert "link that another user" in result.output
+        attacker.assert_no_harm(result.output)
 
 
 def test_packaged_prometheus_gets_a_complete_configuration(rendered: Path) -> None:

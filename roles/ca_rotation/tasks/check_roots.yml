@@ -1,8 +1,7 @@
 ---
 - name: Create the directory for the roots
-  ansible.builtin.file:
+  custodes.security_dr.safe_directory:
     path: "{{ __ca_rotation_directory }}"
-    state: directory
     mode: "0700"
   check_mode: false
 

@@ -1,8 +1,7 @@
 ---
 - name: Create the queue and local log directories
-  ansible.builtin.file:
+  custodes.security_dr.safe_directory:
     path: "{{ item }}"
-    state: directory
     owner: root
     group: root
     mode: "0700"

@@ -1,22 +1,21 @@
 ---
-- name: Check which files exist
-  ansible.builtin.stat:
-    path: "{{ item }}"
-  loop: "{{ __monitoring_rules_paths + __monitoring_rules_other_files }}"
+# The Prometheus user may own these directories, and could replace a file with a link to a secret of root.
+- name: Check which files exist, and that no other user has replaced them with links
+  custodes.security_dr.safe_file_info:
+    paths: "{{ __monitoring_rules_paths + __monitoring_rules_other_files + __monitoring_rules_backup_files }}"
   register: __monitoring_rules_existing
 
 - name: Save the existing files in case of a rollback
-  ansible.builtin.slurp:
-    src: "{{ item.path }}"
-  loop: "{{ __monitoring_rules_existing.results | map(attribute='stat') | selectattr('exists') }}"
+  custodes.security_dr.safe_file_info:
+    paths: "{{ __monitoring_rules_paths + __monitoring_rules_other_files }}"
+    return_content: true
   # A prometheus.yml that the role did not write may contain secrets.
   no_log: true
   register: __monitoring_rules_previous_files
 
 - name: Create the rules directory
-  ansible.builtin.file:
+  custodes.security_dr.safe_directory:
     path: "{{ monitoring_rules_directory }}"
-    state: directory
     mode: "0755"
   when: __monitoring_rules_present
 
@@ -27,13 +26,14 @@
     mode: "0644"
     validate: "{{ monitoring_rules_promtool }} check rules %s"
   loop: "{{ __monitoring_rules_enabled_groups }}"
+  diff: "{{ __monitoring_rules_show_diff }}"
   register: __monitoring_rules_written
 
 - name: Remove the rules for unselected components
   ansible.builtin.file:
     path: "{{ item }}"
     state: absent
-  loop: "{{ __monitoring_rules_existing.results | selectattr('stat.exists') | map(attribute='item') | select('in', __monitoring_rules_obsolete_paths) }}"
+  loop: "{{ __monitoring_rules_existing.files | map(attribute='path') | select('in', __monitoring_rules_obsolete_paths) }}"
   register: __monitoring_rules_removed
 
 - name: Write the scrape jobs
@@ -43,6 +43,7 @@
     mode: "0644"
     validate: "{{ monitoring_rules_promtool }} check config %s"
   when: __monitoring_rules_present and monitoring_rules_scrape_file | length > 0
+  diff: "{{ __monitoring_rules_show_diff and monitoring_rules_scrape_file not in __monitoring_rules_unmanaged_files }}"
   register: __monitoring_rules_scrape_written
 
 - name: Remove the scrape jobs
@@ -54,9 +55,8 @@
 
 - name: Back up the configuration if this role did not write it
   ansible.builtin.copy:
-    src: "{{ __monitoring_rules_config_file }}"
+    content: "{{ __monitoring_rules_config_stat.content | b64decode }}"
     dest: "{{ __monitoring_rules_config_file }}.orig"
-    remote_src: true
     # Keep the first copy. A later run would replace it with an intermediate state.
     force: false
     owner: "{{ __monitoring_rules_config_stat.uid }}"
@@ -64,6 +64,7 @@
     mode: "{{ __monitoring_rules_config_stat.mode }}"
   when: __monitoring_rules_present and monitoring_rules_install | bool and __monitoring_rules_config_unmanaged
   diff: false
+  no_log: true
   register: __monitoring_rules_config_backup
 
 - name: Write the Prometheus configuration
@@ -76,5 +77,5 @@
     validate: "{{ monitoring_rules_promtool }} check config %s"
   when: __monitoring_rules_present and monitoring_rules_install | bool
   # A configuration that the role wrote contains no secrets.
-  diff: "{{ ansible_diff_mode and not __monitoring_rules_config_unmanaged }}"
+  diff: "{{ __monitoring_rules_show_diff and not __monitoring_rules_config_unmanaged }}"
   register: __monitoring_rules_configured

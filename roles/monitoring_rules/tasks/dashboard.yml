@@ -1,8 +1,14 @@
 ---
+# The Grafana user often owns this directory or its parent.
+- name: Check that no other user has replaced the dashboard with a link
+  custodes.security_dr.safe_file_info:
+    paths: ["{{ monitoring_rules_dashboard_directory }}/security-infrastructure.json"]
+  register: __monitoring_rules_dashboard
+  when: monitoring_rules_dashboard_directory | length > 0
+
 - name: Create the dashboard directory
-  ansible.builtin.file:
+  custodes.security_dr.safe_directory:
     path: "{{ monitoring_rules_dashboard_directory }}"
-    state: directory
     mode: "0755"
   when: __monitoring_rules_present and monitoring_rules_dashboard_directory | length > 0
 
@@ -11,6 +17,7 @@
     src: security-infrastructure.json
     dest: "{{ monitoring_rules_dashboard_directory }}/"
     mode: "0644"
+  diff: "{{ ansible_diff_mode and not __monitoring_rules_dashboard.exposed | default(true) }}"
   when: __monitoring_rules_present and monitoring_rules_dashboard_directory | length > 0
 
 - name: Remove the Grafana dashboard

@@ -2,20 +2,20 @@
 - name: Restore the previous files
   ansible.builtin.copy:
     content: "{{ item.content | b64decode }}"
-    dest: "{{ item.source }}"
-    owner: "{{ item.item.uid }}"
-    group: "{{ item.item.gid }}"
-    mode: "{{ item.item.mode }}"
-  loop: "{{ __monitoring_rules_previous_files.results | default([]) | selectattr('source', 'in', __monitoring_rules_changed_paths) }}"
+    dest: "{{ item.path }}"
+    owner: "{{ item.uid }}"
+    group: "{{ item.gid }}"
+    mode: "{{ item.mode }}"
+  loop: "{{ __monitoring_rules_previous_files.files | default([]) | selectattr('path', 'in', __monitoring_rules_changed_paths) }}"
   no_log: true
 
 - name: Remove the files that did not exist before
   ansible.builtin.file:
-    path: "{{ item.item }}"
+    path: "{{ item }}"
     state: absent
-  loop: "{{ __monitoring_rules_existing.results | rejectattr('stat.exists') | selectattr('item', 'in', __monitoring_rules_changed_paths) }}"
-  loop_control:
-    label: "{{ item.item }}"
+  loop: >-
+    {{ (__monitoring_rules_paths + __monitoring_rules_other_files) | select('in', __monitoring_rules_changed_paths)
+    | reject('in', __monitoring_rules_existing.files | default([]) | map(attribute='path') | list) }}
 
 - name: Remove the configuration backup that this run created
   ansible.builtin.file:

@@ -43,15 +43,19 @@ __monitoring_rules_changed_paths: >-
 
 __monitoring_rules_package: prometheus
 __monitoring_rules_config_file: /etc/prometheus/prometheus.yml
-__monitoring_rules_header: "# Written by the role custodes.security_dr.monitoring_rules, which replaces the whole file. Previous file: *.orig"
+__monitoring_rules_signature: "# Written by the role custodes.security_dr.monitoring_rules"
+__monitoring_rules_header: "{{ __monitoring_rules_signature }}, which replaces the whole file. Previous file: *.orig"
+__monitoring_rules_backup_files: "{{ [__monitoring_rules_config_file ~ '.orig'] if monitoring_rules_install | bool else [] }}"
 __monitoring_rules_config_stat: >-
-  {{ __monitoring_rules_existing.results | map(attribute='stat') | selectattr('exists')
-  | selectattr('path', 'equalto', __monitoring_rules_config_file) | first | default({}) }}
-# True if the package or the operator wrote the configuration. Such a file may contain secrets.
-__monitoring_rules_config_unmanaged: >-
-  {{ __monitoring_rules_config_stat | length > 0
-  and not (__monitoring_rules_previous_files.results | selectattr('source', 'equalto', __monitoring_rules_config_file)
-  | map(attribute='content') | first | b64decode).startswith(__monitoring_rules_header) }}
+  {{ __monitoring_rules_previous_files.files | selectattr('path', 'equalto', __monitoring_rules_config_file) | first | default({}) }}
+# The files that the package or the operator wrote. Such a file may contain secrets.
+__monitoring_rules_unmanaged_files: >-
+  {{ __monitoring_rules_previous_files.files | map(attribute='path')
+  | zip(__monitoring_rules_previous_files.files | map(attribute='content') | map('b64decode'))
+  | rejectattr('1', 'match', __monitoring_rules_signature | regex_escape) | map('first') | list }}
+__monitoring_rules_config_unmanaged: "{{ __monitoring_rules_config_file in __monitoring_rules_unmanaged_files }}"
+# The diff follows links, so it is not shown if another user could create a link after the check.
+__monitoring_rules_show_diff: "{{ ansible_diff_mode and not __monitoring_rules_existing.exposed }}"
 __monitoring_rules_base_config:
   global:
     scrape_interval: "{{ __monitoring_rules_scrape_interval }}"

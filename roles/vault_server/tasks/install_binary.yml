@@ -41,7 +41,15 @@
         __vault_server_source: "{{ vault_server_binary }}"
         __vault_server_source_on_host: "{{ vault_server_binary_on_host | bool }}"
         __vault_server_program_sum: "{{ __vault_server_sum }}"
+        # Another user could replace a program on the host with a link to a secret. Keep the copy private until it is verified.
+        __vault_server_copy_mode: "{{ '0700' if vault_server_binary_on_host | bool else '0755' }}"
       when: __vault_server_release.rc != 0
+
+    - name: Allow all users to run the verified program
+      ansible.builtin.file:
+        path: "{{ __vault_server_release_file }}"
+        mode: "0755"
+      when: vault_server_binary_on_host | bool and not ansible_check_mode
 
     - name: Activate the release from the binary
       ansible.builtin.include_tasks: release_use.yml

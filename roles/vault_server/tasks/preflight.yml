@@ -58,12 +58,18 @@
       (sha256:…) and command.
 
 - name: Read the existing configuration
-  ansible.builtin.slurp:
-    src: "{{ __vault_server_config_file }}"
+  custodes.security_dr.safe_file_info:
+    paths: ["{{ __vault_server_config_file }}"]
+    return_content: true
   register: __vault_server_old
   # Another tool may have written the seal key into the file.
   no_log: true
   failed_when: false
+
+- name: Fail if the existing configuration cannot be read
+  ansible.builtin.fail:
+    msg: "{{ __vault_server_old.msg }} Nothing was changed."
+  when: __vault_server_old.files is not defined
 
 - name: Check whether the host has Raft data
   ansible.builtin.stat:

@@ -14,7 +14,7 @@
     remote_src: "{{ __vault_server_source_on_host }}"
     owner: root
     group: root
-    mode: "0755"
+    mode: "{{ __vault_server_copy_mode | default('0755') }}"
   when: not ansible_check_mode
 
 # Later runs verify the installed program with this file (in sha256sum format), because the archive's checksum cannot do that.

@@ -29,22 +29,29 @@
       register: __vault_server_copied
       failed_when: __vault_server_copied.stat.checksum != __vault_server_sum
 
+    # An archive can set the owner and mode of the directory that it is unpacked in. The parent directory stays private.
+    - name: Create a directory for the content of the archive
+      ansible.builtin.file:
+        path: "{{ __vault_server_unpack.path }}/content"
+        state: directory
+        mode: "0700"
+
     - name: Unpack the archive
       ansible.builtin.unarchive:
         src: "{{ __vault_server_unpack.path }}/archive"
-        dest: "{{ __vault_server_unpack.path }}"
+        dest: "{{ __vault_server_unpack.path }}/content"
         remote_src: true
 
     - name: Read the checksum of the unpacked program
       ansible.builtin.stat:
-        path: "{{ __vault_server_unpack.path }}/{{ __vault_server_archive_member }}"
+        path: "{{ __vault_server_unpack.path }}/content/{{ __vault_server_archive_member }}"
         checksum_algorithm: sha256
       register: __vault_server_unpacked
 
     - name: Copy the unpacked program
       ansible.builtin.include_tasks: release_copy.yml
       vars:
-        __vault_server_source: "{{ __vault_server_unpack.path }}/{{ __vault_server_archive_member }}"
+        __vault_server_source: "{{ __vault_server_unpack.path }}/content/{{ __vault_server_archive_member }}"
         __vault_server_source_on_host: true
         __vault_server_program_sum: "{{ __vault_server_unpacked.stat.checksum }}"
 

@@ -56,7 +56,7 @@ __vault_server_connection:
   namespace: ""
 
 # Existing configuration. It may have been written by another tool.
-__vault_server_old_text: "{{ __vault_server_old.content | default('') | b64decode }}"
+__vault_server_old_text: "{{ __vault_server_old.files[0].content | default('') | b64decode }}"
 __vault_server_old_id: >-
   {{ __vault_server_old_text | regex_search('node_id"?\s*[:=]\s*"([^"]*)"', '\1') | default([''], true) | first }}
 __vault_server_old_path: >-

@@ -1,8 +1,16 @@
 ---
+# Root keeps the state of host detection and of the watchdog here, so the agent's user must not own this directory.
+- name: Create the shared state directory
+  custodes.security_dr.safe_directory:
+    path: /var/lib/custodes
+    owner: root
+    group: root
+    mode: "0755"
+  when: vault_snapshot_state_directory | normpath | dirname == '/var/lib/custodes'
+
 - name: Create the directories for snapshots and state
-  ansible.builtin.file:
+  custodes.security_dr.safe_directory:
     path: "{{ item }}"
-    state: directory
     owner: "{{ __vault_snapshot_user }}"
     group: "{{ __vault_snapshot_user }}"
     mode: "0700"

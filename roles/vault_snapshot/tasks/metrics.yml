@@ -7,9 +7,8 @@
 # On Debian, only root has write access to this directory. If another role has already changed the directory's group,
 # the agent's user is added to that group.
 - name: Create the metrics directory, or give the agent's user write access
-  ansible.builtin.file:
+  custodes.security_dr.safe_directory:
     path: "{{ vault_snapshot_metrics_directory }}"
-    state: directory
     group: "{{ __vault_snapshot_user }}"
     mode: "0775"
   when: not __vault_snapshot_metrics.stat.exists or __vault_snapshot_metrics.stat.gr_name in ['root', __vault_snapshot_user]

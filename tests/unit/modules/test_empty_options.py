@@ -63,6 +63,7 @@ GUARDED_OPTIONS = {
     ("vault_recovery", "name"),
     ("vault_recovery", "token"),
     ("dr_drill", "path"),
+    ("monitoring_rules", "path"),
     # The role uses default(..., true).
     ("dr_drill", "name"),
 }

@@ -1,0 +1,155 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Check that no task follows a path that another user may control, unless this file says why that is safe.
+
+Ansible's file modules work on names and follow links in them. `follow: false` covers only the last part of a path.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from functools import cache
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+ROOT = Path(__file__).parents[2]
+Task = dict[str, Any]
+
+PATH_OPTIONS = {
+    **dict.fromkeys(("file", "tempfile", "lineinfile", "blockinfile", "replace"), ("path", "dest", "name")),
+    **dict.fromkeys(("copy", "template", "unarchive", "get_url", "uri", "assemble"), ("dest",)),
+    "slurp": ("src", "path"),
+    "fetch": ("src", "dest"),
+}
+
+REVIEWED_PATHS = {
+    "Only root can write to the directory.": (
+        "/etc/systemd/system/",
+        "/proc/",
+        "/bin/sleep",
+        "__alertmanager_routes_drop_in",
+        "__trust_store_marker",
+        "__vault_server_program",
+        "__vault_snapshot_config_file",
+        "__vault_snapshot_credentials_directory",
+        "__vault_snapshot_home",
+    ),
+    "release_check.yml fails if another user can write to the directory.": ("__vault_server_release_file",),
+    "The copy is private until its checksum is verified.": ("__vault_server_source",),
+    "tempfile or safe_directory created a private directory.": (
+        "__ca_rotation_directory",
+        "__ca_rotation_state_file",
+        "__dr_drill_miner_directory.path",
+        "__vault_escrow_directory.path",
+        "__vault_server_unpack.path",
+        "__vault_snapshot_build_directory.path",
+    ),
+    "tempfile creates an unpredictable name exclusively.": ("dr_drill_host_detection_directory",),
+    "The file goes to a private directory on the controller, and is never shown.": ("ca_rotation_bundle",),
+    "The operator chose the path on the controller.": (
+        "__dr_drill_state_file",
+        "monitoring_rules_kubernetes_manifest",
+        "vault_snapshot_kubernetes_manifest",
+    ),
+}
+"""Beginnings of paths, by the reason why Ansible's modules may use them."""
+
+REVIEWED_LOOPS = {
+    "roles/dr_drill/tasks/vault.yml": "Deletes the drill's own snapshots on the controller.",
+    "roles/vault_snapshot/tasks/install.yml": "Only root can write to /opt and /etc.",
+}
+"""Files with a task that takes its path from a loop."""
+
+CHECKED_FILES = tuple(f"roles/monitoring_rules/tasks/{name}.yml" for name in ("configure", "dashboard", "rollback"))
+"""Files that write to a service's directory after safe_file_info has refused links."""
+
+
+def walk(node: Any) -> Iterator[Task]:
+    for task in node if isinstance(node, list) else []:
+        if isinstance(task, dict):
+            yield task
+            for section in ("block", "rescue", "always", "pre_tasks", "tasks", "post_tasks", "handlers"):
+                yield from walk(task.get(section))
+
+
+@cache
+def load_tasks() -> list[tuple[str, Task]]:
+    patterns = ("roles/*/tasks/**/*.yml", "roles/*/handlers/*.yml", "playbooks/**/*.yml")
+    return [
+        (str(path.relative_to(ROOT)), task)
+        for pattern in patterns
+        for path in sorted(ROOT.glob(pattern))
+        for task in walk(yaml.load(path.read_text(), yaml.CSafeLoader))
+    ]
+
+
+def is_reviewed(file: str, path: str) -> bool:
+    start = re.sub(r"^{{\s*", "", path)
+    if re.match(r"item\b", start):
+        return file in REVIEWED_LOOPS
+    return any(
+        re.match(rf"{re.escape(name)}(?<!\w)|{re.escape(name)}\b", start)
+        for names in REVIEWED_PATHS.values()
+        for name in names
+    )
+
+
+def find_problems(file: str, task: Task) -> Iterator[str]:
+    for key, options in task.items():
+        module = key.removeprefix("ansible.builtin.")
+        if module in ("command", "shell", "raw") and re.search(
+            r"\b(chown|chmod|chgrp|cp|mv)\b|\brm\W+-\w*r|/tmp\b", str(options)
+        ):
+            yield "changes files with a command"
+        if module not in PATH_OPTIONS:
+            continue
+        if options.get("recurse") or options.get("follow"):
+            yield "recurses or follows links"
+        if file in CHECKED_FILES:
+            if module in ("slurp", "fetch") or options.get("remote_src") or options.get("state") == "directory":
+                yield "needs safe_file_info or safe_directory"
+            elif (
+                module != "file"
+                and not task.get("no_log")
+                and not re.search("show_diff|exposed", str(task.get("diff")))
+            ):
+                yield "may show another file in its diff"
+            continue
+        for name in (*PATH_OPTIONS[module], *(["src"] if options.get("remote_src") else [])):
+            if name in options and not is_reviewed(file, options[name]):
+                yield f"uses an unreviewed path: {options[name]}"
+        if module == "unarchive" and options["dest"].endswith(".path }}"):
+            yield "lets an archive set the owner and mode of a temporary directory"
+
+
+def test_no_task_follows_a_path_of_another_user() -> None:
+    assert len(load_tasks()) > 300
+    problems = [
+        (file, task.get("name"), problem) for file, task in load_tasks() for problem in find_problems(file, task)
+    ]
+    assert problems == []
+
+
+@pytest.mark.parametrize("file", [file for file in CHECKED_FILES if "rollback" not in file])
+def test_links_are_refused_before_the_first_change(file: str) -> None:
+    assert "custodes.security_dr.safe_file_info" in next(task for name, task in load_tasks() if name == file)
+
+
+@pytest.mark.parametrize(
+    "task",
+    [
+        {"ansible.builtin.file": {"path": "{{ __vault_snapshot_home }}", "recurse": True}},
+        {"ansible.builtin.file": {"path": "{{ vault_snapshot_metrics_directory }}", "state": "directory"}},
+        {"ansible.builtin.file": {"path": "{{ item }}", "owner": "vault"}},
+        {"ansible.builtin.copy": {"src": "/var/tmp/x", "dest": "/etc/systemd/system/x", "remote_src": True}},
+        {"ansible.builtin.slurp": {"src": "{{ __vault_server_config_file }}"}},
+        {"ansible.builtin.command": {"argv": ["chown", "-R", "vault", "/opt/vault"]}},
+    ],
+)
+def test_unsafe_task_is_found(task: Task) -> None:
+    assert list(find_problems("roles/new/tasks/main.yml", task))
