@@ -63,7 +63,7 @@ path:
 
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils import safe_paths
+from ansible_collections.custodes.security_dr.plugins.module_utils.host import service_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
@@ -84,15 +84,15 @@ def main() -> None:
 
 def _ensure_directory(module: SecurityDrModule) -> dict[str, Any]:
     options = module.params
-    path = safe_paths.resolve(options["path"])
+    path = service_paths.resolve(options["path"])
     try:
-        permissions = safe_paths.parse_permissions(options["mode"], options["owner"], options["group"])
+        permissions = service_paths.parse_permissions(options["mode"], options["owner"], options["group"])
     except KeyError as error:
         # In check mode, an earlier task has not created the user yet.
         if module.check_mode:
             return {"changed": True, "path": path}
         raise FileError(f"The owner or group of {path} does not exist on this host: {error.args[0]}.") from error
-    return {"changed": safe_paths.ensure_directory(path, permissions, module.check_mode), "path": path}
+    return {"changed": service_paths.ensure_directory(path, permissions, module.check_mode), "path": path}
 
 
 if __name__ == "__main__":

@@ -62,7 +62,7 @@ exposed:
 import base64
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils import safe_paths
+from ansible_collections.custodes.security_dr.plugins.module_utils.host import service_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 _MAX_BYTES = 16 * 1024 * 1024
@@ -83,11 +83,11 @@ def main() -> None:
 def _read_files(paths: list[str], return_content: bool) -> dict[str, Any]:
     files = []
     for path in paths:
-        file = safe_paths.read(path, _MAX_BYTES)
+        file = service_paths.read(path, _MAX_BYTES)
         if file:
             content = {"content": base64.b64encode(file.data).decode()} if return_content else {}
             files.append({"path": path, "uid": file.uid, "gid": file.gid, "mode": f"0{file.mode:03o}", **content})
-    return {"changed": False, "files": files, "exposed": any(safe_paths.is_exposed(path) for path in paths)}
+    return {"changed": False, "files": files, "exposed": any(service_paths.is_exposed(path) for path in paths)}
 
 
 if __name__ == "__main__":

@@ -15,8 +15,10 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Optional
 
+from ..host.files import new_file
 from ..host.owned_files import Content
-from ..safe_paths import read, resolve
+from ..host.paths import discard_tree, make_temporary_directory
+from ..host.service_paths import read, resolve
 from .errors import TlsError
 from .roots import Root, split_bundle
 from .store_files import MAX_STORE_BYTES
@@ -72,12 +74,15 @@ class Keystore:
         # keytool follows links, and an application may own the directories of the keystore and of the password file.
         directory = tempfile.gettempdir()
         try:
-            with tempfile.TemporaryDirectory(prefix="custodes-", dir=directory) as work_directory:
+            work_directory = make_temporary_directory(directory, "custodes-")
+            try:
                 copy = os.path.join(work_directory, "keystore")
                 _write(f"{copy}.password", self._password)
                 if content:
                     _write(copy, content.data)
                 yield copy
+            finally:
+                discard_tree(work_directory)
         except OSError as error:
             raise TlsError(f"Cannot change a copy of {self.path} in {directory}: {error.strerror}.") from error
 
@@ -151,6 +156,5 @@ def _read(path: str) -> bytes:
 
 
 def _write(path: str, data: bytes) -> None:
-    # The directory has mode 0700.
-    with open(path, "wb") as file:
+    with new_file(path, sync=False) as file:
         file.write(data)

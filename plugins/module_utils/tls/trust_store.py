@@ -17,7 +17,7 @@ from typing import NamedTuple, Optional
 
 from ..host.files import FileError
 from ..host.owned_files import Change, Content
-from ..safe_paths import put, read, resolve
+from ..host.service_paths import put, read, resolve
 from .errors import TlsError
 from .keystore import Keystore, Run
 from .roots import Root, split_bundle

@@ -62,8 +62,6 @@ def find_unexplained_changes(source: str) -> list[int]:
 def test_plugins_change_files_only_through_host() -> None:
     files = [file for file in PLUGINS.rglob("*.py") if file.parent != PLUGINS / "module_utils" / "host"]
     assert len(files) > 100
-    # keytool needs paths, so this file works on a copy of the keystore in a temporary directory with mode 0700.
-    files.remove(PLUGINS / "module_utils" / "tls" / "keystore.py")
     found = [f"{file}:{line}" for file in files for line in find_unexplained_changes(file.read_text())]
     assert found == [], f"Use module_utils/host, or put '{REASON}REASON' in the line above."
 

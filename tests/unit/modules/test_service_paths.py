@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils import safe_paths
+from ansible_collections.custodes.security_dr.plugins.module_utils.host import service_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.owned_files import Content
 from unit.local_attacker import UID, Attacker, start_attacker
@@ -93,15 +93,15 @@ def test_files_are_read_with_their_owner(attacker: Attacker, info: Runner) -> No
 
 def test_partial_file_of_a_killed_run_is_deleted(tmp_path: Path) -> None:
     (tmp_path / ".file.0123.partial").touch()
-    safe_paths.put(str(tmp_path / "file"), Content(b"new", 0o644, os.geteuid(), os.getegid()))
+    service_paths.put(str(tmp_path / "file"), Content(b"new", 0o644, os.geteuid(), os.getegid()))
     assert [path.name for path in tmp_path.iterdir()] == ["file"]
 
 
 OPERATIONS: dict[str, Callable[[str], object]] = {
-    "read": lambda path: safe_paths.read(f"{path}/file", 100),
-    "replace": lambda path: safe_paths.put(f"{path}/file", Content(b"new", 0o666, UID, UID)),
-    "delete": lambda path: safe_paths.put(f"{path}/file", None),
-    "directory": lambda path: safe_paths.ensure_directory(path, safe_paths.Permissions(0o777, UID, UID)),
+    "read": lambda path: service_paths.read(f"{path}/file", 100),
+    "replace": lambda path: service_paths.put(f"{path}/file", Content(b"new", 0o666, UID, UID)),
+    "delete": lambda path: service_paths.put(f"{path}/file", None),
+    "directory": lambda path: service_paths.ensure_directory(path, service_paths.Permissions(0o777, UID, UID)),
 }
 
 

@@ -10,7 +10,6 @@ and works on descriptors, so a link that appears after an earlier check is refus
 from __future__ import annotations
 
 import errno
-import fcntl
 import grp
 import os
 import pwd
@@ -19,11 +18,11 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import NamedTuple, Optional
 
-from .host.directories import Directory, open_directory
-from .host.files import FileError, explain
-from .host.owned_files import Content
+from . import owned_files
+from .directories import MAX_LINKS, Directory, open_directory
+from .files import FileError, explain
+from .owned_files import Content
 
-_MAX_LINKS = 40
 _DIRECTORY_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
 
 
@@ -65,7 +64,7 @@ def resolve(path: str) -> str:
                 resolved = os.path.normpath(os.path.join(resolved, name))
                 continue
             links += 1
-            if links > _MAX_LINKS:
+            if links > MAX_LINKS:
                 raise OSError(errno.ELOOP, os.strerror(errno.ELOOP))
             remaining = [*target.split("/"), *remaining]
             resolved = "/" if os.path.isabs(target) else resolved
@@ -90,23 +89,7 @@ def read(path: str, max_bytes: int) -> Optional[Content]:
     Raises:
         FileError: the file is unreadable, exceeds `max_bytes` bytes, or may be a link that another user created.
     """
-    parent, name = os.path.split(resolve(path))
-    with _report_errors("read", path), suppress(FileNotFoundError):
-        with open_directory(parent) as directory, directory.read(name) as file:
-            status = os.fstat(file.fileno())
-            belongs_to_service = status.st_uid == directory.status.st_uid != 0
-            if _is_shared(directory) and not belongs_to_service:
-                # Count the links by name, because an attacker can remove the planted name after the file is open.
-                entry = _stat_entry(directory, name)
-                if entry is None or entry.st_nlink != 1 or not os.path.samestat(entry, status):
-                    raise OSError(0, "it is a hard link, or another user replaced it while it was opened")
-            data = file.read(min(status.st_size, max_bytes) + 1)
-        if len(data) > max_bytes:
-            raise OSError(0, f"it is larger than {max_bytes} bytes")
-        if len(data) > status.st_size:
-            raise OSError(0, "it grew while it was read")
-        return Content(data, stat.S_IMODE(status.st_mode), status.st_uid, status.st_gid)
-    return None
+    return owned_files.read(resolve(path), max_bytes)
 
 
 def put(path: str, content: Optional[Content]) -> None:
@@ -115,18 +98,7 @@ def put(path: str, content: Optional[Content]) -> None:
     If the last part of the path is a link, the link itself is replaced or deleted.
     """
     parent, name = os.path.split(path)
-    try:
-        with open_directory(resolve(parent)) as directory:
-            if content is None:
-                os.unlink(name, dir_fd=directory.handle)
-            else:
-                _replace(directory, name, content)
-            os.fsync(directory.handle)
-    except FileNotFoundError as error:
-        if content is not None:
-            raise FileError(f"Cannot write to {parent}: {explain(error)}. Create the directory.") from error
-    except OSError as error:
-        raise FileError(f"Cannot write {path}: {explain(error)}.") from error
+    owned_files.put(os.path.join(resolve(parent), name), content)
 
 
 def ensure_directory(path: str, permissions: Permissions, check_mode: bool = False) -> bool:
@@ -173,28 +145,6 @@ def _check_directory(parent: Directory, status: os.stat_result, permissions: Per
     owners = (0, os.geteuid(), parent.status.st_uid, permissions.uid)
     if parent.status.st_mode & stat.S_IWOTH and status.st_uid not in owners:
         raise OSError(0, f"it belongs to another user (ID {status.st_uid}), and every user can write to {parent.path}")
-
-
-def _replace(directory: Directory, name: str, content: Content) -> None:
-    # Delete the partial files of killed runs. A run that is still writing holds a lock.
-    for entry in directory.names():
-        if entry.startswith(f".{name}.") and entry.endswith(".partial"):
-            with suppress(OSError), directory.read(entry) as leftover:
-                fcntl.flock(leftover, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                os.unlink(entry, dir_fd=directory.handle)
-    partial = f".{name}.{os.urandom(8).hex()}.partial"
-    try:
-        with directory.write(partial) as file:
-            fcntl.flock(file, fcntl.LOCK_EX)
-            file.write(content.data)
-            file.flush()
-            os.fchown(file.fileno(), content.uid, content.gid)
-            os.fchmod(file.fileno(), content.mode)
-            os.fsync(file.fileno())
-            directory.rename(partial, directory, name)
-    finally:
-        with suppress(FileNotFoundError):
-            os.unlink(partial, dir_fd=directory.handle)
 
 
 def _read_link(parent: str, name: str) -> Optional[str]:
