@@ -20,6 +20,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.files im
 from ansible_collections.custodes.security_dr.plugins.module_utils.options import empty_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import cluster_lock, process, report
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
+from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import Redactor
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import client as _client  # noqa: F401
 
 STATES = ["started", "locked", "step", "finished", "failed", "discarded", "unlocked"]
@@ -87,4 +88,4 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             details: dict[str, Any] = {name: options[name] if options[name] != "" else None for name in names}
             return recovery.end(report.RunResult(status, **details), now, options["logs"])
         except (RecoveryError, FileError) as error:
-            return {"failed": True, "msg": str(error), "error_type": type(error).__name__}
+            return {"failed": True, "msg": Redactor(options).text(str(error)), "error_type": type(error).__name__}

@@ -14,6 +14,7 @@ from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_requ
 
 from .errors import CustodesError
 from .options import empty_items, empty_options
+from .redaction import Redactor, describe_options
 from .vault.products import variable_names
 
 # `vault.client` imports hvac and requests. A module that does not connect to Vault would spend a sixth of its time on
@@ -75,7 +76,7 @@ HTTP_SPEC: dict[str, dict[str, Any]] = {
 
 
 class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
-    """An AnsibleModule that can connect to Vault.
+    """An AnsibleModule that can connect to Vault, and that hides the secrets inside URLs, commands and dictionaries.
 
     Args:
         argument_spec: the module's own options.
@@ -96,6 +97,25 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         # exactly as the task set them.
         super()._load_params()
         self._empty = empty_options(self.argument_spec, self.params)
+
+    def _log_invocation(self) -> None:
+        # AnsibleModule sends self.params to syslog or to the journal.
+        params: dict[str, Any] = self.params
+        self.params: dict[str, Any] = describe_options(self.argument_spec, params)
+        try:
+            super()._log_invocation()
+        finally:
+            self.params = params
+
+    def _return_formatted(self, kwargs: dict[str, Any]) -> None:
+        # Every result passes through this method, including the failures of argument validation.
+        params = getattr(self, "params", {})
+        invocation = {"module_args": describe_options(self.argument_spec, params)}
+        super()._return_formatted({**Redactor(params).result(kwargs), "invocation": invocation})
+
+    def warn(self, warning: str, **kwargs: Any) -> None:
+        """Report a warning, without the secrets that are inside the options."""
+        super().warn(Redactor(getattr(self, "params", {})).text(warning), **kwargs)
 
     def need_hvac(self) -> None:
         """Fail if hvac is missing. Modules that connect to Vault only with certain options call this."""
@@ -147,4 +167,9 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
             result = action()
         except CustodesError as error:
             self.fail_json(msg=str(error), error_type=type(error).__name__)
+        except Exception as error:
+            # Ansible prints the message of an unexpected exception without masking anything.
+            redactor = Redactor({"options": self.params, "secrets": list(self.no_log_values)})
+            error.args = tuple(redactor.text(item) if isinstance(item, str) else item for item in error.args)
+            raise
         self.exit_json(**result)

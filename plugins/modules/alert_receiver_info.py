@@ -112,6 +112,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.aler
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import HTTP_SPEC, SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import hide_url
 
 
 def main() -> None:
@@ -144,7 +145,7 @@ def _wait_for_alert(module: SecurityDrModule) -> dict[str, Any]:
     login = (options["url_username"] or "", options["url_password"] or "")
     auth_headers = build_auth_headers(kind, options["token"] or "")
     http = Http(url, options["ca_cert"] or "", *login, options["timeout"], f"The {kind}", auth_headers)
-    receiver = Receiver(kind, http, url.partition("?")[0])
+    receiver = Receiver(kind, http, hide_url(url))
     since = time.time() - 600 if options["since"] is None else options["since"]
     arrived: dict[str, Any] = {}
 

@@ -142,6 +142,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault as faults
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import Redactor
 
 _COMMAND = {"type": "list", "elements": "str", "required": True}
 
@@ -197,9 +198,9 @@ def _from_options(options: dict[str, Any], state: Any) -> faults.Fault:
         commands = options["commands"]
         if not all(commands.values()):
             raise DrillError("Cannot use commands: inject, rollback and check must not be empty. Nothing was changed.")
-        return faults.Fault(
-            name, " ".join(commands["inject"]), commands["inject"], commands["rollback"], commands["check"]
-        )
+        # The description is saved, and appears in the drill record.
+        description = Redactor(options).text(" ".join(commands["inject"]))
+        return faults.Fault(name, description, commands["inject"], commands["rollback"], commands["check"])
     target = options["kubernetes"]
     kubectl = ["kubectl"]
     kubectl += ["--kubeconfig", target["kubeconfig"]] if target["kubeconfig"] else []

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import ansible_collections.custodes.security_dr as collection
 from integration.run_ansible import Ansible, task
+from unit.planted_secrets import SECRET, plant_everywhere, read_spec
 
 PLUGINS = Path(next(iter(collection.__path__))) / "plugins"
 # Exclude modules that an action plugin of the same name implements on the controller.
@@ -21,14 +22,21 @@ MODULES = sorted(
     {file.stem for file in (PLUGINS / "modules").glob("*.py")}
     - {file.stem for file in (PLUGINS / "action").glob("*.py")}
 )
+VALIDATION_ERROR = r"Unsupported parameters for|missing required arguments:|\S+ is \S+ but|parameters are mutually"
 
 
 def test_every_module_starts_and_rejects_unknown_options(ansible: Ansible) -> None:
-    results = ansible.run_by_playbook([task(name, no_such_option="x") for name in MODULES], typed_failures=False)
+    """Also plant a secret in every option that can hold one. `run_by_playbook` searches the -vvv output for it."""
+    ansible.secrets.append(SECRET)
+    tasks = []
+    for name in MODULES:
+        options = plant_everywhere(read_spec(name), str(ansible.home))
+        tasks.append(task(name)._replace(options={**options, "no_such_option": SECRET}))
+    results = ansible.run_by_playbook(tasks, typed_failures=False)
     for name, result in zip(MODULES, results, strict=True):
         assert result["failed"] is True, name
         # This message comes from argument validation. A missing import would cause a traceback before that.
-        assert re.match(r"Unsupported parameters for|missing required arguments:|\S+ is \S+ but", result["msg"]), result
+        assert re.match(VALIDATION_ERROR, result["msg"]), result
 
 
 def test_module_starts_no_process_if_it_uses_the_controller_python(ansible: Ansible) -> None:

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import importlib
 import json
+import subprocess
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +16,7 @@ import pytest
 from ansible.module_utils.testing import patch_module_args
 from ansible_collections.custodes.security_dr.plugins.module_utils import module as glue
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import client as vault_client
+from unit import planted_secrets
 from unit.vault.fake import URL, FakeVault
 
 PLUGINS = Path(__file__).resolve().parents[2] / "plugins"
@@ -102,3 +105,22 @@ def test_unexpected_exception_propagates(monkeypatch: pytest.MonkeyPatch) -> Non
 
     with patch_module_args({"url": URL}), pytest.raises(KeyError):
         glue.SecurityDrModule({}).run(raise_key_error)
+
+
+def test_no_planted_secret_reaches_syslog_or_a_result(clean: Path) -> None:
+    isolated = ["unshare", "--map-root-user", "--mount", "--net"]
+    if subprocess.run([*isolated, "true"], check=False).returncode:
+        pytest.skip("this user cannot create namespaces")
+    arguments = [str(clean), str(Path("/proc/self/ns/mnt").readlink())]
+    command = [*isolated, sys.executable, "-m", planted_secrets.__name__, *arguments]
+    runs = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True, cwd=clean).stdout)
+    for entry in runs:
+        if entry["module"].startswith("vault_"):
+            # Roles connect to the Vault address that a module returns, so its path prefix has to stay.
+            entry["output"] = entry["output"].replace(f'"url": "{planted_secrets.URLS[1]}"', "")
+    # Searching for the beginning also finds a secret that a message has shortened.
+    leaks = [f"{run['module']}: {text}" for run in runs for text in run.values() if planted_secrets.SECRET[:8] in text]
+    assert not leaks, "\n".join(leaks)
+    logged = {run["module"] for run in runs if "Invoked with" in run["syslog"]}
+    assert logged == set(planted_secrets.MODULES)
+    assert any(f"url={planted_secrets.ORIGIN}/(hidden)" in run["syslog"] for run in runs)

@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
 from ..host.files import FileError, explain, new_file, read_json
+from ..redaction import find_inline_secrets
 from . import zipapp
 from .config import CREDENTIAL_SUFFIX, SECRET_OPTIONS
 from .errors import ServiceError
@@ -68,6 +69,11 @@ class DesiredState(NamedTuple):
         empty = sorted(name for name, value in self.credentials.items() if not str(value).strip())
         if empty:
             raise ServiceError(f"The credential {empty[0]} is empty. Set its secret.")
+        if exposed := find_inline_secrets(self.units):
+            raise ServiceError(
+                f"Cannot install {', '.join(exposed)}: the unit contains a secret, and every user can read a unit. "
+                "Nothing was changed. Move the secret to the credentials option."
+            )
 
     def _find_unit(self, kind: str) -> str:
         return next(name for name in self.units if name.endswith(kind))
@@ -235,7 +241,7 @@ def _mask_secrets(value: Any, *, webhook: bool = False) -> Any:
         return value
     return {
         name: MASK
-        if item and isinstance(item, str) and _is_secret(name, webhook=webhook)
+        if item and (name in ("proxy", "proxies") or (isinstance(item, str) and _is_secret(name, webhook=webhook)))
         else _mask_secrets(item, webhook=webhook or name == "destinations")
         for name, item in value.items()
     }

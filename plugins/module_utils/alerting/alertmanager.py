@@ -15,6 +15,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
+from ..redaction import looks_like_token
 from .errors import AlertingError
 
 NULL_RECEIVER = "null"
@@ -60,6 +61,11 @@ class Secrets:
 
         Raises AlertingError. The message includes the secret's name but never its value.
         """
+        if str(name) not in self._values and ("://" in str(name) or looks_like_token(str(name))):
+            raise AlertingError(
+                f"{owner} has a value that looks like a secret in an option that takes the name of a secret. Move the "
+                "value to secrets, and set the option to its name."
+            )
         if not re.fullmatch(r"[A-Za-z0-9_-][A-Za-z0-9_.-]*", str(name)):
             raise AlertingError(
                 f"{owner} uses the secret name {name!r:.60}, which is not a valid file name: use letters, digits, _, "

@@ -17,6 +17,7 @@ from datetime import datetime
 from http.client import HTTPException
 from typing import Any
 
+from ..redaction import hide_url
 from .errors import AlertingError
 
 Response = tuple[int, str]
@@ -82,8 +83,8 @@ class Http:
                 return error.code, error.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
         except (OSError, ValueError, HTTPException) as error:
             reason = getattr(error, "reason", None) or error
-            # The query may contain a secret.
-            safe_url = self.url.partition("?")[0]
+            # The path and the query may contain a secret.
+            safe_url = hide_url(self.url)
             raise AlertingError(
                 f"{self._server_name} is not responding at {safe_url}: {reason}. "
                 "Is it running, and is this its address?"

@@ -274,6 +274,8 @@ class FaultInjector:
             unit = _get_unit_name(fault.name)
             argv = ["systemd-run", "--quiet", f"--unit={unit}", f"--on-active={seconds:g}"]
             argv += ["--timer-property=AccuracySec=1s", "--collect"]
+            # By default, the description is the command line, which systemd would write to the journal.
+            argv += [f"--description=Rollback of the drill fault {fault.name}"]
             argv += [f"--setenv={name}={os.environ[name]}" for name in _ENVIRONMENT if name in os.environ]
             # systemd expands $, and takes $$ as a literal $.
             argv += [

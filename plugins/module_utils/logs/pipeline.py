@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ..redaction import find_inline_secrets, looks_like_token
 from . import fluent_bit, kubernetes, preflight
 from .errors import LogsError
 from .install import UNITS_DIRECTORY, Change, CommandRunner, File, Installation, environment_file, metrics_ready
@@ -81,6 +82,7 @@ def _build_options(params: Mapping[str, Any]) -> dict[str, Any]:
     _reject_unknown("local_file", params["local_file"], "local_file")
     inputs = [_convert_input(number, spec) for number, spec in enumerate(params["inputs"])]
     outputs = {alias: _convert_output(alias, params[alias]) for alias in (fluent_bit.PRIMARY, fluent_bit.SECONDARY)}
+    _reject_secrets(params)
     local_file = {"path": LOCAL_DIRECTORY, **params["local_file"]}
     options = {
         "inputs": inputs,
@@ -96,6 +98,22 @@ def _reject_unknown(owner: str, spec: Mapping[str, Any], kind: str) -> None:
     if unknown:
         valid = ", ".join(sorted(_OPTIONS[kind]))
         raise LogsError(f"{owner} has unknown options: {', '.join(unknown)}. Valid options: {valid}.")
+
+
+def _reject_secrets(params: Mapping[str, Any]) -> None:
+    """Raise LogsError if the configuration, the ConfigMap or the unit would contain a secret."""
+    outputs = {alias: params[alias] for alias in (fluent_bit.PRIMARY, fluent_bit.SECONDARY)}
+    found = set(find_inline_secrets({**outputs, "unit": params.get("unit")}))
+    for alias, output in outputs.items():
+        found.update(f"{alias}.{name}" for name in ("uri", "token_env") if looks_like_token(str(output.get(name))))
+        if "@" in str(output.get("host")):
+            found.add(f"{alias}.host")
+    if found:
+        raise LogsError(
+            f"Cannot configure Fluent Bit: {', '.join(sorted(found))} seems to contain a secret, and other users can "
+            "read the configuration. Nothing was changed. Put the value into secrets, or into the environment of the "
+            "pods. Then set token_env to the name of the variable, or write ${NAME} in uri."
+        )
 
 
 def _parse_boolean(label: str, value: Any) -> bool:

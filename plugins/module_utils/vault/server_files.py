@@ -23,6 +23,7 @@ from typing import NamedTuple, Optional
 
 from ..host.files import explain
 from ..host.owned_files import Content, put, read
+from ..redaction import find_inline_secrets
 from .config_changes import find_harmful_changes, hide_secrets
 from .errors import VaultConfigError
 
@@ -136,6 +137,11 @@ class ServerFiles:
         If `protect_data` is set, refuse changes that would harm a node with data.
         Raises VaultConfigError and FileError.
         """
+        if find_inline_secrets({"unit": self._desired.unit.content}):
+            raise VaultConfigError(
+                f"Cannot write {self._desired.unit.path}: the unit contains a secret, and every user can read a unit. "
+                "Nothing was changed. Move the secret to environment_content."
+            )
         files = list(self._files())
         before = {file.path: read(file.path, MAX_FILE_BYTES) for file in files}
         if protect_data:

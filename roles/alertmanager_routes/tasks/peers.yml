@@ -66,6 +66,7 @@
         url: "{{ alertmanager_routes_url }}/-/ready"
         ca_path: "{{ alertmanager_routes_ca_cert | default(omit, true) }}"
         use_proxy: false
+        follow_redirects: none
         # A 401 response also shows that Alertmanager is running.
         status_code: [200, 401]
       retries: 30

@@ -24,6 +24,8 @@
         argv: "{{ dr_drill_certificates_renew.command }}"
       delegate_to: "{{ dr_drill_certificates_renew.host }}"
       become: "{{ dr_drill_certificates_renew.become | default(true) }}"
+      # The command may contain a secret.
+      no_log: true
       register: __dr_drill_failed_renewal
       changed_when: true
       failed_when: false
@@ -49,8 +51,18 @@
         argv: "{{ dr_drill_certificates_renew.command }}"
       delegate_to: "{{ dr_drill_certificates_renew.host }}"
       become: "{{ dr_drill_certificates_renew.become | default(true) }}"
+      no_log: true
       register: __dr_drill_renewed
       changed_when: true
+      failed_when: false
+
+    # no_log also hides the reason for the failure.
+    - name: Fail if the renewal failed
+      ansible.builtin.fail:
+        msg: >-
+          The command in dr_drill_certificates_renew failed on {{ dr_drill_certificates_renew.host }} with status {{ __dr_drill_renewed.rc | default('none') }}:
+          {{ __dr_drill_renewed.stderr | default(__dr_drill_renewed.msg, true) | custodes.security_dr.hide_secrets(options=dr_drill_certificates_renew) }}
+      when: __dr_drill_renewed.rc | default(1) != 0
 
     - name: Wait until an endpoint serves the new certificate
       custodes.security_dr.tls_endpoint_info:

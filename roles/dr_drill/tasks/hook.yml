@@ -10,6 +10,8 @@
     ca_path: "{{ __dr_drill_hook.ca_cert | default(omit) }}"
     status_code: [200, 201, 202, 204]
     timeout: 10
+    # A redirect would send the headers to another server.
+    follow_redirects: none
   # The headers and the URL contain secrets.
   no_log: true
   register: __dr_drill_hook_response

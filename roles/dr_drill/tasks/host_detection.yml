@@ -43,6 +43,7 @@
     - name: Scan the host without waiting for the next scheduled scan
       ansible.builtin.command:
         argv: "{{ dr_drill_host_detection_command }}"
+      no_log: "{{ {'command': dr_drill_host_detection_command} | custodes.security_dr.inline_secrets | length > 0 }}"
       changed_when: true
 
     - name: Wait until the alert reaches the emergency receiver

@@ -1,4 +1,11 @@
 ---
+- name: Fail if the repository address contains credentials
+  ansible.builtin.fail:
+    msg: >-
+      Cannot add the repository: fluent_bit_repository contains credentials, and every user can read the repository file.
+      Nothing was changed. Add the repository yourself, and set fluent_bit_repository to an empty string.
+  when: "{'url': fluent_bit_repository} | custodes.security_dr.inline_secrets | length > 0"
+
 - name: Gather the operating system facts
   ansible.builtin.setup:
     gather_subset: [min]

@@ -34,11 +34,10 @@
         or __monitoring_rules_scrape_jobs | intersect(__monitoring_rules_blackbox_jobs) | length == 0 }}
       message: The jobs vault-health and loki-ready need a blackbox_exporter. Set monitoring_rules_blackbox to its address.
     - name: secrets
-      met: >-
-        {{ (monitoring_rules_scrape_options | to_json ~ monitoring_rules_config | to_json)
-        is not search(__monitoring_rules_inline_secret) }}
+      met: "{{ __monitoring_rules_inline_secrets | length == 0 }}"
       message: >-
-        monitoring_rules_scrape_options or monitoring_rules_config contains a secret. Write the secret to a file that has mode
+        A variable contains a secret that other users could read in the Prometheus files: {{ __monitoring_rules_inline_secrets | join(', ') }}.
+        Write the secret to a file that has mode
         0640 and belongs to the Prometheus group. Then set password_file, credentials_file or client_secret_file.
   loop_control:
     label: "{{ item.name }}"

@@ -79,7 +79,13 @@ __monitoring_rules_probe_relabeling:
   - {source_labels: [__param_target], target_label: instance}
   - {target_label: __address__, replacement: "{{ monitoring_rules_blackbox }}"}
 # These secrets belong in separate files. Otherwise, anyone who can read the Prometheus configuration could read them.
-__monitoring_rules_inline_secret: '"(password|credentials|bearer_token|client_secret|secret_key)":'
+__monitoring_rules_public_settings:
+  monitoring_rules_scrape_options: "{{ monitoring_rules_scrape_options }}"
+  monitoring_rules_config: "{{ monitoring_rules_config }}"
+  monitoring_rules_targets: "{{ monitoring_rules_targets }}"
+  monitoring_rules_alertmanagers: "{{ monitoring_rules_alertmanagers }}"
+  monitoring_rules_blackbox: "{{ monitoring_rules_blackbox }}"
+__monitoring_rules_inline_secrets: "{{ __monitoring_rules_public_settings | custodes.security_dr.inline_secrets }}"
 __monitoring_rules_scrape_jobs: "{{ monitoring_rules_targets | dict2items | selectattr('value') | map(attribute='key') | sort }}"
 __monitoring_rules_reload:
   url: "{{ monitoring_rules_url }}"

@@ -1,5 +1,8 @@
 ---
 - name: Unpack the archive and copy the program
+  vars:
+    __vault_server_has_credentials: "{{ {'url': __vault_server_archive} | custodes.security_dr.inline_secrets | length > 0 }}"
+    __vault_server_shown_archive: "{{ __vault_server_archive | custodes.security_dr.hide_secrets }}"
   block:
     - name: Create a temporary directory for the archive
       ansible.builtin.tempfile:
@@ -13,7 +16,37 @@
         dest: "{{ __vault_server_unpack.path }}/archive"
         checksum: sha256:{{ __vault_server_sum }}
         mode: "0600"
-      when: __vault_server_archive is match('https?://')
+        # Ansible takes this header from ~/.netrc.
+        unredirected_headers: [Authorization]
+      # The path or the query may contain a token.
+      no_log: "{{ __vault_server_shown_archive != __vault_server_archive }}"
+      register: __vault_server_download
+      ignore_errors: true
+      when: __vault_server_archive is match('https?://') and not __vault_server_has_credentials
+
+    # get_url always follows redirects. A later task verifies the checksum.
+    - name: Download the archive with credentials
+      ansible.builtin.uri:
+        url: "{{ __vault_server_archive }}"
+        dest: "{{ __vault_server_unpack.path }}/archive"
+        mode: "0600"
+        follow_redirects: none
+      no_log: true
+      register: __vault_server_private_download
+      ignore_errors: true
+      when: __vault_server_archive is match('https?://') and __vault_server_has_credentials
+
+    # no_log also hides the reason for the failure.
+    - name: Fail if the download failed
+      ansible.builtin.fail:
+        msg: >-
+          Cannot download {{ __vault_server_shown_archive }}:
+          {{ (__vault_server_result.msg ~ ' ' ~ __vault_server_result.response | default(''))
+          | custodes.security_dr.hide_secrets(options={'url': __vault_server_archive}) }}
+          The archive was not installed.{{ ' A download with credentials follows no redirect.' if __vault_server_has_credentials else '' }}
+      vars:
+        __vault_server_result: "{{ __vault_server_private_download if __vault_server_has_credentials else __vault_server_download }}"
+      when: __vault_server_result is failed
 
     - name: Copy the archive
       ansible.builtin.copy:

@@ -7,6 +7,16 @@
       Python and {{ vault_snapshot_requirements | join(', ') }}, as described in docs/guides/vault-snapshot-agent.md.
   when: vault_snapshot_kubernetes_image | length == 0
 
+- name: Fail if the ConfigMap would contain a secret
+  ansible.builtin.fail:
+    msg: >-
+      Cannot write the CronJob: its ConfigMap would contain the secrets in {{ __vault_snapshot_inline_secrets | join(', ') }}.
+      Nothing was written. Store each secret in the Kubernetes Secret that vault_snapshot_kubernetes_secret names. Then add
+      _credential to the name of the option, and set it to the key in that Secret, such as secret_id_credential: vault-secret-id.
+  vars:
+    __vault_snapshot_inline_secrets: "{{ __vault_snapshot_kubernetes_config | custodes.security_dr.inline_secrets }}"
+  when: __vault_snapshot_inline_secrets | length > 0
+
 - name: Create a temporary directory for the agent
   ansible.builtin.tempfile:
     state: directory

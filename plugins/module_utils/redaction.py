@@ -1,0 +1,254 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Recognize secrets inside ordinary options, such as URLs, commands and free dictionaries, and hide them.
+
+``no_log`` does not suit these options, because Ansible then masks each of their values in the whole result, including
+host names and ``true``. Instead, the invocation shows only the values that are known to be harmless
+(`describe_options`), and messages and diffs lose only the parts that are recognized as secrets (`Redactor`).
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple
+from urllib.parse import unquote
+
+HIDDEN = "(hidden)"
+MIN_SECRET_LENGTH = 4
+"""A shorter value is not masked in messages, because it would match parts of ordinary words."""
+
+# The patterns are compiled on demand, because most runs need only a few of them.
+_SECRET_NAME = (
+    r"(?i)(?:.*[_.-])?(?:\w*password|passwd|pass|passphrase|pwd|client[_-]secret|secret[_-]id|\w*token|jwt|pin|"
+    r"credentials|authorization|cookie|"
+    r"(?:api|secret|private|current|previous|routing|service|account|shared|secret[_-]access)[_-]?key)"
+    r"|-*secrets?|SetCredential"
+)
+_SECRET_PARAMETER = r"(?i)(?:.*[_.-])?(?:key|sig|signature|auth|code|secret)"
+_URL = r"""\b[A-Za-z][A-Za-z0-9+.-]{0,20}://[^\s"'<>]+"""
+_HOST = r"(?:[\w.-]*|\[[\w:.%]+\])(?::\d+)?"
+_URL_OPTION = r"(?:.*_)?(?:urls?|uri|proxy|proxies|nodes|address|endpoint)"
+_ORDINARY_SEGMENT = r"(?=.{0,15}\Z)[a-z._-]*\d{0,2}|\{\w+\}"
+_TOKEN = (
+    r"\bhv[sbr]\.[\w-]+|\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b"  # noqa: S105 - a pattern
+    r"|(?<![A-Za-z0-9])(?=[A-Za-z]*\d)(?=\d*[A-Za-z])[A-Za-z0-9]{20,}"
+)
+_VALUE = r"""(?:"((?:[^"\\\n]|\\.)*)"|'([^'\n]*)'|(?:(?i:bearer|basic|token|geniekey) +)?([^\s"'&,;]+))"""
+# The value is in a lookahead, so that the search also finds the inner assignment of Environment=TOKEN=value.
+_ASSIGNMENT = rf"""(?<![\w.-])([\w.-]{{1,80}})(?:["']?[ \t]*[=:][ \t]*|(?<=\w)[ \t]+)(?={_VALUE})"""
+_REFERENCE = ("env://", "file://", "${", HIDDEN)
+_COMMAND_OPTIONS = frozenset({"command", "commands"})
+_OPAQUE_OPTIONS = _COMMAND_OPTIONS | {"query", "role_id", "config", "validation_config", "extra_config", "unit"}
+_TEXT_RESULTS = frozenset({"msg", "exception", "problem", "problems", "summary", "description", "diff"})
+
+
+class _Url(NamedTuple):
+    """The parts of a URL, each with its delimiter. Unlike urlsplit, the parser accepts any text."""
+
+    scheme: str
+    user_info: str
+    host: str
+    path: str
+    query: str
+
+    @classmethod
+    def parse(cls, url: str) -> _Url:
+        """Split a URL. The scheme is optional, and the password may contain delimiters."""
+        scheme = match[0] if (match := re.match(r"[\w+.-]+://", url)) else ""
+        rest, user_info = url[len(scheme) :], ""
+        authority = re.split(r"[/?#]", rest)[0]
+        if "@" in rest and not re.fullmatch(_HOST, authority):
+            end = (authority if "@" in authority else rest).rindex("@") + 1
+            user_info, rest = rest[:end], rest[end:]
+        host = re.split(r"[/?#]", rest)[0]
+        path = re.split(r"[?#]", rest[len(host) :])[0]
+        return cls(scheme, user_info, host, path, rest[len(host) + len(path) :])
+
+
+def hide_url(url: str) -> str:
+    """Return the scheme, host and port of a URL, with a placeholder for each other part that the URL has."""
+    parts = _Url.parse(url)
+    rest = parts.path + parts.query
+    return (
+        f"{parts.scheme}{HIDDEN + '@' if parts.user_info else ''}{parts.host}"
+        f"{'/' + HIDDEN if rest.strip('/') else rest}"
+    )
+
+
+def looks_like_token(text: str) -> bool:
+    """Return whether the text contains a Vault token, a UUID, or 20 or more mixed letters and digits in a row."""
+    return bool(re.search(_TOKEN, text))
+
+
+def find_inline_secrets(value: Any, name: str = "") -> list[str]:
+    """Return the locations of recognized secrets, such as ``vault.secret_id``. Never return the secrets.
+
+    Args:
+        value: text, a command as a list of strings, or nested lists and dictionaries.
+        name: the name of `value`, with which each location begins.
+    """
+    return sorted({".".join(filter(None, path)) for path, text in _walk(value, (name,)) if _find_secrets(path, text)})
+
+
+def describe_options(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a module's options as they may be logged. `params` may be invalid for the argument spec `spec`.
+
+    Unknown options, free dictionaries, commands and free text are hidden. A URL keeps its scheme, host and port.
+    """
+    rules = {alias: rule for name, rule in spec.items() for alias in (name, *rule.get("aliases", ()))}
+    return {
+        name: _describe(name, rules[name], value) if name in rules else HIDDEN  # A misspelled option has no no_log.
+        for name, value in params.items()
+    }
+
+
+def _describe(name: str, rule: Mapping[str, Any], value: Any) -> Any:
+    if value is None or isinstance(value, bool) or value in ("", [], {}):
+        return value
+    if rule.get("no_log") or name in _OPAQUE_OPTIONS:
+        return HIDDEN
+    if isinstance(value, list):
+        return [_describe(name, rule, item) for item in value]
+    if isinstance(value, Mapping):
+        return describe_options(rule["options"], value) if rule.get("options") else HIDDEN
+    if "dict" in (rule.get("type"), rule.get("elements")) or re.search(r"[\s,=]", str(value)):
+        return HIDDEN
+    return hide_url(value) if isinstance(value, str) and _is_url(name, value) else value
+
+
+class Redactor:
+    """Hide the secrets that are inside `options` (any JSON value) wherever a result repeats them."""
+
+    def __init__(self, options: Any) -> None:
+        self._in_data: dict[str, str] = {}
+        self._in_text: dict[str, str] = {}
+        self._url_beginnings: dict[str, str] = {}
+        for path, text in _walk(options, ("",)):
+            secrets = _find_secrets(path, text)
+            if _COMMAND_OPTIONS.intersection(path):
+                secrets += re.findall(_TOKEN, text)
+            for url in _find_urls(path[-1], text):
+                secrets += self._add_url(url)
+            for secret in secrets:
+                if len(secret) >= MIN_SECRET_LENGTH:
+                    self._in_text.update(dict.fromkeys((secret, unquote(secret), repr(secret)[1:-1]), HIDDEN))
+        self._in_text.update(self._in_data)
+
+    def _add_url(self, url: _Url) -> list[str]:
+        if url.user_info:
+            self._in_data[url.user_info + url.host] = f"{HIDDEN}@{url.host}"
+        if len(url.query) > 1:
+            self._in_data[url.query] = f"{url.query[0]}{HIDDEN}"
+        # Roles use the addresses that modules return, so a path is hidden only in text.
+        segments = [segment for segment in url.path.split("/") if not re.fullmatch(_ORDINARY_SEGMENT, segment)]
+        # A message may shorten a URL, so the beginning of its secret part must be enough to find it.
+        if url.host and (segments or url.query):
+            start = url.path.index(segments[0]) if segments else len(url.path)
+            self._url_beginnings[url.host + (url.path + url.query)[: start + 2]] = f"{url.host}/{HIDDEN}"
+        return [part for part in (*segments, *re.split(r"[?#&=]", url.query)) if len(part) > 15]
+
+    def text(self, text: str) -> str:
+        """Return a message without the secrets of the options, and without the user info of any URL."""
+        for beginning, replacement in self._url_beginnings.items():
+            text = re.sub(rf"{re.escape(beginning)}[^\s\"']*(?<![.,:;)])", replacement.replace("\\", ""), text)
+        return re.sub(r"(?<=://)[^\s/\"']+@", f"{HIDDEN}@", _replace(text, self._in_text))
+
+    def result(self, value: Any, key: str = "") -> Any:
+        """Return a copy of a module's result, or of its value named `key`, without the secrets.
+
+        Messages and diffs lose every recognized secret. Other values lose only the user info and the query of the
+        URLs in the options, because roles depend on these values.
+        """
+        if isinstance(value, Mapping):
+            return {
+                self.result(name): self.result(item, key if key == "diff" else name) for name, item in value.items()
+            }
+        if isinstance(value, (list, tuple)):
+            return [self.result(item, key) for item in value]
+        if not isinstance(value, str):
+            return value
+        if key == "diff":
+            # The previous content of a file has secrets that are no longer in the options.
+            return self.text(hide_in_file(value))
+        return self.text(value) if key in _TEXT_RESULTS else _replace(value, self._in_data)
+
+
+def hide_in_file(content: str) -> str:
+    """Return the content of a configuration file without assigned secrets, and without credentials in URLs."""
+    spans = sorted(span for span, secret in _find_assignments(content))
+    for start, end in reversed(spans):
+        content = content[:start] + HIDDEN + content[end:]
+    return re.sub(_URL, lambda url: hide_url(url[0]) if _may_hold_secret(_Url.parse(url[0])) else url[0], content)
+
+
+def _may_hold_secret(url: _Url) -> bool:
+    return bool(url.user_info or url.query.startswith("?") or looks_like_token(url.path))
+
+
+def _replace(text: str, replacements: Mapping[str, str]) -> str:
+    # Longer secrets come first, because they may contain shorter ones.
+    for secret in sorted(replacements, key=len, reverse=True):
+        text = text.replace(secret, replacements[secret])
+    return text
+
+
+def _walk(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], str]]:
+    """Yield each string and integer as text, with the keys that lead to it."""
+    if isinstance(value, Mapping):
+        for name, item in value.items():
+            yield from _walk(item, (*path, str(name)))
+    elif isinstance(value, (list, tuple)):
+        for previous, item in zip((None, *value), value):
+            yield from _walk(item, path)
+            if isinstance(previous, str) and previous.startswith("-") and isinstance(item, str):
+                yield path, f"{previous} '{item}'"
+    elif isinstance(value, (str, int)) and not isinstance(value, bool):
+        yield path, str(value)
+
+
+def _is_url(name: str, text: str) -> bool:
+    if re.fullmatch(_URL_OPTION, name) and name != "uri" and text.startswith("/"):
+        return False  # The url of a log backend may be a file.
+    return bool(re.match(r"[\w+.-]+://", text) or re.fullmatch(_URL_OPTION, name))
+
+
+def _find_urls(name: str, text: str) -> list[_Url]:
+    urls = [text] if _is_url(name, text) and "\n" not in text else re.findall(_URL, text)
+    return [_Url.parse(url) for url in urls if not url.startswith(_REFERENCE)]
+
+
+def _find_secrets(path: tuple[str, ...], text: str) -> list[str]:
+    """Return the parts of a value that its name or its syntax marks as secrets."""
+    if not text or text.startswith(_REFERENCE):
+        return []
+    if re.fullmatch(_SECRET_NAME, path[-1]) or "PRIVATE KEY-----" in text:
+        return [text]
+    if any("header" in name.lower() and re.fullmatch(_SECRET_NAME, key) for name, key in zip(path, path[1:])):
+        return [] if path[-1] == "files" else [text]
+    secrets = [secret for _span, secret in _find_assignments(text)]
+    for url in _find_urls("proxy" if "proxies" in path else path[-1], text):
+        user, colon, password = url.user_info[:-1].partition(":")
+        # Over HTTP, a user name without a password is usually a token.
+        secrets.append(password if colon else user if url.scheme.startswith("http") else "")
+        pairs = (pair.partition("=") for pair in url.query[1:].split("&"))
+        secrets += [value for name, _equals, value in pairs if re.fullmatch(_SECRET_PARAMETER, name)]
+    return [secret for secret in secrets if secret and not secret.startswith(_REFERENCE)]
+
+
+def _find_assignments(text: str) -> Iterator[tuple[tuple[int, int], str]]:
+    """Yield the position and the value of ``token=x``, ``token: x``, ``--token x`` and ``-u user:x``."""
+    position = 0
+    for match in re.finditer(_ASSIGNMENT, text):
+        name, group = match[1], match.lastindex or 0
+        value, is_option = match[group], name.startswith("-")
+        if match.start() < position or not (is_option or re.search("[=:]", match[0])):
+            continue
+        # Such a value names a file or a variable, or begins a nested structure.
+        if not value or value.startswith(_REFERENCE) or re.fullmatch(r"[$%@{\[].*|(/[\w.-]+)+|null|true|false", value):
+            continue
+        is_login = name in ("-u", "-U", "--user", "--proxy-user") and re.fullmatch(r"[^:]*:(?!\d+\Z|\$).+", value)
+        if is_login or re.fullmatch(_SECRET_NAME, name):
+            position = match.end(group)
+            yield match.span(group), value

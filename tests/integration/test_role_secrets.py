@@ -1,0 +1,69 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test that roles refuse secrets for files that other users can read, and keep them out of the -vvv output."""
+
+from __future__ import annotations
+
+import threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from pathlib import Path
+from typing import Any
+
+import yaml
+from lab.playbook import FORKED_MODULES, Playbook
+from unit.planted_secrets import SECRET
+
+
+def include(role: str, tasks: str) -> dict[str, Any]:
+    """Return a block that runs a task file of a role, and continues if a task fails."""
+    task = {"ansible.builtin.include_role": {"name": f"custodes.security_dr.{role}", "tasks_from": tasks}}
+    return {"block": [task], "rescue": [{"ansible.builtin.debug": {"msg": "refused"}}]}
+
+
+def test_roles_refuse_inline_secrets_and_follow_no_redirect(tmp_path: Path) -> None:
+    paths = []
+
+    class Redirect(BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            paths.append(self.path.partition("?")[0])
+            self.send_response(302)
+            self.send_header("Location", "/elsewhere")
+            self.end_headers()
+
+    tasks = [
+        include("vault_snapshot", "kubernetes"),
+        include("dr_drill", "schedule"),
+        include("fluent_bit", "install"),
+        include("vault_server", "unpack"),
+    ]
+    playbook, manifest = tmp_path / "play.yml", tmp_path / "cronjob.yml"
+    # These two task files would change this machine if they did not refuse, so they run in check mode.
+    tasks[1]["check_mode"] = tasks[2]["check_mode"] = True
+    playbook.write_text(yaml.safe_dump([{"hosts": "localhost", "gather_facts": False, "tasks": tasks}]))
+    with HTTPServer(("127.0.0.1", 0), Redirect) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        variables = {
+            "vault_snapshot_kubernetes_image": "image",
+            "vault_snapshot_kubernetes_manifest": str(manifest),
+            "vault_snapshot_vault": {"url": "https://127.0.0.1:1", "role_id": "role", "secret_id": SECRET},
+            "vault_snapshot_destinations": [{"type": "s3", "bucket": "bucket", "secret_key": SECRET}],
+            "dr_drill_schedule_command": ["/bin/true", "-e", f"vault_token={SECRET}"],
+            "fluent_bit_repository": f"https://user:{SECRET}@127.0.0.1:1",
+            "vault_server_install_method": "archive",
+            "vault_server_archive": f"http://127.0.0.1:{server.server_port}/vault.zip?token={SECRET}",
+            "vault_server_checksum": f"sha256:{'0' * 64}",
+        }
+        try:
+            finished = Playbook(variables, tmp_path / "run", None, str(playbook), FORKED_MODULES).run("-vvv", "--diff")
+        finally:
+            server.shutdown()
+    assert SECRET not in finished.output
+    for message in (
+        "would contain the secrets in destinations.secret_key, vault.secret_id",
+        "dr_drill_schedule_command contains a secret",
+        "fluent_bit_repository contains credentials",
+        "Status code was 302",
+    ):
+        assert message in finished.words, finished.output
+    assert (paths, manifest.exists()) == (["/vault.zip"], False)

@@ -1,0 +1,146 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test that secrets inside ordinary values are hidden or refused, and that the ordinary values stay."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+from ansible.module_utils.testing import patch_module_args
+from ansible_collections.custodes.security_dr.plugins.module_utils import redaction
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import DesiredState
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent.errors import ServiceError
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
+from unit.planted_secrets import SECRET
+from unit.test_secrets_stay_hidden import run
+
+ROOT = Path(__file__).resolve().parents[2]
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        {"vault": {"secret_id": "sesame"}},
+        {"destinations": [{"secret_key": "/sesame"}]},
+        {"proxies": {"https": "user:sesame@proxy:3128"}},
+        {"proxy_url": "http://user:ses/ame@proxy:3128"},
+        {"url": "https://sesame@host"},
+        {"uri": "/ingest?api_key=sesame"},
+        {"params": {"token": ["sesame"]}},
+        {"http_headers": {"X-Api-Key": {"values": ["sesame"]}}},
+        {"tls_config": {"key": "-----BEGIN PRIVATE KEY-----\nsesame"}},
+        {"unit": "[Service]\nEnvironment=VAULT_TOKEN=sesame\n"},
+        {"unit": '[Service]\nEnvironment="HTTPS_PROXY=http://user:sesame@proxy"\n'},
+        {"config": 'telemetry {\n  circonus_api_token = "sesame"\n}'},
+        {"command": ["curl", "-H", "Authorization: Bearer sesame"]},
+        {"command": ["curl", "-u", "user:sesame"]},
+        {"command": ["tool", "--password", "sesame"]},
+        {"command": ["ansible-playbook", "-e", '{"vault_token": "sesame"}']},
+    ],
+    ids=str,
+)
+def test_finds_and_hides_a_secret(value: dict[str, Any]) -> None:
+    locations = redaction.find_inline_secrets(value)
+    assert locations
+    assert "ame" not in str(locations) + redaction.Redactor(value).text(str(value)).replace("params", "")
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        {"secret_id_credential": "vault-secret-id", "role_id": "name", "token_file": "name", "kms_key_id": "name"},
+        {"authorization": {"type": "Bearer", "credentials_file": "/etc/token"}, "params": {"format": ["prometheus"]}},
+        {"http_headers": {"X-Api-Key": {"files": ["/etc/key"]}, "X-Scope-OrgID": {"values": ["tenant"]}}},
+        {"uri": "/ingest?token=${TOKEN}&format=json", "token_env": "TOKEN", "current_key": "env://KEY"},
+        {"unit": "LoadCredential=pager-token:/etc/custodes/credentials/pager-token\n"},
+        {"command": ["ansible-playbook", "--vault-password-file", "/etc/password", "--private-key", "/etc/key"]},
+        *({"unit": path.read_text()} for path in sorted(ROOT.glob("roles/*/templates/*.service*"))),
+    ],
+    ids=lambda value: str(value)[:50],
+)
+def test_accepts_references_to_secrets(value: dict[str, Any]) -> None:
+    assert redaction.find_inline_secrets(value) == []
+
+
+def test_ordinary_values_stay_in_results_and_messages(capsys: pytest.CaptureFixture[str]) -> None:
+    options = {"url": "https://host/prometheus", "settings": {"region": "eu-west", "port": 1, "token": SECRET}}
+    with patch_module_args(options), pytest.raises(SystemExit):
+        SecurityDrModule({"url": {}, "settings": {"type": "dict"}}, vault=False).fail_json(
+            msg=f"https://host/prometheus in eu-west refused {SECRET}", url=options["url"], count=1
+        )
+    result = json.loads(capsys.readouterr().out)
+    assert result["msg"] == "https://host/prometheus in eu-west refused (hidden)"
+    assert (result["url"], result["count"]) == (options["url"], 1)
+    assert result["invocation"]["module_args"] == {"url": "https://host/(hidden)", "settings": "(hidden)"}
+
+
+def test_diff_hides_secrets_that_are_no_longer_in_the_options() -> None:
+    before = 'api_token = "sesame"\nproxy = "http://user:sesame@proxy"\nurl = "https://host/x?k=sesame"\nui = true\n'
+    (diff,) = redaction.Redactor({}).result({"diff": [{"before": before}]})["diff"]
+    assert "sesame" not in diff["before"]
+    assert "ui = true" in diff["before"]
+
+
+@pytest.mark.parametrize("output", [{"uri": "/in?token=sesame"}, {"uri": f"/in/{SECRET}"}, {"token_env": SECRET}])
+def test_fluent_bit_refuses_a_secret_in_its_config_map(
+    output: dict[str, str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    outputs = {"primary": {"type": "http", "host": "127.0.0.1", **output}, "secondary": {"type": "loki", "host": "::1"}}
+    result = run("fluent_bit_config", capsys, inputs=[{"type": "journal"}], manifest=str(tmp_path / "map"), **outputs)
+    assert "seems to contain a secret" in result["msg"]
+    assert not list(tmp_path.iterdir())
+
+
+def test_agent_refuses_a_secret_in_a_unit() -> None:
+    units = {"a.service": "Environment=HTTPS_PROXY=http://user:sesame@proxy", "a.timer": ""}
+    with pytest.raises(ServiceError, match=r"a\.service: the unit contains a secret"):
+        DesiredState("detect", "/agent", None, {}, {}, units).validate()
+
+
+def test_alertmanager_does_not_repeat_a_secret_in_place_of_its_name(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    options = {"receivers": {"pager": {"type": "pagerduty", "key_secret": SECRET}}, "critical": ["pager"]}
+    result = run("alertmanager_config", capsys, dest=str(tmp_path / "a.yml"), group="root", reload=False, **options)
+    assert "looks like a secret" in result["msg"]
+    assert SECRET not in str(result)
+
+
+def test_drill_fault_keeps_secrets_out_of_its_description_and_the_journal(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    calls: list[Any] = []
+
+    def simulate(argv: Any) -> tuple[int, str]:
+        calls.append(argv)
+        return int(argv == ["check"] and any(call[0] == "stop" for call in calls)), ""
+
+    injector = fault.FaultInjector(tmp_path, simulate, systemd=True)
+    monkeypatch.setattr(fault, "FaultInjector", lambda _directory: injector)
+    commands = {"inject": ["stop", "--token", "sesame"], "rollback": ["start"], "check": ["check"]}
+    result = run("drill_fault", capsys, name="logs", state="injected", commands=commands)
+    assert result["fault"]["description"] == "stop --token (hidden)"
+    assert "sesame" not in str(result) + str(injector.state("logs"))
+    (timer,) = (call for call in calls if call[0] == "systemd-run")
+    assert "--description=Rollback of the drill fault logs" in timer
+
+
+def _find_tasks(value: Any, module: str) -> list[dict[str, Any]]:
+    if isinstance(value, dict):
+        return [value[module]] if module in value else _find_tasks(list(value.values()), module)
+    return [task for item in value for task in _find_tasks(item, module)] if isinstance(value, list) else []
+
+
+def test_no_task_sends_credentials_through_a_redirect() -> None:
+    texts = [path.read_text() for path in (*ROOT.glob("roles/*/*/*.yml"), *ROOT.glob("playbooks/**/*.yml"))]
+    files = [yaml.safe_load(text) for text in texts if "builtin.uri" in text or "builtin.get_url" in text]
+    assert {task.get("follow_redirects") for task in _find_tasks(files, "ansible.builtin.uri")} == {"none"}
+    for task in _find_tasks(files, "ansible.builtin.get_url"):
+        assert task["unredirected_headers"] == ["Authorization"]
+        assert not {"headers", "url_password"} & set(task)
