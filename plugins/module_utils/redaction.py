@@ -20,13 +20,15 @@ MIN_SECRET_LENGTH = 4
 """A shorter value is not masked in messages, because it would match parts of ordinary words."""
 
 # The patterns are compiled on demand, because most runs need only a few of them.
-_SECRET_NAME = (
-    r"(?i)(?:.*[_.-])?(?:\w*password|passwd|pass|passphrase|pwd|client[_-]secret|secret[_-]id|\w*token|jwt|pin|"
+_CONFIDENTIAL_NAME = (
+    r"(?i)(?:.*[_.-])?(?:\w*password|passwd|pass|passphrase|pwd|secret[_-]id|\w*token|jwt|pin|"
     r"credentials|authorization|cookie|"
+    # In an Alertmanager receiver, options such as url_secret hold the name of a secret.
+    r"(?<!url_)(?<!key_)(?<!token_)(?<!password_)secret|"
     r"(?:api|secret|private|current|previous|routing|service|account|shared|secret[_-]access)[_-]?key)"
-    r"|-*secrets?|SetCredential"
+    r"|secrets|SetCredential"
 )
-_SECRET_PARAMETER = r"(?i)(?:.*[_.-])?(?:key|sig|signature|auth|code|secret)"
+_CONFIDENTIAL_PARAMETER = r"(?i)(?:.*[_.-])?(?:key|sig|signature|auth|code|secret)"
 _URL = r"""\b[A-Za-z][A-Za-z0-9+.-]{0,20}://[^\s"'<>]+"""
 _HOST = r"(?:[\w.-]*|\[[\w:.%]+\])(?::\d+)?"
 _URL_OPTION = r"(?:.*_)?(?:urls?|uri|proxy|proxies|nodes|address|endpoint)"
@@ -41,6 +43,8 @@ _ASSIGNMENT = rf"""(?<![\w.-])([\w.-]{{1,80}})(?:["']?[ \t]*[=:][ \t]*|(?<=\w)[ 
 _REFERENCE = ("env://", "file://", "${", HIDDEN)
 _COMMAND_OPTIONS = frozenset({"command", "commands"})
 _OPAQUE_OPTIONS = _COMMAND_OPTIONS | {"query", "role_id", "config", "validation_config", "extra_config", "unit"}
+_RESULT_OPTIONS = frozenset({"snapshot", "node_checks", "earlier_plan", "endpoint_scan", "facts", "detail"})
+"""Options that hold the result of another module. There, a key such as ``token`` names a mount or a count."""
 _TEXT_RESULTS = frozenset({"msg", "exception", "problem", "problems", "summary", "description", "diff"})
 
 
@@ -126,6 +130,8 @@ class Redactor:
         self._in_text: dict[str, str] = {}
         self._url_beginnings: dict[str, str] = {}
         for path, text in _walk(options, ("",)):
+            if _RESULT_OPTIONS.intersection(path[:2]):
+                continue
             secrets = _find_secrets(path, text)
             if _COMMAND_OPTIONS.intersection(path):
                 secrets += re.findall(_TOKEN, text)
@@ -161,6 +167,8 @@ class Redactor:
         Messages and diffs lose every recognized secret. Other values lose only the user info and the query of the
         URLs in the options, because roles depend on these values.
         """
+        if key == "values":
+            return value  # These are the secrets that a task with no_log has asked vault_secret_info for.
         if isinstance(value, Mapping):
             return {
                 self.result(name): self.result(item, key if key == "diff" else name) for name, item in value.items()
@@ -223,9 +231,9 @@ def _find_secrets(path: tuple[str, ...], text: str) -> list[str]:
     """Return the parts of a value that its name or its syntax marks as secrets."""
     if not text or text.startswith(_REFERENCE):
         return []
-    if re.fullmatch(_SECRET_NAME, path[-1]) or "PRIVATE KEY-----" in text:
+    if re.fullmatch(_CONFIDENTIAL_NAME, path[-1]) or "PRIVATE KEY-----" in text:
         return [text]
-    if any("header" in name.lower() and re.fullmatch(_SECRET_NAME, key) for name, key in zip(path, path[1:])):
+    if any("header" in name.lower() and re.fullmatch(_CONFIDENTIAL_NAME, key) for name, key in zip(path, path[1:])):
         return [] if path[-1] == "files" else [text]
     secrets = [secret for _span, secret in _find_assignments(text)]
     for url in _find_urls("proxy" if "proxies" in path else path[-1], text):
@@ -233,7 +241,7 @@ def _find_secrets(path: tuple[str, ...], text: str) -> list[str]:
         # Over HTTP, a user name without a password is usually a token.
         secrets.append(password if colon else user if url.scheme.startswith("http") else "")
         pairs = (pair.partition("=") for pair in url.query[1:].split("&"))
-        secrets += [value for name, _equals, value in pairs if re.fullmatch(_SECRET_PARAMETER, name)]
+        secrets += [value for name, _equals, value in pairs if re.fullmatch(_CONFIDENTIAL_PARAMETER, name)]
     return [secret for secret in secrets if secret and not secret.startswith(_REFERENCE)]
 
 
@@ -249,6 +257,6 @@ def _find_assignments(text: str) -> Iterator[tuple[tuple[int, int], str]]:
         if not value or value.startswith(_REFERENCE) or re.fullmatch(r"[$%@{\[].*|(/[\w.-]+)+|null|true|false", value):
             continue
         is_login = name in ("-u", "-U", "--user", "--proxy-user") and re.fullmatch(r"[^:]*:(?!\d+\Z|\$).+", value)
-        if is_login or re.fullmatch(_SECRET_NAME, name):
+        if is_login or re.fullmatch(_CONFIDENTIAL_NAME, name):
             position = match.end(group)
             yield match.span(group), value

@@ -38,6 +38,16 @@ SECRET = "Planted0Secret1Of2The3Test"
 ORIGIN = "http://127.0.0.1:1"
 URLS = (f"http://user:{SECRET}@127.0.0.1:1", f"{ORIGIN}/hook/{SECRET}", f"{ORIGIN}/?q={{marker}}&k={SECRET}")
 _NO_WAITING = {"wait": 0, "retries": 0, "timeout": 0.01}
+# These modules require options that their argument specs do not mark as required.
+_ALSO_REQUIRED: dict[str, dict[str, Any]] = {
+    "ca_issue_probe": {"role": "name"},
+    "vault_recovery_login": {"role": "name"},
+    "fluent_bit_config": {
+        "inputs": [{"type": "journal"}],
+        "primary": {"type": "loki", "host": "127.0.0.1"},
+        "secondary": {"type": "loki", "host": "::1"},
+    },
+}
 
 
 def _load(name: str) -> Any:
@@ -74,7 +84,7 @@ def _plant(name: str, rule: dict[str, Any], directory: str) -> list[Any]:
 def _fill_required(spec: Spec, directory: str) -> dict[str, Any]:
     """Return harmless values for the required options. Every path is inside `directory`."""
     simple = {"path": f"{directory}/missing", "int": 1, "float": 1, "bool": False, "dict": {}, "str": "name"}
-    options = {name: value for name, value in _NO_WAITING.items() if name in spec}
+    options: dict[str, Any] = {name: value for name, value in _NO_WAITING.items() if name in spec}
     options.update({name: int(value) for name, value in options.items() if spec[name].get("type") == "int"})
     for name, rule in spec.items():
         if rule.get("required") or name == "url":
@@ -117,11 +127,16 @@ def main(directory: str, outer_namespace: str) -> None:
         for name in MODULES:
             spec = read_spec(name)
             for options in (_fill_required(spec, directory), *_plant_one_by_one(spec, directory)):
-                arguments = {**options, "_ansible_check_mode": True, "_ansible_diff": True}
+                arguments = {
+                    **_ALSO_REQUIRED.get(name, {}),
+                    **options,
+                    "_ansible_check_mode": True,
+                    "_ansible_diff": True,
+                }
                 with patch_module_args(arguments), redirect_stdout(io.StringIO()) as output, suppress(SystemExit):
                     try:
                         _load(name).main()
-                    except Exception as error:  # Ansible prints the message of an unexpected exception.
+                    except Exception as error:  # noqa: BLE001 - Ansible prints the message of any exception
                         output.write("".join(traceback.format_exception_only(error)))
                 messages = []
                 with suppress(BlockingIOError):

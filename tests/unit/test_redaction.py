@@ -80,6 +80,12 @@ def test_ordinary_values_stay_in_results_and_messages(capsys: pytest.CaptureFixt
     assert result["invocation"]["module_args"] == {"url": "https://host/(hidden)", "settings": "(hidden)"}
 
 
+def test_results_that_roles_pass_on_stay_unchanged() -> None:
+    redactor = redaction.Redactor({"snapshot": {"counts": {"token": 1234}}, "receivers": {"url_secret": "slack"}})
+    result = {"msg": "1234 keys, slack", "values": {"kv/db": {"description": "postgres://user:sesame@db"}}}
+    assert redactor.result(result) == result
+
+
 def test_diff_hides_secrets_that_are_no_longer_in_the_options() -> None:
     before = 'api_token = "sesame"\nproxy = "http://user:sesame@proxy"\nurl = "https://host/x?k=sesame"\nui = true\n'
     (diff,) = redaction.Redactor({}).result({"diff": [{"before": before}]})["diff"]

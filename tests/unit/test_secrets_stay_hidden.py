@@ -39,7 +39,7 @@ SECRET_OPTIONS = {
 }
 
 
-def run(name: str, capsys: pytest.CaptureFixture[str], **options: Any) -> dict[str, Any]:
+def run(name: str, capsys: pytest.CaptureFixture[str], /, **options: Any) -> dict[str, Any]:
     module = importlib.import_module(f"ansible_collections.custodes.security_dr.plugins.modules.{name}")
     with patch_module_args(options), pytest.raises(SystemExit):
         module.main()
