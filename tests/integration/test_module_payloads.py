@@ -22,7 +22,9 @@ MODULES = sorted(
     {file.stem for file in (PLUGINS / "modules").glob("*.py")}
     - {file.stem for file in (PLUGINS / "action").glob("*.py")}
 )
-VALIDATION_ERROR = r"Unsupported parameters for|missing required arguments:|\S+ is \S+ but|parameters are "
+VALIDATION_ERROR = (
+    r"Unsupported parameters for|missing required arguments:|\S+ is \S+ but|parameters are |one of the following is"
+)
 
 
 def test_every_module_starts_and_rejects_unknown_options(ansible: Ansible) -> None:

@@ -21,7 +21,7 @@
       # The path or the query may contain a token.
       no_log: "{{ __vault_server_shown_archive != __vault_server_archive }}"
       register: __vault_server_download
-      ignore_errors: true
+      failed_when: false
       when: __vault_server_archive is match('https?://') and not __vault_server_has_credentials
 
     # get_url always follows redirects. A later task verifies the checksum.
@@ -33,7 +33,7 @@
         follow_redirects: none
       no_log: true
       register: __vault_server_private_download
-      ignore_errors: true
+      failed_when: false
       when: __vault_server_archive is match('https?://') and __vault_server_has_credentials
 
     # no_log also hides the reason for the failure.
@@ -46,7 +46,10 @@
           The archive was not installed.{{ ' A download with credentials follows no redirect.' if __vault_server_has_credentials else '' }}
       vars:
         __vault_server_result: "{{ __vault_server_private_download if __vault_server_has_credentials else __vault_server_download }}"
-      when: __vault_server_result is failed
+      when:
+        - __vault_server_result is not skipped
+        # get_url reports the size of the file only if the download and its checksum were correct.
+        - __vault_server_result.size is not defined or __vault_server_result.status | default(200) != 200
 
     - name: Copy the archive
       ansible.builtin.copy:
