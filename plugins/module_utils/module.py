@@ -14,6 +14,7 @@ from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_requ
 
 from .errors import CustodesError
 from .options import empty_items, empty_options
+from .redaction import Redactor, describe_options
 from .text import escape_message
 from .vault.products import variable_names
 
@@ -76,7 +77,7 @@ HTTP_SPEC: dict[str, dict[str, Any]] = {
 
 
 class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
-    """An AnsibleModule that can connect to Vault.
+    """An AnsibleModule that can connect to Vault, and that hides the secrets inside URLs, commands and dictionaries.
 
     Args:
         argument_spec: the module's own options.
@@ -104,9 +105,24 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         """Fail with a message whose control characters are escaped, because Ansible prints it to the terminal."""
         super().fail_json(msg=escape_message(msg), **kwargs)
 
+    def _log_invocation(self) -> None:
+        # AnsibleModule sends self.params to syslog or to the journal.
+        params: dict[str, Any] = self.params
+        self.params: dict[str, Any] = describe_options(self.argument_spec, params)
+        try:
+            super()._log_invocation()
+        finally:
+            self.params = params
+
+    def _return_formatted(self, kwargs: dict[str, Any]) -> None:
+        # Every result passes through this method, including the failures of argument validation.
+        params = getattr(self, "params", {})
+        invocation = {"module_args": describe_options(self.argument_spec, params)}
+        super()._return_formatted({**Redactor(params).result(kwargs), "invocation": invocation})
+
     def warn(self, warning: str, **kwargs: Any) -> None:
-        """Add a warning whose control characters are escaped."""
-        super().warn(escape_message(warning), **kwargs)
+        """Report a warning, without control characters and without the secrets that are inside the options."""
+        super().warn(escape_message(Redactor(getattr(self, "params", {})).text(warning)), **kwargs)
 
     def need_hvac(self) -> None:
         """Fail if hvac is missing. Modules that connect to Vault only with certain options call this."""
@@ -158,4 +174,9 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
             result = action()
         except CustodesError as error:
             self.fail_json(msg=str(error), error_type=type(error).__name__)
+        except Exception as error:
+            # Ansible prints the message of an unexpected exception without masking anything.
+            redactor = Redactor({"options": self.params, "secrets": list(self.no_log_values)})
+            error.args = tuple(redactor.text(item) if isinstance(item, str) else item for item in error.args)
+            raise
         self.exit_json(**result)
