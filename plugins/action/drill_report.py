@@ -12,7 +12,11 @@ from typing import Any
 from ansible.plugins.action import ActionBase
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
-from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import render_html, render_markdown
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import (
+    render_checked,
+    render_html,
+    render_markdown,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError, explain, new_file
 
 
@@ -40,7 +44,9 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             problems = chain.find_problems(records)
             written = []
             for name, render in (("html", render_html), ("markdown", render_markdown)):
-                if options[name] and self._write(Path(options[name]).absolute(), render(records, problems, today)):
+                if options[name] and self._write(
+                    Path(options[name]).absolute(), render_checked(render, records, problems, today)
+                ):
                     written.append(options[name])
         except (DrillError, FileError) as error:
             return {"failed": True, "msg": str(error), "error_type": type(error).__name__}

@@ -48,7 +48,7 @@ options:
     required: true
   candidates:
     description:
-      - Maximum number of snapshots to try, newest first. Skipped flagged snapshots do not count.
+      - Maximum number of snapshots to try, newest first. Flagged snapshots and damaged manifests do not count.
     type: int
     default: 3
   seal_type:

@@ -198,9 +198,12 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
         shamir.wipe_and_start()
 
     # The directory also has a newer snapshot that needs the KMS.
-    newer = escrow / f"prod-{datetime.now(timezone.utc):%Y%m%dT%H%M%SZ}.snap"
+    now = datetime.now(timezone.utc)
+    newer = escrow / f"prod-{now:%Y%m%dT%H%M%SZ}.snap"
     shutil.copy2(origin.snapshot, newer)
-    newer.with_name(f"{newer.name}.json").write_text(json.dumps(source))
+    newer.with_name(f"{newer.name}.json").write_text(
+        json.dumps({**source, "name": newer.name, "taken_at": now.isoformat()})
+    )
     recovery = Playbook(
         {
             "vault_recovery_snapshot": str(escrow),

@@ -11,7 +11,6 @@ last, because it is needed to find the other files.
 from __future__ import annotations
 
 import fcntl
-import json
 import os
 import shutil
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -22,6 +21,7 @@ from typing import Any, NamedTuple, Optional
 
 from ..host.files import explain
 from ..host.run_lock import LOCK
+from ..host.untrusted import load_json
 from ..notify.events import SEVERITIES
 from .desired_state import (
     CONFIG_DIRECTORY,
@@ -354,7 +354,7 @@ class Service:
         ]
         _code, out, _err = self._run(command, {})
         with suppress(ValueError):
-            report = json.loads(out)
+            report = load_json(out, surrogates=True)
             return report if isinstance(report, dict) and report else None
         return None
 

@@ -23,6 +23,7 @@ from pathlib import Path
 from typing import Optional
 
 from ..host.files import FileError, explain, new_file
+from ..host.untrusted import load_json
 
 # This import makes Ansible send the CLI and all its dependencies to the host with every module that imports
 # this file.
@@ -151,7 +152,7 @@ def compile_bytecode(interpreter: str, files: Mapping[str, bytes]) -> dict[str, 
             env={"PYTHONHASHSEED": "0", "PYTHONDONTWRITEBYTECODE": "1"},
             check=True,
         ).stdout
-        return {path: base64.b64decode(code) for path, code in json.loads(result).items()}
+        return {path: base64.b64decode(code) for path, code in load_json(result, {str: str}).items()}
     except (OSError, ValueError, subprocess.SubprocessError):
         return {}
 

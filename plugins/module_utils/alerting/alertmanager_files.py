@@ -22,6 +22,7 @@ from urllib.parse import urlsplit
 
 from ..host.files import FileError, explain
 from ..host.owned_files import Change, Content, put, read
+from ..host.untrusted import load_json
 from .errors import AlertingError
 from .prometheus import Http
 
@@ -108,7 +109,7 @@ def format_for_diff(content: Optional[Content]) -> str:
     if not content.data.startswith(HEADER):
         return "(not written by this module, and not shown: it may hold secrets)\n"
     try:
-        config = json.loads(content.data[len(HEADER) :])
+        config = load_json(content.data[len(HEADER) :])
         for receiver in config["receivers"]:
             for hook in receiver.get("webhook_configs", []):
                 parts = urlsplit(hook["url"])

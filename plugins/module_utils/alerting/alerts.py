@@ -16,6 +16,7 @@ from datetime import datetime, timezone
 from typing import Any, Optional
 from urllib.parse import quote, urlencode
 
+from ..host.untrusted import DataError, check_types, load_json
 from .errors import AlertingError
 from .prometheus import Response
 
@@ -30,6 +31,7 @@ API = {
 }
 """Default API address by receiver type. Opsgenie's EU region is https://api.eu.opsgenie.com."""
 RECEIVERS = ("webhook", "pagerduty", "opsgenie", "jsm")
+_ALERT = {"labels": {str: str}, "annotations": {str: str}, "startsAt": str}
 
 
 class Alertmanager:
@@ -47,7 +49,7 @@ class Alertmanager:
     def list_active_alerts(self) -> list[dict[str, Any]]:
         """Return labels, annotations and startsAt of firing alerts that are neither silenced nor inhibited.
 
-        Raises AlertingError.
+        Invalid alerts are left out. Raises AlertingError, also if all alerts are invalid.
         """
         status, body = self._send("GET", "/api/v2/alerts?active=true&silenced=false&inhibited=false&unprocessed=true")
         alerts = _parse_json(body)
@@ -55,7 +57,10 @@ class Alertmanager:
             raise AlertingError(
                 f"{self._url}/api/v2/alerts returned HTTP {status} without a list of alerts: {body.strip()[:200]!r}."
             )
-        return [{key: alert.get(key) for key in ("labels", "annotations", "startsAt")} for alert in alerts]
+        valid_alerts = [alert for alert in alerts if _is_alert(alert)]
+        if alerts and not valid_alerts:
+            raise AlertingError(f"{self._url}/api/v2/alerts returned only invalid alerts: {body.strip()[:200]!r}.")
+        return [{key: alert.get(key) for key in _ALERT} for alert in valid_alerts]
 
     def post(self, labels: Mapping[str, str], annotations: Mapping[str, str], start: float, end: float) -> None:
         """Send one alert.
@@ -116,7 +121,7 @@ class Receiver:
         if not isinstance(response, Mapping) or not isinstance(response.get(key), list):
             raise AlertingError(f"{self._url} did not return a list of {key}: {body.strip()[:200]!r}.")
         for alert in response[key]:
-            if marker in json.dumps(alert):
+            if isinstance(alert, dict) and marker in json.dumps(alert):
                 acknowledged = alert.get("status") == "acknowledged" or bool(alert.get("acknowledged"))
                 return {"id": str(alert.get("id", "")), "acknowledged": acknowledged}
         return None
@@ -165,9 +170,17 @@ def wait_for(
         sleep(POLL_SECONDS)
 
 
+def _is_alert(value: Any) -> bool:
+    try:
+        check_types(value, _ALERT)
+    except DataError:
+        return False
+    return value.get("labels") is not None
+
+
 def _parse_json(body: str) -> Any:
     try:
-        return json.loads(body)
+        return load_json(body)
     except ValueError:
         return None
 

@@ -13,16 +13,22 @@ import urllib.error
 import urllib.request
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from datetime import datetime
 from http.client import HTTPException
 from typing import Any
 
+from ..host.untrusted import DataError, load_json, parse_timestamp
 from .errors import AlertingError
 
 Response = tuple[int, str]
 """An HTTP status and a body."""
 
 _MAX_RESPONSE_BYTES = 64 * 1024 * 1024
+_DATA = {
+    "groups": [{"file": str, "rules": [{"name": str}]}],
+    "activeTargets": [{"labels": {str: str}, "scrapeInterval": str}],
+    "reloadConfigSuccess": bool,
+}
+"""Types of the fields that the client uses from the ``data`` of API responses."""
 _UNITS = {"ms": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800, "y": 31536000}
 _DURATION = re.compile(r"(?:\d+(?:ms|[smhdwy]))+")
 _DURATION_PART = re.compile(r"(\d+)(ms|[smhdwy])")
@@ -75,11 +81,12 @@ class Http:
         headers = self._headers if body is None else {**self._headers, "Content-Type": "application/json"}
         request = urllib.request.Request(self.url + path, content, method=method, headers=headers)  # noqa: S310
         try:
-            with self._opener.open(request, timeout=self._timeout) as response:
+            try:
+                response = self._opener.open(request, timeout=self._timeout)
+            except urllib.error.HTTPError as error:
+                response = error
+            with response:
                 return response.status, response.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
-        except urllib.error.HTTPError as error:
-            with error:
-                return error.code, error.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
         except (OSError, ValueError, HTTPException) as error:
             reason = getattr(error, "reason", None) or error
             # The query may contain a secret.
@@ -131,8 +138,8 @@ class Prometheus:
         runtime = self._get("/api/v1/status/runtimeinfo")
         alerts: dict[str, list[str]] = {}
         for group in self._get("/api/v1/rules?type=alert").get("groups") or []:
-            names = alerts.setdefault(group.get("file", ""), [])
-            names.extend(rule["name"] for rule in group.get("rules") or [])
+            names = alerts.setdefault(group.get("file") or "", [])
+            names.extend(rule.get("name") or "" for rule in group.get("rules") or [])
         return ConfigStatus(
             _parse_timestamp(runtime.get("lastConfigTime")), bool(runtime.get("reloadConfigSuccess")), alerts
         )
@@ -141,7 +148,7 @@ class Prometheus:
         """Return the scrape intervals longer than `max_interval` seconds, by job. Raises AlertingError."""
         targets = self._get("/api/v1/targets?state=active").get("activeTargets") or []
         intervals = {
-            target["labels"].get("job", ""): parse_duration(target["scrapeInterval"])
+            (target.get("labels") or {}).get("job", ""): parse_duration(target["scrapeInterval"])
             for target in targets
             if target.get("scrapeInterval")
         }
@@ -162,7 +169,7 @@ class Prometheus:
     def _get(self, path: str) -> Mapping[str, Any]:
         status, body = self._http("GET", path)
         try:
-            data = json.loads(body)["data"] if status == 200 else None
+            data = load_json(body, {"data": _DATA})["data"] if status == 200 else None
         except (ValueError, KeyError, TypeError):
             data = None
         if not isinstance(data, dict):
@@ -184,21 +191,13 @@ def format_lifecycle_error(url: str) -> str:
 
 def parse_duration(text: str) -> float:
     """Convert a Prometheus duration, such as 1m30s, to seconds. Raises AlertingError."""
-    if not _DURATION.fullmatch(text):
-        raise AlertingError(f"{text!r} is not a valid duration such as 10s or 1m30s.")
+    if len(text) > 100 or not _DURATION.fullmatch(text):
+        raise AlertingError(f"{text!r:.100} is not a valid duration such as 10s or 1m30s.")
     return sum(int(number) * _UNITS[unit] for number, unit in _DURATION_PART.findall(text))
 
 
 def _parse_timestamp(text: str | None) -> float | None:
-    """Parse a time such as 2026-01-01T00:00:00.123456789Z."""
-    if not text:
-        return None
     try:
-        # datetime supports at most microseconds, and "Z" only since Python 3.11.
-        date_time, _point, rest = text.partition(".")
-        zone = rest.lstrip("0123456789") if rest else ""
-        if date_time.endswith("Z"):
-            date_time, zone = date_time[:-1], "Z"
-        return datetime.fromisoformat(date_time + ("+00:00" if zone in ("Z", "") else zone)).timestamp()
-    except ValueError:
+        return parse_timestamp(text)
+    except DataError:
         return None

@@ -24,7 +24,7 @@ def parse_certificate(pem: str, source: str) -> x509.Certificate:
     """Parse one certificate in PEM. `source` appears in error messages. Raises CaError."""
     try:
         return x509.load_pem_x509_certificate(pem.encode())
-    except (ValueError, AttributeError) as error:
+    except (ValueError, AttributeError, x509.InvalidVersion) as error:
         raise CaError(f"{source} returned an invalid PEM certificate: {error}.") from error
 
 
@@ -32,7 +32,7 @@ def to_pem(der: bytes, source: str) -> str:
     """Convert a certificate from DER to PEM. `source` appears in error messages. Raises CaError."""
     try:
         return x509.load_der_x509_certificate(der).public_bytes(serialization.Encoding.PEM).decode()
-    except ValueError as error:
+    except (ValueError, x509.InvalidVersion) as error:
         raise CaError(f"{source} returned an invalid DER certificate: {error}.") from error
 
 

@@ -14,6 +14,7 @@ import json
 from collections.abc import Mapping
 from typing import Any, Optional
 
+from ..host.untrusted import load_json
 from .errors import CaError
 
 try:
@@ -44,7 +45,7 @@ def decrypt_key(encrypted: str, password: str) -> dict[str, Any]:
         CaError: the password is wrong, or the format is not supported. The message never contains the password.
     """
     try:
-        jwk = json.loads(_decrypt(encrypted, password))
+        jwk = load_json(_decrypt(encrypted, password))
     except (InvalidUnwrap, InvalidTag) as error:
         raise CaError(
             "The provisioner's key cannot be decrypted with this password. Check the provisioner password."
@@ -58,7 +59,7 @@ def decrypt_key(encrypted: str, password: str) -> dict[str, Any]:
 
 def _decrypt(encrypted: str, password: str) -> bytes:
     protected, wrapped_key, nonce, ciphertext, tag = encrypted.split(".")
-    header = json.loads(base64url_decode(protected))
+    header = load_json(base64url_decode(protected), {"alg": str, "enc": str, "p2s": str})
     algorithm, cipher, iterations = header["alg"], header["enc"], int(header["p2c"])
     if algorithm != _ALGORITHM or cipher not in _CONTENT_CIPHERS:
         raise CaError(f"The provisioner's key is encrypted with {algorithm} and {cipher}. {_SUPPORTED_HINT}")

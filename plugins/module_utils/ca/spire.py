@@ -13,11 +13,10 @@ Source: SPIRE, doc/spire_server.md, and the JSON in its CLI tests.
 from __future__ import annotations
 
 import base64
-import binascii
-import json
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Optional
 
+from ..host.untrusted import DataError, load_json
 from .authority import NewRoot
 from .certificates import describe_certificate, subject_key_id, to_pem
 from .errors import CaError
@@ -50,6 +49,8 @@ class Spire:
         for slot in STATES:
             entry = response.get(slot)
             if isinstance(entry, dict) and entry.get("authority_id"):
+                if not isinstance(entry["authority_id"], str):
+                    raise CaError(f"{self._program} returned an ID for the {slot} authority that is not a string.")
                 slots[slot] = entry
         return slots
 
@@ -62,7 +63,7 @@ class Spire:
         for entry in response:
             try:
                 der = base64.b64decode(entry["asn1"], validate=True)
-            except (KeyError, TypeError, binascii.Error) as error:
+            except (KeyError, TypeError, ValueError) as error:
                 raise CaError(f"{self._program} bundle show returned a root without a valid certificate.") from error
             pem = to_pem(der, "spire-server bundle show")
             roots[subject_key_id(pem, "spire-server bundle show")] = (pem, bool(entry.get("tainted")))
@@ -149,11 +150,9 @@ class Spire:
                 "module on the SPIRE server's host, as a user with access to its socket."
             )
         try:
-            response = json.loads(output)
-        except ValueError:
-            response = None
-        if not isinstance(response, dict):
-            raise CaError(f"{command_line} returned no JSON object. SPIRE 1.12 or newer is required.")
+            response: dict[str, Any] = load_json(output, dict)
+        except DataError as error:
+            raise CaError(f"{command_line} returned no JSON object. SPIRE 1.12 or newer is required.") from error
         return response
 
 

@@ -17,6 +17,7 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any, Optional
 
+from ..host.untrusted import DataError, limit_response, load_json
 from .certificates import describe_certificate
 from .errors import CaError
 from .jose import decrypt_key, sign_jwt
@@ -28,6 +29,7 @@ except ImportError as error:
 else:
     REQUESTS_IMPORT_ERROR = None
 
+MAX_RESPONSE_BYTES = 16 * 1024 * 1024
 TOKEN_TTL_SECONDS = 300
 """Lifetime of a one-time token in seconds. Matches the step CLI."""
 
@@ -101,7 +103,7 @@ class StepCa:
         for number in range(100):
             response = self._call("GET", f"provisioners?limit=100{f'&cursor={cursor}' if number else ''}")
             page = response.get("provisioners")
-            entries += [entry for entry in page or [] if isinstance(entry, dict)]
+            entries += [entry for entry in page if isinstance(entry, dict)] if isinstance(page, list) else []
             cursor = str(response.get("nextCursor") or "")
             if not cursor:
                 break
@@ -127,7 +129,7 @@ class StepCa:
         body = {"csr": request, "ott": token, **({"notAfter": ttl} if ttl else {})}
         response = self._call("POST", "1.0/sign", body)
         chain = response.get("certChain") or [pem for pem in (response.get("crt"), response.get("ca")) if pem]
-        if not chain or not all(isinstance(pem, str) for pem in chain):
+        if not chain or not isinstance(chain, list) or not all(isinstance(pem, str) for pem in chain):
             raise CaError(f"{self.url}/1.0/sign returned no certificate. Check that url is the address of step-ca.")
         return list(chain)
 
@@ -147,7 +149,8 @@ class StepCa:
                 f"The provisioner '{provisioner}' of {self.url} does not publish its encrypted key. Set provisioner to "
                 "a JWK provisioner that publishes its key."
             )
-        return {**decrypt_key(str(encrypted), password), "kid": (matches[0].get("key") or {}).get("kid", "")}
+        key = matches[0].get("key")
+        return {**decrypt_key(str(encrypted), password), "kid": key.get("kid", "") if isinstance(key, dict) else ""}
 
     def _create_token(self, name: str, jwk: Mapping[str, Any], provisioner: str) -> str:
         now = int(self._clock())
@@ -173,8 +176,19 @@ class StepCa:
         request_url = f"{self.url}/{path}"
         try:
             response = self._session.request(
-                method, request_url, json=body, timeout=self._timeout, verify=self._verify, allow_redirects=False
+                method,
+                request_url,
+                json=body,
+                timeout=self._timeout,
+                verify=self._verify,
+                allow_redirects=False,
+                hooks=limit_response(MAX_RESPONSE_BYTES),
             )
+        except DataError as error:
+            raise CaError(
+                f"{method} {request_url} returned an invalid response: {error}. Check that url is the address of "
+                "step-ca."
+            ) from error
         except (requests.RequestException, OSError) as error:
             rejected = "CERTIFICATE_VERIFY_FAILED" in str(error)
             hint = (
@@ -185,7 +199,7 @@ class StepCa:
             # Only the type of the error is shown, as its text may contain parts of the request.
             raise CaError(f"{method} {request_url} failed ({type(error).__name__}). {hint}") from error
         try:
-            data = response.json()
+            data = load_json(response.content)
         except ValueError:
             data = None
         if response.status_code == 404:

@@ -17,6 +17,7 @@ from contextlib import contextmanager, suppress
 from typing import Any, Optional
 
 from ..host.files import explain
+from ..host.untrusted import load_json
 from .errors import DetectionError
 from .findings import Finding, create_finding, one_line
 from .scan_state import format_utc
@@ -228,7 +229,7 @@ def _find_logged_ids(directory: int, name: str, event_ids: Iterable[str], search
 
 def _is_complete_line(line: bytes) -> bool:
     try:
-        json.loads(line)
+        load_json(line, surrogates=True)
     except ValueError:
         return False
     return True

@@ -15,6 +15,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, Optional
 
 from ..host.files import Name, explain, new_file
+from ..host.untrusted import load_json
 from .changes import Change, diff_items
 from .errors import DetectionError
 from .findings import Finding, create_finding
@@ -88,14 +89,14 @@ def load(path: Name) -> Baseline:
     if parts is None or hashlib.sha256(parts[2]).hexdigest().encode() != parts[1]:
         raise BaselineDamaged(f"{path} was modified or damaged: its checksum does not match. {_NEXT_STEP}")
     try:
-        content = json.loads(parts[2])
+        content = load_json(parts[2], surrogates=True)
         if content["version"] != VERSION:
             raise BaselineDamaged(
                 f"{path} has format version {content['version']!r:.20}; this agent needs {VERSION}. {_NEXT_STEP}"
             )
         items = {name: _parse_item(fields) for name, fields in content["items"].items()}
         return Baseline(items, str(content["host"]), str(content["written"]))
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError) as error:
+    except (ValueError, KeyError, TypeError, AttributeError) as error:
         raise BaselineDamaged(f"{path} does not contain a valid baseline: {error!r:.80}. {_NEXT_STEP}") from error
 
 

@@ -13,6 +13,8 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, NoReturn, Optional
 
+from ..host.untrusted import load_json
+
 MAX_RESULT_BYTES = 4 * 1024 * 1024
 """Maximum size of the JSON-encoded result in bytes."""
 
@@ -52,7 +54,7 @@ class Child:
     def result(self) -> Any:
         """Wait for and return the result, or None if the child process failed or timed out. Call this once."""
         try:
-            return json.loads(self._read())
+            return load_json(self._read(), surrogates=True)
         except ValueError:
             self.stop()
             return None

@@ -28,11 +28,13 @@ from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple, Optional
 
 from ..host.files import FileError, Name, explain, new_file
+from ..host.untrusted import load_json
 from .errors import DetectionError
 from .findings import Finding, Scan, create_finding
 from .rules import RULES, SEVERITIES
 
 FORMAT_VERSION = 1
+MAX_STATE_BYTES = 256 * 1024 * 1024
 MAX_OPEN_FINDINGS = 500
 """Maximum recorded findings per severity, so that many minor findings cannot displace a critical one."""
 MAX_PENDING = 10_000
@@ -99,7 +101,7 @@ class ScanState:
         """
         try:
             with open(path, "rb") as file:
-                data = file.read()
+                data = file.read(min(os.fstat(file.fileno()).st_size, MAX_STATE_BYTES))
         except FileNotFoundError:
             return cls()
         except PermissionError as error:
@@ -111,10 +113,10 @@ class ScanState:
         if not data.startswith(_HEAD) or data[end:] != _TAIL % digest.hexdigest().encode():
             return cls(load_error="its checksum does not match")
         try:
-            return cls._from_json(json.loads(data)["scan_state"])
+            return cls._from_json(load_json(data, max_bytes=MAX_STATE_BYTES, surrogates=True)["scan_state"])
         except (ValueError, KeyError, TypeError, AttributeError) as error:
             # Another version has written the file, or someone has forged the checksum.
-            return cls(load_error=f"its content is invalid, {type(error).__name__}: {error}")
+            return cls(load_error=f"its content is invalid, {type(error.__cause__ or error).__name__}: {error}")
 
     @classmethod
     def _from_json(cls, content: Mapping[str, Any]) -> ScanState:

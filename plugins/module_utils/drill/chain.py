@@ -79,13 +79,18 @@ def find_problems(records: Sequence[tuple[str, Record]], known_sha256: Optional[
     return messages
 
 
-def _check_record(name: str, record: Record, predecessor: Optional[tuple[str, Record]]) -> list[str]:
+def _check_hash(name: str, record: Record) -> list[str]:
     messages = []
     try:
         if record.get("sha256") != digest(record):
             messages.append(f"{name} was modified after it was written: its hash does not match.")
     except DrillError as error:
         messages.append(f"{name}: {error}")
+    return messages
+
+
+def _check_record(name: str, record: Record, predecessor: Optional[tuple[str, Record]]) -> list[str]:
+    messages = _check_hash(name, record)
     previous = record.get("previous")
     expected = None if predecessor is None else {"file": predecessor[0], "sha256": predecessor[1].get("sha256")}
     if previous == expected:
@@ -114,10 +119,18 @@ def read_records(directory: Path) -> list[tuple[str, dict[str, Any]]]:
     """Return the file name and content of each finished record in a directory, oldest first.
 
     Raises:
-        DrillError: a record cannot be read.
+        DrillError: records cannot be read. The message names each of them.
     """
+    records, problems = [], []
     try:
-        names = sorted(path.name for path in directory.glob("drill-*.json"))
-        return [(name, read_json(directory / name)) for name in names]
-    except (FileError, OSError) as error:
-        raise DrillError(f"Cannot read the drill records in {directory}: {error}") from error
+        for name in sorted(path.name for path in directory.glob("drill-*.json")):
+            try:
+                records.append((name, read_json(directory / name)))
+            except FileError as error:
+                problems.append(str(error))
+    except OSError as error:
+        problems.append(str(error))
+    if problems:
+        problems += [message for name, record in records for message in _check_hash(name, record)]
+        raise DrillError(f"Cannot read the drill records in {directory}: {' '.join(problems)}")
+    return records

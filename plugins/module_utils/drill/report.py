@@ -8,13 +8,14 @@ The newest drill comes first. Rehearsals measure nothing, so the report lists th
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Optional
 
 from ..report import charts
 from ..report.charts import Bar, duration
 from ..report.page import Page, svg_markup
+from .errors import DrillError
 from .times import parse_timestamp
 
 PART_LABELS = {
@@ -29,6 +30,17 @@ TREND_TITLES = {"rto_seconds": "Recovery time of Vault (RTO)", "rpo_seconds": "A
 
 Record = Mapping[str, Any]
 Records = Sequence[tuple[str, Record]]
+
+
+def render_checked(render: Callable[..., str], records: Records, problems: Sequence[str], today: str) -> str:
+    """Call `render_html` or `render_markdown`. Raises DrillError with the `problems` if a record has invalid fields."""
+    try:
+        return render(records, problems, today)
+    except Exception as error:
+        # Any field of a tampered record may be invalid. A traceback would hide the signs of tampering.
+        if not problems:
+            raise
+        raise DrillError(f"Cannot render the report ({type(error).__name__}). {' '.join(problems)}") from error
 
 
 def render_html(records: Records, problems: Sequence[str], today: str) -> str:

@@ -16,7 +16,7 @@ from ..host.files import FileError, new_file
 from ..snapshot.backup import verify_copy
 from ..snapshot.description import describe
 from ..snapshot.download import file_name
-from ..snapshot.errors import SnapshotError
+from ..snapshot.errors import ManifestError, SnapshotError
 from ..snapshot.manifest import Origin, known_seal_type
 from ..snapshot.stores.base import Store, StoredSnapshot
 from ..vault.config_changes import read_stanzas
@@ -209,8 +209,13 @@ def _find_existing(store: Store, sha256: str) -> Optional[dict[str, Any]]:
     """Return the manifest of an intact escrow snapshot whose source snapshot has this SHA-256, or None."""
 
     def escrow_manifest(entry: StoredSnapshot) -> Optional[dict[str, Any]]:
-        manifest = store.read_manifest(entry.name) if entry.has_manifest else None
-        return manifest if ((manifest or {}).get("escrow_of") or {}).get("sha256") == sha256 else None
+        try:
+            manifest = (store.read_manifest(entry.name) if entry.has_manifest else None) or {}
+        except ManifestError:
+            # The damaged manifest of another snapshot must not prevent an escrow snapshot.
+            return None
+        is_match = manifest.get("sha256") and (manifest.get("escrow_of") or {}).get("sha256") == sha256
+        return {**manifest, "name": entry.name} if is_match else None
 
     for manifest in filter(None, map(escrow_manifest, store.list_snapshots())):
         if manifest["sha256"] == sha256:

@@ -16,6 +16,7 @@ from contextlib import contextmanager, suppress
 from typing import IO, TYPE_CHECKING, Any, Union
 
 from ..errors import CustodesError
+from .untrusted import load_json
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -237,11 +238,9 @@ def read_json(path: Name, max_bytes: int = MAX_JSON_BYTES) -> dict[str, Any]:
 def parse_json(data: bytes, source: Name) -> dict[str, Any]:
     """Parse a JSON object. Raises FileError with a message that names `source`."""
     try:
-        value = json.loads(data.decode())
+        value = load_json(data, surrogates=True)
     except ValueError as error:
         raise damaged_file_error(source, str(error)) from error
-    except RecursionError:
-        raise damaged_file_error(source, "it is nested too deeply") from None
     if not isinstance(value, dict):
         raise damaged_file_error(source, "it does not contain a JSON object")
     return value

@@ -25,6 +25,7 @@ from pathlib import Path
 from typing import IO
 
 from .files import FileError, explain
+from .untrusted import load_json
 from .user import user_name
 
 _KEEPER_SCRIPT = """
@@ -215,7 +216,7 @@ def _open(path: Path, run_kind: str) -> IO[str]:
 def _read(file: IO[str]) -> dict[str, object]:
     try:
         file.seek(0)
-        lock_data = json.loads(file.read())
+        lock_data = load_json(file.read(2**20), surrogates=True)
     except ValueError:
         return {}
     return lock_data if isinstance(lock_data, dict) else {}

@@ -26,6 +26,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
+from ..host.untrusted import DataError, check_types, load_json
 from .errors import LogsError
 
 MARKER = re.compile(r"[A-Za-z0-9_.-]{8,128}")
@@ -192,7 +193,8 @@ def _search_loki(backend: Backend, marker: str, since: float) -> bool:
         backend, f"{backend.url.rstrip('/')}/loki/api/v1/query_range?{urllib.parse.urlencode(parameters)}"
     )
     with suppress(KeyError, TypeError):
-        return bool(response["data"]["result"])
+        if isinstance(response["data"]["result"], list):
+            return any(isinstance(stream, dict) for stream in response["data"]["result"])
     raise LogsError(f"{_describe_backend(backend)} does not respond like Loki. Check url.")
 
 
@@ -200,9 +202,11 @@ def _search_elasticsearch(backend: Backend, marker: str, _since: float) -> bool:
     index = backend.query or "_all"
     body = {"size": 0, "terminate_after": 1, "query": {"query_string": {"query": f'"{marker}"'}}}
     response = _fetch_json(backend, f"{backend.url.rstrip('/')}/{urllib.parse.quote(index, safe='*,-_')}/_search", body)
-    with suppress(KeyError, TypeError, ValueError):
+    with suppress(KeyError, TypeError, DataError):
         total = response["hits"]["total"]
-        return int(total["value"] if isinstance(total, dict) else total) > 0
+        count = total["value"] if isinstance(total, dict) else total
+        check_types(count, int)
+        return bool(count > 0)
     raise LogsError(f"{_describe_backend(backend)} does not respond like Elasticsearch or OpenSearch. Check url.")
 
 
@@ -235,7 +239,7 @@ def _substitute(text: str, values: Mapping[str, str]) -> str:
 
 def _build_body(backend: Backend, marker: str, since: float) -> Any:
     try:
-        return json.loads(_substitute(backend.query, _placeholders(marker, since)))
+        return load_json(_substitute(backend.query, _placeholders(marker, since)))
     except ValueError as error:
         raise LogsError(f"{backend.name}: query is not JSON: {error}.") from error
 
@@ -270,7 +274,7 @@ TYPES: Mapping[str, Callable[[Backend, str, float], bool]] = {
 
 def _fetch_json(backend: Backend, address: str, body: Any = None) -> Any:
     try:
-        return json.loads(_fetch(backend, address, body))
+        return load_json(_fetch(backend, address, body))
     except ValueError as error:
         raise LogsError(f"{_describe_backend(backend)} did not return JSON. Check url.") from error
 
@@ -298,7 +302,7 @@ def _fetch(backend: Backend, address: str, body: Any = None) -> bytes:
         if error.code == 429 or error.code >= 500:
             hint = "It is reachable, but temporarily unavailable."
         raise LogsError(f"{_describe_backend(backend)} returned HTTP {error.code}. {hint}") from error
-    except (OSError, http.client.HTTPException, UnicodeError) as error:
+    except (OSError, http.client.HTTPException, ValueError) as error:
         reason = getattr(error, "reason", None) or str(error) or error.__class__.__name__
         raise LogsError(f"{_describe_backend(backend)} is not responding: {reason}.") from error
 

@@ -21,6 +21,7 @@ from contextlib import suppress
 from typing import NamedTuple, Optional
 
 from ..host.files import FileError, explain, new_file
+from ..host.untrusted import MAX_BYTES
 from .errors import LogsError
 from .fluent_bit import PRIMARY, SECONDARY
 
@@ -81,7 +82,7 @@ def metrics_ready(url: str) -> bool:
     try:
         # Ignore proxy variables: the address is local.
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=2) as response:
-            text = response.read().decode(errors="replace")
+            text = response.read(MAX_BYTES).decode(errors="replace")
     except (OSError, http.client.HTTPException):
         # Fluent Bit is not up yet, or another service uses the port.
         return False

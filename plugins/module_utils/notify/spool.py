@@ -9,6 +9,7 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from ..host.untrusted import load_json
 from .events import SEVERITIES, Event
 
 MAX_EVENT_BYTES = 16 * 1024
@@ -45,7 +46,7 @@ class Spool:
         self.dropped = 0
         """IDs of the events that were acknowledged or refused through this object, and the number of dropped events."""
         for name, default in _INITIAL_SPOOL.items():
-            value.setdefault(name, json.loads(json.dumps(default)))
+            value.setdefault(name, load_json(json.dumps(default)))
         states = value["destinations"]
         value["destinations"] = {name: states.get(name) or {**_INITIAL_STATE, "open": {}} for name in names}
         self._attempt_results: dict[str, set[bool]] = {name: set() for name in names}

@@ -9,13 +9,14 @@ Uses only the standard library, because fresh nodes have no hvac.
 from __future__ import annotations
 
 import http.client
-import json
 import ssl
 import threading
 import time
 from collections.abc import Mapping, Sequence
 from typing import Any
 from urllib.parse import SplitResult, urlsplit
+
+from ..host.untrusted import load_json
 
 MAX_RESPONSE_BYTES = 64 * 1024
 """Maximum number of bytes to read from a sys/health response."""
@@ -92,8 +93,8 @@ def _query_health(parts: SplitResult, context: ssl.SSLContext | None, timeout: f
         connection.connect()
         try:
             connection.request("GET", "/v1/sys/health")
-            body = json.loads(connection.getresponse().read(MAX_RESPONSE_BYTES))
-        except (OSError, http.client.HTTPException, ValueError, RecursionError) as error:
+            body = load_json(connection.getresponse().read(MAX_RESPONSE_BYTES))
+        except (OSError, http.client.HTTPException, ValueError) as error:
             return {"reachable": True, "problem": str(error) or type(error).__name__}
     finally:
         connection.close()

@@ -5,13 +5,14 @@
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from ..host.files import read_regular
+from ..host.untrusted import MAX_BYTES, load_json
 from ..vault.config_changes import read_settings, read_stanzas
 from ..vault.products import read_variable
 from .server_process import ServerProcess
@@ -40,7 +41,7 @@ def read_config(server: ServerProcess, seal_type: str) -> ServerConfig:
     with suppress(OSError, ValueError, TypeError, AttributeError, RecursionError):
         for text in _read_files(server.arguments):
             if text.lstrip().startswith("{"):
-                settings.update(json.loads(text))
+                settings.update(load_json(text))
                 seal.update(_merge(_merge(settings.get("seal")).get(seal_type)))
             else:
                 settings.update(read_settings(text))
@@ -62,7 +63,7 @@ def read_config(server: ServerProcess, seal_type: str) -> ServerConfig:
 def _read_files(arguments: Sequence[str]) -> Iterator[str]:
     for path in map(Path, re.findall("\0--?config[=\0]([^\0]+)", "\0".join(arguments))):
         files = sorted(file for file in path.iterdir() if file.suffix in (".hcl", ".json")) if path.is_dir() else [path]
-        yield from (file.read_text(encoding="utf-8") for file in files)
+        yield from (read_regular(file, MAX_BYTES).decode() for file in files)
 
 
 def _merge(block: Any) -> dict[str, Any]:

@@ -16,6 +16,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from ..host.untrusted import load_json
 from .errors import RecoveryError
 
 _TIMEOUT = 90
@@ -84,7 +85,7 @@ def _read_response(reader: int) -> dict[str, Any]:
     with os.fdopen(reader, "rb", buffering=0) as pipe, suppress(ValueError):
         while len(data) < 2**20 and select.select([pipe], [], [], max(0, deadline - time.monotonic()))[0]:
             if not (chunk := pipe.read(2**16)):
-                return dict(json.loads(data))
+                return dict(load_json(data, dict, surrogates=True))
             data += chunk
     return {}
 

@@ -13,7 +13,6 @@ from __future__ import annotations
 
 import errno
 import hashlib
-import json
 import os
 import re
 import stat
@@ -23,6 +22,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any, Callable
 
+from ..host.untrusted import load_json
 from .counts import EntryCounter
 from .errors import SnapshotCorruptError
 
@@ -308,8 +308,8 @@ def parse_meta(data: bytes) -> dict[str, Any]:
         SnapshotCorruptError: the data is not a valid meta.json.
     """
     try:
-        meta = json.loads(data.decode())
-    except (ValueError, RecursionError) as exc:
+        meta = load_json(data, surrogates=True, nan=True)
+    except ValueError as exc:
         raise SnapshotCorruptError(f"meta.json is not valid JSON: {exc}") from None
     if not isinstance(meta, dict):
         raise SnapshotCorruptError("meta.json is not a JSON object")

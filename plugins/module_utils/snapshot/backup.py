@@ -22,12 +22,13 @@ from typing import Any
 from ..host.files import FileError
 from ..vault.client import VaultClient
 from .archive import SnapshotInfo, SnapshotReader
-from .catalog import Copy, find_future_dated, iter_valid_copies
+from .catalog import Copy, find_future_dated, isolate_store, iter_valid_copies, list_store
 from .download import SNAPSHOT_API, file_name
 from .errors import SnapshotCorruptError, SnapshotError, StoreError
 from .generations import MAX_REPORTED, describe_previous, read_generations
 from .manifest import Origin
-from .retention import Retention, select_for_deletion
+from .pruning import delete_snapshots, select_expired
+from .retention import Retention
 from .stores.base import Store, StoredSnapshot
 
 MAX_QUEUED_CHUNKS = 8
@@ -35,6 +36,9 @@ MAX_QUEUED_CHUNKS = 8
 
 CANCEL_SECONDS = 20.0
 """Seconds to wait for a cancelled destination."""
+
+MAX_SKIP_WARNINGS = 10
+"""Maximum number of warnings about invalid snapshots in one destination."""
 
 ABANDONED_AGE = timedelta(days=1)
 """Incomplete files older than this were left by a killed run."""
@@ -110,15 +114,17 @@ class Upload:
         If the destination does not respond, mark the upload as failed.
         """
         try:
-            self.entries = self.store.list_snapshots()
-            copies = (Copy(self.store, entry) for entry in self.entries)
-            self.last_good = next((manifest for _copy, manifest in iter_valid_copies(copies, now)), None)
+            copies = list_store(self.store)
+            self.entries = [copy.entry for copy in copies]
+            valid_copies = iter_valid_copies(copies, now, self._warn_skipped)
+            self.last_good = next((manifest for _copy, manifest in valid_copies), None)
         except FileError as error:
             self.problem = str(error)
             return
         try:
             if clean:
-                self.store.clean(ABANDONED_AGE)
+                with isolate_store(self.store):
+                    self.store.clean(ABANDONED_AGE)
         except FileError as error:
             self.warnings.append(f"Cannot remove incomplete files left by killed runs from {self.label}: {error}")
         self.kept = len(self.entries)
@@ -174,19 +180,14 @@ class Upload:
         A failure is only a warning, because the new copy is verified.
         """
         try:
-            self.entries = self.store.list_snapshots()
-            self.kept = len(self.entries)
-            rule = self.destination.retention
-            if rule is None:
-                return
-            generations = read_generations(self._list_copies() if rule.keep_key_generations else ())
-            protected = {*generations.pop(None, ()), *(snapshots[0] for snapshots in generations.values())}
-            for entry in select_for_deletion(self.entries, now, rule, self._is_valid):
-                if entry in protected:
-                    continue
-                self.store.delete(entry.name)
-                self.pruned.append(entry.name)
-                self.kept -= 1
+            with isolate_store(self.store):
+                self.entries = self.store.list_snapshots()
+                self.kept = len(self.entries)
+                if rule := self.destination.retention:
+                    expired = select_expired(self.store, self.entries, now, rule, self._warn_skipped)
+                    for name in delete_snapshots(self.store, expired):
+                        self.pruned.append(name)
+                        self.kept -= 1
         except FileError as error:
             self.prune_problem = str(error)
             self.warnings.append(f"Cannot delete old snapshots from {self.label}: {error}")
@@ -208,9 +209,10 @@ class Upload:
         pruned = set(self.pruned)
         return [Copy(self.store, entry) for entry in self.entries if entry.name not in pruned]
 
-    def _is_valid(self, entry: StoredSnapshot) -> bool:
-        manifest = self.store.read_manifest(entry.name)
-        return manifest is not None and not manifest.get("flagged")
+    def _warn_skipped(self, copy: Copy, reason: str) -> None:
+        warning = f"{copy.entry.name} in {self.label} does not count as a valid snapshot. {reason}"
+        if warning not in self.warnings and len(self.warnings) < MAX_SKIP_WARNINGS:
+            self.warnings.append(warning)
 
     def _run(self, name: str) -> None:
         try:

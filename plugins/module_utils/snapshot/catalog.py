@@ -5,14 +5,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import dataclass
-from datetime import datetime, timedelta
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta, timezone
+from itertools import islice
 from typing import Any
 
+from ..errors import CustodesError
 from ..host.files import FileError
-from .errors import StoreError
-from .stores.base import Store, StoredSnapshot
+from ..host.untrusted import DataError, parse_timestamp
+from .errors import ManifestError, StoreError
+from .names import time_in_name
+from .stores.base import Store, StoredSnapshot, check_name
 
 MAX_CLOCK_SKEW = timedelta(days=1)
 """A snapshot dated further in the future than this indicates an incorrect clock."""
@@ -20,17 +25,128 @@ MAX_CLOCK_SKEW = timedelta(days=1)
 MAX_UNREADABLE_MANIFESTS = 3
 """This many consecutive unreadable manifests indicate a problem with the store itself."""
 
+MAX_NAME_DELAY = timedelta(minutes=5)
+"""Maximum time by which the name that an operator chose for a new snapshot may be later than the snapshot."""
+
+_MAX_COMPARED = 20
+"""Maximum number of manifests to read in each search for an older snapshot."""
+
 
 @dataclass(frozen=True)
 class Copy:
-    """A snapshot in one of the stores."""
+    """A snapshot in one of the stores. `listing` contains all snapshots in that store, newest first."""
 
     store: Store
     entry: StoredSnapshot
+    listing: Sequence[StoredSnapshot] = field(default=(), compare=False, repr=False)
 
     def manifest(self) -> dict[str, Any] | None:
-        """Return the manifest of the snapshot. Raises FileError."""
-        return self.store.read_manifest(self.entry.name)
+        """Return the manifest of the snapshot. It is flagged if it shows that the snapshot is older than its name.
+
+        Raises FileError.
+        """
+        try:
+            check_name(self.entry.name)
+        except StoreError as error:
+            raise ManifestError(str(error)) from error
+        with isolate_store(self.store):
+            return flag_if_misdated(self.entry, self.store.read_manifest(self.entry.name))
+
+    def compared_manifest(self) -> dict[str, Any] | None:
+        """Return `manifest`, also flagged if the snapshot repeats an older one and the cluster has advanced since.
+
+        This finds a copy whose manifest was edited to match the new name. It needs more requests. Raises FileError.
+        """
+        manifest = self.manifest()
+        if manifest is None or manifest.get("flagged") or not (ahead := self.find_higher_index(manifest)):
+            return manifest
+        for entry, other in self._read_older(entry for entry in self.listing if entry.size == self.entry.size):
+            if other.get("sha256") == manifest["sha256"]:
+                reason = f"it is a copy of the older snapshot {entry.name}, and {ahead} has a higher Raft index"
+                return {**manifest, "flagged": reason}
+        return manifest
+
+    def find_higher_index(self, manifest: Mapping[str, Any]) -> str | None:
+        """Return the name of the cluster's previous snapshot if it has a higher Raft index than `manifest`, or None."""
+        if not manifest.get("sha256") or manifest.get("escrow_of"):
+            return None
+        for entry, other in self._read_older(self.listing):
+            is_comparable = not other.get("escrow_of") and manifest.get("cluster_id") in (None, other.get("cluster_id"))
+            if is_comparable and other.get("sha256") != manifest["sha256"]:
+                return entry.name if (other.get("index") or 0) > (manifest.get("index") or 0) else None
+        return None
+
+    def _read_older(self, entries: Iterable[StoredSnapshot]) -> Iterator[tuple[StoredSnapshot, dict[str, Any]]]:
+        older = (entry for entry in entries if entry.has_manifest and entry.taken_at < self.entry.taken_at)
+        for entry in islice(older, _MAX_COMPARED):
+            try:
+                manifest = Copy(self.store, entry).manifest()
+            except FileError as error:
+                if affects_one_item(error):
+                    continue
+                return
+            if manifest is not None and not manifest.get("flagged"):
+                yield entry, manifest
+
+
+def flag_if_misdated(entry: StoredSnapshot, manifest: dict[str, Any] | None) -> dict[str, Any] | None:
+    """Return the manifest. Set ``flagged`` if the manifest shows that the snapshot is older than `entry` claims."""
+    if manifest is None or manifest.get("flagged"):
+        return manifest
+    original_name = manifest.get("name") or entry.name
+    tolerance = MAX_NAME_DELAY if original_name == entry.name else timedelta(0)
+    recorded = _get_recorded_time(manifest)
+    if recorded is None or entry.taken_at - recorded <= tolerance:
+        return manifest
+    reason = (
+        f"it is dated {entry.taken_at:%Y-%m-%dT%H:%M:%SZ}, but its manifest describes the older snapshot "
+        f"{original_name}, taken at {recorded:%Y-%m-%dT%H:%M:%SZ}"
+    )
+    return {**manifest, "flagged": reason}
+
+
+def _get_recorded_time(manifest: Mapping[str, Any]) -> datetime | None:
+    try:
+        return datetime.fromtimestamp(parse_timestamp(manifest.get("taken_at")), timezone.utc)
+    except DataError:
+        return time_in_name(manifest.get("name") or "")
+
+
+def correct_date(entry: StoredSnapshot, manifest: Mapping[str, Any] | None) -> StoredSnapshot:
+    """Return the entry with the time from its manifest if its name has no timestamp. Copying changes the mtime."""
+    recorded = None if time_in_name(entry.name) else _get_recorded_time(manifest or {})
+    return replace(entry, taken_at=min(recorded, entry.taken_at)) if recorded else entry
+
+
+def affects_one_item(error: FileError) -> bool:
+    """Return whether the store works, and only one snapshot or manifest is damaged or refused."""
+    return isinstance(error, ManifestError) or getattr(error, "status", None) in (400, 403, 404, 405, 409)
+
+
+@contextmanager
+def isolate_store(store: Store) -> Iterator[None]:
+    """Convert unexpected exceptions to StoreError, so that a malformed response does not hide the other stores."""
+    try:
+        yield
+    except CustodesError:
+        raise
+    except Exception as error:
+        # botocore raises many types for malformed XML, numbers and dates, and omits the fields that are missing.
+        raise StoreError(f"Cannot process a response of {store.label}: {error!r:.200}.") from error
+
+
+def list_store(store: Store) -> list[Copy]:
+    """Return the copies in one store, newest first. Raises FileError."""
+    entries = []
+    with isolate_store(store):
+        for entry in store.list_snapshots():
+            manifest = None
+            if entry.has_manifest and not time_in_name(entry.name):
+                with suppress(FileError):
+                    manifest = store.read_manifest(entry.name)
+            entries.append(correct_date(entry, manifest))
+    entries.sort(key=lambda entry: (entry.taken_at, entry.name), reverse=True)
+    return [Copy(store, entry, entries) for entry in entries]
 
 
 def list_copies(stores: Sequence[Store]) -> tuple[list[Copy], list[dict[str, str]]]:
@@ -42,7 +158,7 @@ def list_copies(stores: Sequence[Store]) -> tuple[list[Copy], list[dict[str, str
     unreachable = []
     for store in stores:
         try:
-            copies += [Copy(store, entry) for entry in store.list_snapshots()]
+            copies += list_store(store)
         except FileError as error:
             unreachable.append({"store": store.label, "problem": str(error)})
     if len(unreachable) == len(stores):
@@ -77,23 +193,31 @@ def sort_newest_first(copies: Iterable[Copy], now: datetime, *, verified_only: b
     return [*newer_by_index, *past, *(copy for copy in future if copy not in newer_by_index)]
 
 
-def iter_valid_copies(copies: Iterable[Copy], now: datetime) -> Iterator[tuple[Copy, dict[str, Any]]]:
+def iter_valid_copies(
+    copies: Iterable[Copy], now: datetime, on_skip: Callable[[Copy, str], None] = lambda _copy, _reason: None
+) -> Iterator[tuple[Copy, dict[str, Any]]]:
     """Yield the valid snapshots (verified and not flagged) with their manifests, newest first. Reads manifests lazily.
 
+    Args:
+        on_skip: function that receives each flagged or unreadable copy, and the reason.
+
     Raises:
-        FileError: MAX_UNREADABLE_MANIFESTS manifests in a row cannot be read.
+        FileError: the store fails for MAX_UNREADABLE_MANIFESTS manifests in a row. Damaged manifests do not count.
     """
     failure_count = 0
     for copy in sort_newest_first(copies, now):
         try:
-            manifest = copy.manifest()
-        except FileError:
-            failure_count += 1
+            manifest = copy.compared_manifest()
+        except FileError as error:
+            failure_count += not affects_one_item(error)
             if failure_count >= MAX_UNREADABLE_MANIFESTS:
                 raise
+            on_skip(copy, str(error))
             continue
         failure_count = 0
-        if manifest is not None and not manifest.get("flagged"):
+        if manifest is not None and manifest.get("flagged"):
+            on_skip(copy, f"It is flagged: {manifest['flagged']}.")
+        elif manifest is not None:
             yield copy, manifest
 
 
@@ -110,8 +234,17 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime) -> dict
     unverified = [copy for copy in copies if not copy.entry.has_manifest]
     unverified.sort(key=lambda copy: (copy.entry.taken_at, copy.entry.name), reverse=True)
     descriptions = [_describe(copy) for copy in [*sort_newest_first(copies, now), *unverified][: max(limit, 0)]]
-    latest = next((_describe(copy) for copy, _manifest in iter_valid_copies(copies, now)), None)
     problems = {failure["store"]: failure["problem"] for failure in unreachable}
+    newest = []
+    for store in stores:
+        try:
+            valid = iter_valid_copies((copy for copy in copies if copy.store is store), now)
+            newest += [copy for copy, _manifest in islice(valid, 1)]
+        except FileError as error:
+            problems[store.label] = str(error)
+            if len(problems) == len(stores):
+                raise
+    latest = next(map(_describe, sort_newest_first(newest, now)), None)
     return {
         "latest": latest,
         "snapshots": sorted(
@@ -151,7 +284,8 @@ def _describe_store(store: Store, copies: list[Copy], problem: str | None) -> di
     warnings = []
     if problem is None:
         try:
-            warnings = store.warnings()
+            with isolate_store(store):
+                warnings = store.warnings()
         except FileError as error:
             warnings = [f"The store's protection settings could not be checked: {error}"]
     return {
@@ -167,7 +301,7 @@ def _describe_store(store: Store, copies: list[Copy], problem: str | None) -> di
 def _describe(copy: Copy) -> dict[str, Any]:
     problem, manifest = None, None
     try:
-        manifest = copy.manifest() if copy.entry.has_manifest else None
+        manifest = copy.compared_manifest() if copy.entry.has_manifest else None
     except FileError as error:
         problem = str(error)
     return {

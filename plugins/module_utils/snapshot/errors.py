@@ -21,5 +21,9 @@ class SnapshotMismatchError(SnapshotError):
     """The snapshot is valid, but it is not the expected one."""
 
 
+class ManifestError(FileError):
+    """One manifest cannot be used. The other snapshots in its store are not affected."""
+
+
 class StoreError(FileError):
     """A store (a directory or a bucket) cannot be used, or does not have the snapshot."""

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from datetime import datetime
 from pathlib import Path
@@ -15,7 +15,16 @@ from typing import IO, Any
 
 from ..host.files import FileError, explain, new_file, write_json
 from .archive import SnapshotInfo, SnapshotReader, verify_file
-from .catalog import Copy, list_copies, sort_newest_first
+from .catalog import (
+    Copy,
+    affects_one_item,
+    correct_date,
+    flag_if_misdated,
+    isolate_store,
+    list_copies,
+    list_store,
+    sort_newest_first,
+)
 from .errors import SnapshotError, StoreError
 from .generations import describe_later_rekey
 from .manifest import manifest_path, read_manifest, remove_stale_manifest, verify
@@ -46,7 +55,7 @@ class FetchResult:
         changed: whether the file was, or would be, written.
         rejected: newer copies that are invalid, with ``name``, ``store`` and ``problem``.
         unreachable: stores that could not be read, with ``store`` and ``problem``.
-        warnings: warnings about a snapshot that the operator requested by name.
+        warnings: reasons to doubt the chosen snapshot.
         rekey: warning that the cluster's keys changed later, or None if no newer snapshot shows a key change.
     """
 
@@ -146,7 +155,7 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
         raise SnapshotError(f"Cannot read {path}: {explain(error)}. Check its owner and mode.") from error
     store = FilesystemStore(str(path if is_directory else path.parent))
     if is_directory:
-        copies = [Copy(store, entry) for entry in store.list_snapshots()]
+        copies = list_store(store)
     else:
         copies = [Copy(store, StoredSnapshot(path.name, taken_at(path.name, status.st_mtime), status.st_size, False))]
 
@@ -154,6 +163,8 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
         file = path / copy.entry.name if is_directory else path
         if not is_directory:
             manifest = read_manifest(file)
+            copy = Copy(store, correct_date(copy.entry, manifest))
+            manifest = flag_if_misdated(copy.entry, manifest)
         try:
             return FetchResult(copy, file, manifest, verify(file), changed=False)
         except OSError as error:
@@ -164,7 +175,7 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
     if fetched is None:
         raise SnapshotError(_not_found_message(str(path), copies, rejected, []))
     with suppress(FileError):
-        neighbors = copies if is_directory else [Copy(store, entry) for entry in store.list_snapshots()]
+        neighbors = copies if is_directory else list_store(store)
         fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, neighbors)
     return fetched
 
@@ -198,7 +209,14 @@ def _find_first_usable(
             break
         try:
             # A file that is specified by path may have a name that is not valid in a store.
-            manifest = copy.manifest() if is_valid_name(name) else None
+            manifest = copy.compared_manifest() if is_valid_name(name) else None
+        except FileError as error:
+            # Damaged manifests do not count as tried. Otherwise a few small files would hide all snapshots.
+            if not affects_one_item(error):
+                tried.add(name)
+            rejected.append(_reject(copy, str(error)))
+            continue
+        try:
             if not by_name and seal_type not in (None, (manifest or {}).get("seal_type")):
                 other_seals.append(copy)
                 continue
@@ -256,6 +274,12 @@ def _get_copy_warnings(copy: Copy, manifest: dict[str, Any] | None) -> list[str]
         return [f"{location} has no manifest: it was never verified in that store, and its source cluster is unknown."]
     if manifest.get("flagged"):
         return [f"{location} is flagged: {manifest['flagged']}. Restore it only if you know why this happened."]
+    if ahead := copy.find_higher_index(manifest):
+        warning = (
+            f"{location} has a lower Raft index than the older snapshot {ahead}. This is expected only if the cluster "
+            "was restored or rebuilt between the two snapshots. If it was not, request the older snapshot by name."
+        )
+        return [warning]
     return []
 
 
@@ -292,6 +316,8 @@ def _download(copy: Copy, path: Path, manifest: dict[str, Any] | None) -> Snapsh
                     f"it is a valid snapshot, but its manifest describes a different snapshot (sha256 {info.sha256}, "
                     f"expected {manifest.get('sha256')})"
                 )
+            if manifest is not None and manifest.get("index") not in (None, info.index):
+                raise _RejectedError(f"its Raft index is {info.index}, but its manifest has {manifest['index']}")
             remove_stale_manifest(path, file)
     except FileError as error:
         raise _CannotWriteError(str(error)) from error
@@ -301,7 +327,9 @@ def _download(copy: Copy, path: Path, manifest: dict[str, Any] | None) -> Snapsh
 def _receive(copy: Copy, path: Path, file: IO[bytes]) -> SnapshotInfo:
     reader = SnapshotReader()
     try:
-        with copy.store.reader(copy.entry.name) as chunks:
+        with ExitStack() as stack:
+            with isolate_store(copy.store):
+                chunks = stack.enter_context(copy.store.reader(copy.entry.name))
             for chunk in chunks:
                 reader.feed(chunk)
                 try:

@@ -15,12 +15,13 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import IO, Any
 
-from ..host.files import damaged_file_error, parse_json, read_json, write_json
+from ..host.files import FileError, damaged_file_error, parse_json, read_json, write_json
+from ..host.untrusted import DataError, parse_timestamp
 from ..host.user import user_name
 from ..schema import sanitize
 from ..vault.products import OPENBAO, VAULT, detect_product, reports_seal_type
 from .archive import SnapshotInfo, verify_file
-from .errors import SnapshotMismatchError
+from .errors import ManifestError, SnapshotMismatchError
 
 FORMAT = 1
 MAX_LENGTH = 1024 * 1024
@@ -151,19 +152,24 @@ def remove_stale_manifest(snapshot: Path, new_file: IO[bytes]) -> None:
 
 
 def read_manifest(snapshot: Path) -> dict[str, Any] | None:
-    """Return the manifest of a snapshot, or None if there is none. Raises FileError if it is damaged."""
+    """Return the manifest of a snapshot, or None if there is none. Raises ManifestError if it is damaged."""
     path = manifest_path(snapshot)
     try:
         return check_fields(read_json(path, MAX_LENGTH), path)
     except FileNotFoundError:
         return None
+    except FileError as error:
+        raise ManifestError(str(error)) from error
 
 
 def parse_manifest(data: bytes, source: str) -> dict[str, Any]:
-    """Parse a manifest from a store. Raises FileError if it is damaged."""
-    if len(data) > MAX_LENGTH:
-        raise damaged_file_error(source, f"it is larger than {MAX_LENGTH} bytes")
-    return check_fields(parse_json(data, source), source)
+    """Parse a manifest from a store. Raises ManifestError if it is damaged."""
+    try:
+        if len(data) > MAX_LENGTH:
+            raise damaged_file_error(source, f"it is larger than {MAX_LENGTH} bytes")
+        return check_fields(parse_json(data, source), source)
+    except FileError as error:
+        raise ManifestError(str(error)) from error
 
 
 def check_fields(manifest: dict[str, Any], source: str | Path) -> dict[str, Any]:
@@ -198,11 +204,10 @@ def _is_number(value: object) -> bool:
 
 def _is_time(value: object) -> bool:
     try:
-        # Python 3.9 does not support the suffix Z.
-        timestamp = datetime.fromisoformat(value.replace("Z", "+00:00")) if isinstance(value, str) else None
-        return timestamp is not None and timestamp.tzinfo is not None and bool(timestamp.astimezone(timezone.utc))
-    except (ValueError, OverflowError):
+        parse_timestamp(value)
+    except DataError:
         return False
+    return True
 
 
 def _is_taken_by(value: object) -> bool:

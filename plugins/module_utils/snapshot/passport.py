@@ -11,12 +11,12 @@ from __future__ import annotations
 
 import hashlib
 import io
-import json
 import re
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import IO, Any
 
+from ..host.untrusted import load_json
 from ..schema import MAX_ITEMS, sanitize
 from .key_check import key_check_value
 
@@ -100,9 +100,9 @@ class PassportCollector:
         entries = self._entries
         passport: dict[str, Any] = {**self._lists, "sealed_namespaces": self._sealed_namespaces}
         passport["leases"] = {path.decode(errors="replace"): count for path, count in self._leases.items()}
-        with suppress(LookupError, TypeError, ValueError, RecursionError):
-            passport["seal_type"] = json.loads(_read_field(entries[SEAL], 2))["type"]
-            config = json.loads(_read_field(entries[SEAL if passport["seal_type"] == "shamir" else RECOVERY], 2))
+        with suppress(LookupError, TypeError, ValueError):
+            passport["seal_type"] = load_json(_read_field(entries[SEAL], 2))["type"]
+            config = load_json(_read_field(entries[SEAL if passport["seal_type"] == "shamir" else RECOVERY], 2))
             passport.update(threshold=config["secret_threshold"], shares=config.get("secret_shares"))
         with suppress(LookupError, ValueError):
             # The value is a BlobInfo of go-kms-wrapping: field 1 is the ciphertext, and field 5.3 is the key ID.

@@ -10,6 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from ..host.files import FileError, read_json, write_json
+from ..host.untrusted import DataError, check_types
+from .manifest import check_fields
 
 STATE = "state.json"
 
@@ -41,10 +43,16 @@ def load(directory: Path) -> State:
     """Read the state, which is empty before the first run. Raises FileError if it is damaged."""
     path = directory / STATE
     try:
-        return State(**read_json(path))
+        fields = read_json(path)
+        check_types(fields, {"last_success": float, "last_run": float, "last_good": dict, "last_snapshot": dict})
+        state = State(**fields)
+        check_types(state.runs_since_read_back, int, "runs_since_read_back")
+        for manifest in (state.last_good, state.last_snapshot):
+            check_fields(manifest or {}, path)
+        return state
     except FileNotFoundError:
         return State()
-    except TypeError as error:
+    except (TypeError, DataError) as error:
         raise FileError(f"{path} is damaged: {error}.") from error
 
 

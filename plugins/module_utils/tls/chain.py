@@ -117,7 +117,7 @@ def parse_certificates(pem: bytes, source: str) -> list[x509.Certificate]:
     for number, block in enumerate(_PEM.findall(pem), 1):
         try:
             certificates.append(x509.load_pem_x509_certificate(block))
-        except ValueError as error:
+        except (ValueError, x509.InvalidVersion) as error:
             raise TlsError(f"Certificate {number} of {source} is damaged: {error}.") from error
     return certificates
 

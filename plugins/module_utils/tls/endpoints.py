@@ -15,6 +15,8 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Optional
 
+from ..host.files import read_regular
+from ..host.untrusted import MAX_BYTES
 from .chain import Bundle, ChainVerdict, parse_certificates, verify_chain
 from .errors import TlsError
 
@@ -139,22 +141,34 @@ def _verify_endpoint(endpoint: Endpoint, bundle: Bundle, timeout: float, fetch_c
     except (OSError, UnicodeError) as error:
         reason = getattr(error, "strerror", None) or str(error) or type(error).__name__
         return EndpointResult(endpoint.name, None, f"{endpoint.name} cannot be reached: {reason}.")
+    except (ValueError, x509.InvalidVersion) as error:
+        return _report_unparsable(endpoint.name, error)
     if not chain:
         return EndpointResult(endpoint.name, None, f"{endpoint.name} presented no certificate.")
-    return EndpointResult(endpoint.name, verify_chain(chain, bundle, endpoint.server_name or endpoint.host))
+    return _verify_chain(endpoint.name, chain, bundle, endpoint.server_name or endpoint.host)
+
+
+def _verify_chain(name: str, chain: Sequence[Any], bundle: Bundle, host: Optional[str] = None) -> EndpointResult:
+    try:
+        return EndpointResult(name, verify_chain(chain, bundle, host))
+    except Exception as error:  # noqa: BLE001 - cryptography parses fields on first use, and raises unrelated types
+        return _report_unparsable(name, error)
+
+
+def _report_unparsable(name: str, error: Exception) -> EndpointResult:
+    return EndpointResult(name, None, f"A certificate of {name} cannot be parsed: {type(error).__name__}: {error}.")
 
 
 def _verify_file(path: str, bundle: Bundle) -> EndpointResult:
     try:
-        with open(path, "rb") as file:
-            chain = parse_certificates(file.read(), path)
+        chain = parse_certificates(read_regular(path, MAX_BYTES), path)
     except OSError as error:
         return EndpointResult(path, None, f"{path} cannot be read: {error.strerror}.")
     except TlsError as error:
         return EndpointResult(path, None, str(error))
     if not chain:
         return EndpointResult(path, None, f"{path} contains no PEM certificate.")
-    return EndpointResult(path, verify_chain(chain, bundle))
+    return _verify_chain(path, chain, bundle)
 
 
 def _is_address(host: str) -> bool:

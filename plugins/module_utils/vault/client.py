@@ -23,6 +23,7 @@ from functools import partial
 from typing import Any, Optional, Union
 from urllib.parse import urlsplit
 
+from ..host.untrusted import DataError, limit_response
 from .encoding import CHUNK, decode_chunks
 from .errors import (
     VaultAuthError,
@@ -35,6 +36,7 @@ from .errors import (
 from .failures import describe_proxy, from_exception, from_response, is_transient
 from .products import ROOT_NAMESPACE_PATH
 from .rate_limit import send_with_backoff
+from .responses import MAX_RESPONSE_BYTES, invalid_response_error, parse_body
 
 try:
     import requests
@@ -46,6 +48,7 @@ except ImportError as error:
 else:
     HVAC_IMPORT_ERROR = None
 
+_HOOKS = limit_response(MAX_RESPONSE_BYTES)
 SAFE_METHODS = frozenset({"GET", "HEAD", "LIST"})
 UPLOAD_STALL_TIMEOUT = 60.0
 """Timeout in seconds for a stalled upload. urllib3 applies the connection timeout while it sends a body."""
@@ -165,7 +168,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
         method = method.upper()
         if self._namespace and not ROOT_NAMESPACE_PATH.match(url):
             kwargs["headers"] = {**(kwargs.get("headers") or {}), "X-Vault-Namespace": self._namespace}
-        send = partial(RawAdapter.request, self, method, url, raise_exception=False, **kwargs)
+        send = partial(RawAdapter.request, self, method, url, raise_exception=False, hooks=_HOOKS, **kwargs)
         if self._retries:
             send = partial(send_with_backoff, send, self._sleep, kwargs.get("data"))
         attempt = 0
@@ -176,6 +179,8 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
                 response: requests.Response = send()
                 if response.status_code >= 300:
                     _unused = response.content  # read it here, so that a lost connection is not reported as a bug
+            except DataError as caught:
+                raise invalid_response_error(method, url, self.endpoint, caught) from caught
             except (requests.RequestException, OSError) as caught:
                 timeout = kwargs.get("timeout", self._kwargs["timeout"])
                 error, never_sent = from_exception(caught, method, self.endpoint, url, timeout, bool(self.proxy))
@@ -202,12 +207,8 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
     ) -> Any:
         """Return the JSON of a response with status 200, otherwise the response. hvac calls this."""
         response = self.send(method, url, headers=headers, raise_exception=raise_exception, **kwargs)
-        if response.status_code == 200:
-            try:
-                return response.json()
-            except ValueError:
-                pass
-        return response
+        body = parse_body(response.content, method, url, self.endpoint) if response.status_code == 200 else None
+        return response if body is None else body
 
     def get_login_token(self, response: Any) -> str:
         """Return the token from the response of a login. hvac calls this. Raises VaultAuthError."""
@@ -268,11 +269,8 @@ class VaultClient:
         Return the JSON object of the response, or an empty dict if there is no body. Raises VaultError.
         """
         response = self._transport.send(method, f"/v1/{path}", **kwargs)
-        try:
-            body = response.json() if response.content else {}
-        except ValueError:
-            body = None
-        if not isinstance(body, dict):
+        body = parse_body(response.content, method, path, self._transport.endpoint) if response.content else {}
+        if body is None:
             raise VaultUnreachableError(
                 f"{method} {path} at {self._transport.endpoint} returned HTTP {response.status_code} without a Vault "
                 "JSON body. Check that the address points to a Vault server, not to a proxy or load balancer."
@@ -285,11 +283,7 @@ class VaultClient:
         if response.status_code == 400:
             # Go's HTTP server returns this for a plain HTTP request on a TLS port.
             raise from_response(response, "GET", self._transport.endpoint, path)
-        try:
-            body = response.json()
-        except ValueError:
-            body = None
-        return response.status_code, body if isinstance(body, dict) else {}
+        return response.status_code, parse_body(response.content, "GET", path, self._transport.endpoint) or {}
 
     def get_optional(self, path: str) -> Optional[dict[str, Any]]:
         """Return the response, or None if the server version, token or state does not allow the request."""
@@ -314,7 +308,7 @@ class VaultClient:
                 f"{self.connection.url} reports no leader: an election is in progress, or the cluster has lost its "
                 "quorum. If this persists, check how many nodes are running, and read their logs."
             )
-        if urlsplit(self.connection.url).scheme == "https" and urlsplit(address).scheme != "https":
+        if urlsplit(self.connection.url).scheme == "https" and not address.lower().startswith("https://"):
             raise VaultConfigError(
                 f"The leader of {self.connection.url} advertises the address {address}. The token was not sent there, "
                 "because the connection is not encrypted. Set api_addr in the leader's configuration to an https:// "

@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from typing import Any, Union
 from urllib.parse import urlsplit
 
+from ..host.untrusted import load_json
 from .errors import (
     VaultApiError,
     VaultAuthError,
@@ -182,8 +183,8 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
     status = response.status_code
     label = f"{method} {path.replace('/v1/', '', 1)} at {base}"
     try:
-        body = response.json()
-        errors = [str(item).strip() for item in body.get("errors") or []] if isinstance(body, dict) else []
+        body = load_json(response.content, {"errors": list})
+        errors = [str(item).strip() for item in body.get("errors") or []]
     except ValueError:
         errors = []
         if status == 400 and "HTTP request to an HTTPS server" in response.text[:200]:

@@ -13,7 +13,7 @@ from dataclasses import asdict, dataclass
 from typing import Any, Optional
 
 from .client import VaultClient
-from .errors import VaultError, VaultUnreachableError
+from .errors import VaultApiError, VaultError, VaultUnreachableError
 from .products import detect_product, replication_problem, seal_type
 
 HEALTH_CODES = {
@@ -116,7 +116,7 @@ def read_health(client: VaultClient) -> NodeHealth:
         address = leader.get("leader_address") or None
         if leader.get("ha_enabled") and not leader.get("is_self") and status in SERVING:
             address = address or client.leader_from_redirect() or None
-    except VaultUnreachableError as error:
+    except (VaultUnreachableError, VaultApiError) as error:
         return NodeHealth(url=url, reachable=False, problem=str(error))
 
     def get_field(name: str) -> Any:
@@ -179,7 +179,7 @@ def read_autopilot(client: VaultClient) -> Optional[dict[str, Any]]:
         "voters": sorted(data.get("voters") or []),
         "servers": [
             {
-                "id": server.get("id", name),
+                "id": server.get("id") or name,
                 "address": server.get("address"),
                 "healthy": server.get("healthy"),
                 "status": server.get("status"),

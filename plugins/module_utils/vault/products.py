@@ -98,7 +98,7 @@ def parse_version(version: Optional[str]) -> tuple[int, ...]:
 
     For None and for a string without numbers, the tuple is empty and sorts before all versions.
     """
-    return tuple(int(number) for number in re.findall(r"\d+", (version or "").partition("+")[0])[:3])
+    return tuple(int(number) for number in re.findall(r"\d{1,18}", (version or "").partition("+")[0])[:3])
 
 
 def detect_product(version: Optional[str], health: Mapping[str, Any]) -> Optional[str]:

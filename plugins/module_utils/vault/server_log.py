@@ -9,10 +9,10 @@ format were not tested with a server.
 
 from __future__ import annotations
 
-import json
 import re
 from contextlib import suppress
 
+from ..host.untrusted import load_json
 from ..schema import sanitize
 
 _CAUSES = (
@@ -83,8 +83,8 @@ def _parse_records(log: str) -> list[str]:
     records: list[str] = []
     for line in re.sub(r"\n[ \t]+\|?", " ", log).split("\n"):
         if line.startswith("{"):
-            with suppress(ValueError, LookupError, RecursionError):
-                item = json.loads(line)
+            with suppress(ValueError, LookupError):
+                item = load_json(line)
                 records.append(
                     f"[{str(item['@level']).upper()}] {item['@module']}: {item['@message']} {item.get('error', '')}"
                 )

@@ -10,8 +10,10 @@ from dataclasses import replace
 from typing import Any
 from urllib.parse import quote
 
+from ..host.untrusted import DataError, check_types
 from .client import VaultClient
 from .errors import VaultApiError, VaultConfigError, VaultUnreachableError
+from .responses import invalid_response_error
 
 
 class Survey:
@@ -39,7 +41,11 @@ class Survey:
     def keys(self, path: str) -> list[str]:
         """Return the entries below a path."""
         try:
-            return list(self.read(path, list="true").get("keys") or [])
+            data = self.read(path, list="true")
+            check_types(data, {"keys": [str]})
+            return list(data.get("keys") or [])
+        except DataError as error:
+            raise invalid_response_error("LIST", path, self._client.connection.url, error) from error
         except VaultApiError as error:
             if error.status == 404 and not error.errors:
                 return []
@@ -48,7 +54,11 @@ class Survey:
     def mounts(self) -> list[dict[str, Any]]:
         """Return all secrets engines and auth methods, each with its full ``path``."""
         tables = {"": self.read("sys/mounts"), "auth/": self.read("sys/auth")}
-        return [{**mount, "path": prefix + path} for prefix, table in tables.items() for path, mount in table.items()]
+        return [
+            {**mount, "type": mount.get("type") or "", "path": prefix + path}
+            for prefix, table in tables.items()
+            for path, mount in table.items()
+        ]
 
     def lease_ids(self, path: str) -> list[str]:
         """Return the IDs of the leases that a path has issued."""

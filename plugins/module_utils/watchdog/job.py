@@ -9,13 +9,11 @@ Prometheus must be ready, and Alertmanager must receive the always-firing alert.
 
 from __future__ import annotations
 
-import json
 import os
 import re
 import time
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from datetime import datetime, timezone
 from typing import Any, NamedTuple, Optional
 
 from ..detection.findings import Finding, Scan, create_finding
@@ -24,6 +22,7 @@ from ..errors import ConfigError
 from ..host.files import FileError
 from ..host.options import read
 from ..host.run_lock import locked
+from ..host.untrusted import DataError, check_types, load_json, parse_timestamp
 from ..notify import delivery, spool, transport
 
 MAX_STEP_SECONDS = 60.0
@@ -32,6 +31,8 @@ REPORTED = 1e9
 """Sentinel duration for a reported failure. It is kept until the target is healthy, even if the problem changes."""
 
 Fetch = Callable[..., transport.Response]
+_Alert = tuple[str, float, Optional[str]]
+"""State of an alert, the Unix time of its last update, and the Prometheus server that sent it."""
 
 _SERVER: dict[str, tuple[type, Any]] = {"name": (str, ...), "url": (str, ...), "ca_cert": (str, None)}
 _OPTIONS: dict[str, tuple[type, Any]] = {
@@ -158,6 +159,8 @@ def check_target(target: Target, settings: Settings, now: float, fetch: Fetch = 
         if error.kind == "ca":
             return Health(check_error=f"{title} could not be checked: {error}")
         return Health(f"{title} cannot be reached: {error}", settings.grace_period)
+    except Exception as error:  # noqa: BLE001 - a crash would hide the failures of all targets
+        return Health(f"The request to {title} failed with {type(error).__name__}.", settings.grace_period)
     if response.status != 200:
         return Health(f"{title} is not ready (HTTP {response.status}).", settings.grace_period)
     return Health() if target.kind == "prometheus" else _check_heartbeat(title, response.body, settings, now)
@@ -166,13 +169,38 @@ def check_target(target: Target, settings: Settings, now: float, fetch: Fetch = 
 def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) -> Health:
     """Check that each Prometheus server has recently sent the heartbeat alert, and that the alert is not silenced."""
     try:
-        alerts = [
-            (alert["status"]["state"], _parse_timestamp(alert["updatedAt"]), alert.get("labels", {}).get("prometheus"))
-            for alert in json.loads(body)
-        ]
-    except (ValueError, KeyError, TypeError, AttributeError) as error:
-        problem = f"{title} did not return a list of alerts ({type(error).__name__}). Check its URL."
-        return Health(problem, settings.grace_period)
+        items = load_json(body, list)
+    except DataError as error:
+        return Health(f"{title} did not return a list of alerts ({error}). Check its URL.", settings.grace_period)
+    alerts, errors = [], []
+    for item in items:
+        try:
+            alerts.append(_parse_alert(item, now + settings.heartbeat_age))
+        except DataError as error:
+            errors.append(error)
+    health = _check_senders(title, alerts, settings, now)
+    if not errors:
+        return health
+    problem = f"{title} returned an invalid alert: {errors[0]}."
+    # An invalid alert must not hide or delay the report about a valid alert.
+    if alerts and health.problem:
+        return Health(f"{health.problem} {problem}", min(health.grace_period, settings.grace_period))
+    return Health(problem if alerts else f"{problem} Check its URL.", settings.grace_period)
+
+
+def _parse_alert(alert: Any, latest: float) -> _Alert:
+    """Return the fields of an alert. Raises DataError, also if it was updated after the Unix time `latest`."""
+    check_types(alert, {"status": {"state": str}, "labels": {"prometheus": str}})
+    state, updated = (alert.get("status") or {}).get("state"), parse_timestamp(alert.get("updatedAt"))
+    if state not in ("unprocessed", "active", "suppressed"):
+        raise DataError("its state is unknown")
+    # An alert that is dated in the future would count as recent until that date.
+    if updated > latest:
+        raise DataError("its timestamp is in the future (check the clocks)")
+    return state, updated, (alert.get("labels") or {}).get("prometheus")
+
+
+def _check_senders(title: str, alerts: list[_Alert], settings: Settings, now: float) -> Health:
     labels = sorted({str(sender) for _state, _updated, sender in alerts if sender})
     # If the alerts have no "prometheus" label, their senders cannot be distinguished.
     names: list[Optional[str]] = [target.name for target in settings.targets if labels and target.kind == "prometheus"]
@@ -191,15 +219,6 @@ def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) ->
         if age > settings.heartbeat_age:
             return Health(f"{title} last received the {name} {age:.0f} seconds ago, or the clocks are out of sync.")
     return Health()
-
-
-def _parse_timestamp(stamp: str) -> float:
-    """Parse an RFC 3339 time. Ignore fractional seconds, because Python before 3.11 cannot parse nine digits."""
-    match = re.fullmatch(r"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.\d+)?(Z|[+-]\d\d:\d\d)", stamp)
-    if match is None:
-        raise ValueError("not a time")
-    zone = "+00:00" if match[2] == "Z" else match[2]
-    return datetime.fromisoformat(match[1] + zone).astimezone(timezone.utc).timestamp()
 
 
 def evaluate_results(

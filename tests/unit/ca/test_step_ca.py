@@ -44,12 +44,7 @@ class Session:
     class Response:
         def __init__(self, status: int, body: Any) -> None:
             self.status_code = status
-            self._body = body
-
-        def json(self) -> Any:
-            if self._body is None:
-                raise ValueError("no JSON")
-            return self._body
+            self.content = b"no JSON" if body is None else json.dumps(body).encode()
 
 
 def make_client(session: Session) -> StepCa:

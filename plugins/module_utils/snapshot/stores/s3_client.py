@@ -15,6 +15,7 @@ from typing import Any
 
 from ...times import parse_retry_after
 from ..errors import StoreError
+from .response_limit import limit_responses
 
 CONNECT_TIMEOUT = 5
 """Timeout in seconds. urllib3 also uses it while it sends a body, so a stalled upload times out too."""
@@ -128,6 +129,7 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
         )
     except (BotoCoreError, ValueError) as error:
         raise StoreError(f"Cannot use {label}: {error}. Correct the options of this destination.") from error
+    limit_responses(client, label)
     client.meta.events.register_first("needs-retry.s3", partial(_get_rate_limit_delay, retries))
     return client
 

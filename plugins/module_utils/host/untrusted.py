@@ -1,0 +1,170 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Read JSON from stores, servers and files, with limits on its size, depth and numbers, and with checked types.
+
+This is the only file of the collection that calls the JSON parser. It uses only the standard library.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable
+from typing import Any
+
+MAX_BYTES = 64 * 1024 * 1024
+"""Default size limit of a document in bytes."""
+MAX_DEPTH = 100
+"""Maximum number of nested lists and objects. Recursive code such as `copy.deepcopy` can process this depth."""
+MAX_DIGITS = 300
+"""Maximum number of characters in an integer. Every such integer can be converted to a float."""
+MAX_TIME = 2**37
+"""Upper limit of Unix times, in the year 6325. Date arithmetic with a smaller time does not overflow."""
+
+_TYPE_NAMES = {
+    dict: "an object",
+    list: "a list",
+    str: "a string",
+    bool: "a boolean",
+    int: "an integer",
+    float: "a number",
+    type(None): "null",
+}
+
+
+class DataError(ValueError):
+    """The data is invalid. The message is a clause such as ``it is nested too deeply``, and quotes no value."""
+
+
+def load_json(
+    data: bytes | str, schema: Any = object, *, max_bytes: int = MAX_BYTES, surrogates: bool = False, nan: bool = False
+) -> Any:
+    """Parse a JSON document.
+
+    Args:
+        data: the document, as text or in UTF-8.
+        schema: the expected types. See `check_types`.
+        max_bytes: size limit in bytes, or in characters if `data` is text.
+        surrogates: accept lone surrogates, which Python uses for file names that are not valid UTF-8.
+        nan: accept NaN and Infinity. Use this only if you check the range of every number that you use.
+
+    Raises:
+        DataError: the document is invalid, exceeds a limit, contains NaN or Infinity, or has a wrong type.
+    """
+    if len(data) > max_bytes:
+        raise DataError(f"it is larger than {max_bytes} bytes")
+    try:
+        text = data if isinstance(data, str) else data.decode()
+        parse_float = float if nan else _parse_float
+        value = json.loads(text, parse_int=_parse_int, parse_float=parse_float, parse_constant=parse_float)
+        _check_depth(value)
+        if not surrogates and ("\\ud" in text or "\\uD" in text):
+            json.dumps(value, ensure_ascii=False).encode()
+    except RecursionError:
+        raise DataError("it is nested too deeply") from None
+    except (UnicodeError, json.JSONDecodeError) as error:
+        raise DataError(str(error)) from error
+    check_types(value, schema)
+    return value
+
+
+def check_types(value: object, schema: Any, path: str = "") -> None:
+    """Check the types of a JSON value.
+
+    Args:
+        value: any JSON value.
+        schema: `str`, `int`, `float` (any number), `bool`, `list`, `dict`, `object` (any value), ``[schema]`` for a
+            list, ``{str: schema}`` for a map, or a dict of field schemas. A field may be missing or null, and other
+            fields are ignored. The items of a list or a map must not be null.
+        path: name of the value in the error message.
+
+    Raises:
+        DataError: a value has a wrong type. The message includes its path.
+    """
+    expected = schema if isinstance(schema, type) else type(schema)
+    # Compare the exact types, because a bool is also an int in Python.
+    if expected not in (object, type(value)) and (expected, type(value)) != (float, int):
+        subject = f"its {path.lstrip('.')}" if path else "it"
+        raise DataError(f"{subject} is {_TYPE_NAMES.get(type(value), 'invalid')}, not {_TYPE_NAMES[expected]}")
+    if isinstance(schema, list) and isinstance(value, list):
+        for number, item in enumerate(value):
+            check_types(item, schema[0], f"{path}[{number}]")
+    elif isinstance(schema, dict) and isinstance(value, dict):
+        for name, item in value.items():
+            if str in schema:
+                check_types(item, schema[str], f"{path}.*")
+            elif name in schema and item is not None:
+                check_types(item, schema[name], f"{path}.{name}")
+
+
+def parse_timestamp(value: object) -> float:
+    """Return the Unix time of an RFC 3339 timestamp, in whole seconds.
+
+    Raises:
+        DataError: the value is not a timestamp with a time zone, or is before 1970 or after MAX_TIME.
+    """
+    from datetime import datetime  # noqa: PLC0415 - a host scan does not need it
+
+    # Python 3.9 supports neither nanoseconds nor the suffix Z.
+    pattern = r"(\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d)(?:\.\d+)?(Z|[+-]\d\d:\d\d)"
+    match = re.fullmatch(pattern, value, re.ASCII) if isinstance(value, str) else None
+    try:
+        seconds = datetime.fromisoformat(match[1] + match[2].replace("Z", "+00:00")).timestamp() if match else -1
+    except (ValueError, OverflowError):
+        seconds = -1
+    if not 0 <= seconds < MAX_TIME:
+        raise DataError("it has an invalid timestamp")
+    return seconds
+
+
+def join_chunks(chunks: Iterable[bytes], max_bytes: int) -> bytes:
+    """Return the content of a stream. Raises DataError as soon as the content is larger than `max_bytes` bytes."""
+    data = bytearray()
+    for chunk in chunks:
+        data += chunk
+        if len(data) > max_bytes:
+            raise DataError(f"it is larger than {max_bytes} bytes")
+    return bytes(data)
+
+
+def limit_response(max_bytes: int) -> dict[str, Any]:
+    """Return the ``hooks`` argument that makes `requests` raise DataError for a body of more than `max_bytes` bytes.
+
+    The limit applies after decompression. It does not apply to a successful response that the caller streams.
+    ``stream=True`` alone is not sufficient, because `requests` always reads the complete body of a redirect.
+    """
+
+    def read_body(response: Any, stream: bool = False, **_options: Any) -> None:
+        if not stream or response.status_code >= 300:
+            with response:
+                response._content = join_chunks(response.iter_content(16 * 1024), max_bytes)  # noqa: SLF001 - no setter
+
+    return {"response": read_body}
+
+
+def _parse_int(text: str) -> int:
+    if len(text) > MAX_DIGITS:
+        raise DataError(f"it contains a number with more than {MAX_DIGITS} digits")
+    return int(text)
+
+
+def _parse_float(text: str) -> float:
+    number = float(text)
+    if not abs(number) < float("inf"):
+        raise DataError("it contains a value that cannot be encoded as JSON or UTF-8: NaN or an infinite number")
+    return number
+
+
+def _check_depth(value: object) -> None:
+    level: list[Any] = [value] if isinstance(value, (dict, list)) else []
+    for _depth in range(MAX_DEPTH):
+        level = [
+            child
+            for parent in level
+            for child in (parent.values() if isinstance(parent, dict) else parent)
+            if isinstance(child, (dict, list))
+        ]
+        if not level:
+            return
+    raise DataError("it is nested too deeply")

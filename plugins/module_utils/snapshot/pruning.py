@@ -1,0 +1,72 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Apply the retention rules to a store. One invalid or undeletable snapshot does not affect the other snapshots."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from datetime import datetime
+
+from ..host.files import FileError
+from .catalog import Copy, affects_one_item
+from .generations import read_generations
+from .retention import Retention, select_for_deletion
+from .stores.base import MAX_NAME_BYTES, Store, StoredSnapshot
+
+MAX_FAILED_DELETIONS = 3
+"""This many consecutive failures, other than refusals, indicate a problem with the store itself."""
+
+
+def select_expired(
+    store: Store,
+    entries: Sequence[StoredSnapshot],
+    now: datetime,
+    rule: Retention,
+    on_skip: Callable[[Copy, str], None],
+) -> list[StoredSnapshot]:
+    """Return the snapshots to delete, oldest first. A snapshot is kept if its manifest is needed but unreadable.
+
+    Args:
+        entries: all snapshots in the store, newest first.
+        on_skip: function that receives each copy with an unreadable manifest, and the reason.
+
+    Raises:
+        FileError: the store cannot be read.
+    """
+    generations = read_generations(Copy(store, entry) for entry in entries if rule.keep_key_generations)
+    protected = {*generations.pop(None, ()), *(snapshots[0] for snapshots in generations.values())}
+
+    def is_valid(entry: StoredSnapshot) -> bool:
+        copy = Copy(store, entry, entries)
+        try:
+            manifest = copy.compared_manifest()
+        except FileError as error:
+            if not affects_one_item(error):
+                raise
+            protected.add(entry)
+            on_skip(copy, str(error))
+            return False
+        return manifest is not None and not manifest.get("flagged")
+
+    expired = select_for_deletion(entries, now, rule, is_valid)
+    return [entry for entry in expired if entry not in protected]
+
+
+def delete_snapshots(store: Store, entries: Sequence[StoredSnapshot]) -> Iterator[str]:
+    """Delete the snapshots, and yield the name of each deleted one. Raises the first FileError at the end."""
+    errors: list[FileError] = []
+    failure_count = 0
+    for entry in entries:
+        try:
+            store.delete(entry.name)
+        except FileError as error:
+            errors.append(error)
+            failure_count += not affects_one_item(error) and len(entry.name.encode()) <= MAX_NAME_BYTES
+            if failure_count >= MAX_FAILED_DELETIONS:
+                break
+        else:
+            failure_count = 0
+            yield entry.name
+    if errors:
+        raise errors[0]

@@ -1,0 +1,140 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test snapshot selection and retention in a store that a hostile user can write to."""
+
+from __future__ import annotations
+
+import json
+import os
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.job import _find_existing
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.backup import Destination, Upload
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch, find
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.names import taken_at
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.retention import Retention
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import S3Error
+from unit.snapshot.test_fetch import DAY, add
+from unit.snapshot.world import NOW, MemoryStore
+from unit.test_untrusted import hostile
+
+
+def name_at(when: datetime) -> str:
+    return f"prod-{when:%Y%m%dT%H%M%SZ}.snap"
+
+
+OLD, GOOD, NEW = name_at(NOW - 9 * DAY), name_at(NOW - 5 * DAY), name_at(NOW - DAY)
+
+
+@pytest.fixture
+def directory(tmp_path: Path) -> Path:
+    """Return a directory with the snapshots OLD and GOOD."""
+    memory, path = MemoryStore("a"), tmp_path / "store"
+    path.mkdir(mode=0o700)
+    for name in (add(memory, NOW - 9 * DAY, 10), add(memory, NOW - 5 * DAY, 20)):
+        (path / name).write_bytes(memory.data[name])
+        (path / f"{name}.json").write_text(json.dumps(memory.manifests[name]))
+    return path
+
+
+def copy_old(directory: Path, target: str, **changes: Any) -> None:
+    (directory / target).write_bytes((directory / OLD).read_bytes())
+    os.utime(directory / target, (NOW.timestamp(), NOW.timestamp()))
+    manifest = json.loads((directory / f"{OLD}.json").read_text())
+    (directory / f"{target}.json").write_text(json.dumps({**manifest, **changes}))
+
+
+def run_retention(store: Any) -> Upload:
+    upload = Upload(Destination(store, retention=Retention(0, 1)))
+    upload.scan(NOW, clean=False)
+    upload.prune(NOW)
+    return upload
+
+
+EDITED = {"name": NEW, "taken_at": (NOW - DAY).isoformat()}
+
+
+@pytest.mark.parametrize("changes", [{}, {"name": NEW}, {"taken_at": None}, EDITED, dict.fromkeys([*EDITED, "index"])])
+def test_old_snapshot_under_a_newer_name(directory: Path, tmp_path: Path, changes: dict[str, Any]) -> None:
+    copy_old(directory, NEW, **changes)
+    store = FilesystemStore(str(directory))
+    for result in (fetch([store], "latest", tmp_path, 1, NOW), find(directory, 1, NOW)):
+        assert result.copy.entry.name == GOOD
+        assert [(entry["name"], "older snapshot" in entry["problem"]) for entry in result.rejected] == [(NEW, True)]
+    assert "is flagged" in fetch([store], NEW, tmp_path, 1, NOW).warnings[0]
+    summary = summarize_stores([store], 5, NOW)
+    assert summary["latest"]["name"] == GOOD
+    assert "flagged" in summary["table"][1]
+    upload = run_retention(store)
+    assert upload.pruned == [OLD]
+    assert NEW in upload.warnings[0]
+
+
+def test_old_snapshot_under_a_name_without_a_timestamp(directory: Path, tmp_path: Path) -> None:
+    copy_old(directory, "z.snap", name="z.snap")
+    store = FilesystemStore(str(directory))
+    assert fetch([store], "latest", tmp_path, 1, NOW).copy.entry.name == GOOD
+    single = find(directory / "z.snap", 1, NOW)
+    assert (single.copy.entry.taken_at, (single.manifest or {})["flagged"]) == (NOW - 9 * DAY, None)
+    assert run_retention(store).pruned == [OLD]
+
+
+def test_forged_index_is_rejected(directory: Path, tmp_path: Path) -> None:
+    copy_old(directory, NEW, **EDITED, index=30)
+    result = fetch([FilesystemStore(str(directory))], "latest", tmp_path, 3, NOW)
+    assert result.copy.entry.name == GOOD
+    assert "its Raft index is 10, but its manifest has 30" in result.rejected[0]["problem"]
+
+
+def test_lower_index_without_an_original_is_only_a_warning(directory: Path, tmp_path: Path) -> None:
+    copy_old(directory, NEW, **EDITED)
+    (directory / OLD).unlink()
+    result = fetch([FilesystemStore(str(directory))], "latest", tmp_path, 3, NOW)
+    assert result.copy.entry.name == NEW
+    assert f"lower Raft index than the older snapshot {GOOD}" in result.warnings[0]
+
+
+def test_many_damaged_manifests_hide_nothing(directory: Path, tmp_path: Path) -> None:
+    for day in range(1, 5):
+        (directory / name_at(NOW - day * DAY)).write_bytes(b"x")
+        (directory / f"{name_at(NOW - day * DAY)}.json").write_text("[" * 200_000)
+    store = FilesystemStore(str(directory))
+    assert fetch([store], "latest", tmp_path, 3, NOW).copy.entry.name == GOOD
+    assert summarize_stores([store], 5, NOW)["latest"]["name"] == GOOD
+    assert _find_existing(store, "0" * 64) is None
+    upload = run_retention(store)
+    assert (upload.problem, upload.prune_problem, upload.pruned, len(upload.warnings)) == (None, None, [OLD], 4)
+
+
+def test_wrong_value_in_each_manifest_field(directory: Path, tmp_path: Path) -> None:
+    copy_old(directory, NEW)
+    store, path = FilesystemStore(str(directory)), directory / f"{NEW}.json"
+    optional = {"vault_version": "1.21.0", "seal_type": "shamir", "passport": {"key_generation": "a"}, "escrow_of": {}}
+    for body in hostile({**json.loads(path.read_text()), **optional}):
+        path.write_bytes(body)
+        assert summarize_stores([store], 5, NOW)["latest"]
+        assert fetch([store], "latest", tmp_path, 3, NOW, check=True)
+
+
+def test_refused_deletions_do_not_stop_retention() -> None:
+    class LockedStore(MemoryStore):
+        def delete(self, name: str) -> None:
+            if name < GOOD:
+                raise S3Error("locked", "AccessDenied", 403)
+            super().delete(name)
+
+    store = LockedStore("a")
+    for day in (9, 8, 7, 6, 5, 1):
+        store.add(NOW - day * DAY)
+    upload = run_retention(store)
+    assert (upload.pruned, upload.prune_problem, upload.kept) == ([GOOD], "locked", 5)
+
+
+def test_invalid_modification_time() -> None:
+    assert taken_at("a.snap", -(2.0**62)) < NOW < taken_at("a.snap", 2.0**62)
