@@ -24,6 +24,7 @@ from ..host.directories import open_directory
 from ..host.files import FileError, explain
 from ..host.owned_files import Change, Content, put, read
 from ..host.paths import remove_empty_directory, set_up_directory
+from ..host.untrusted import load_json
 from .errors import AlertingError
 from .prometheus import Http
 
@@ -110,7 +111,7 @@ def format_for_diff(content: Optional[Content]) -> str:
     if not content.data.startswith(HEADER):
         return "(not written by this module, and not shown: it may hold secrets)\n"
     try:
-        config = json.loads(content.data[len(HEADER) :])
+        config = load_json(content.data[len(HEADER) :])
         for receiver in config["receivers"]:
             for hook in receiver.get("webhook_configs", []):
                 parts = urlsplit(hook["url"])

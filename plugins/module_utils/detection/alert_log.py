@@ -18,6 +18,7 @@ from typing import Any, Optional
 
 from ..host.files import explain, sync_directory
 from ..host.paths import open_or_create_directory, split
+from ..host.untrusted import load_json
 from .errors import DetectionError
 from .findings import Finding, create_finding, one_line
 from .scan_state import format_utc
@@ -218,7 +219,7 @@ def _find_logged_ids(directory: int, name: str, event_ids: Iterable[str], search
 
 def _is_complete_line(line: bytes) -> bool:
     try:
-        json.loads(line)
+        load_json(line, surrogates=True)
     except ValueError:
         return False
     return True
