@@ -18,7 +18,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import alerts, prometheus
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca import spire, step_ca
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca import certificates, spire, step_ca
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain, report
 from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.untrusted import (
@@ -36,6 +36,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.tls import en
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import client as vault_client
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import read_cluster
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.secrets import check_secret
 from ansible_collections.custodes.security_dr.plugins.module_utils.watchdog import job as watchdog
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
@@ -224,6 +225,22 @@ def test_hostile_vault_node_does_not_hide_the_others(vault: FakeVault, path: str
         assert read_cluster(clients, "redundant").nodes[1].state == "standby"
 
 
+def test_secret_responses(vault: FakeVault) -> None:
+    responses = {
+        "sys/internal/ui/mounts/kv/data/a": {"data": {"path": "kv/", "options": {"version": "2"}}},
+        "kv/data/a": {"data": {"data": {"a": "b"}, "metadata": {"version": 1}}},
+    }
+    client = vault.client(URL, "token")
+    vault.on("GET", "kv/data/a", responses["kv/data/a"])
+    for path, valid in responses.items():
+        for body in hostile(valid):
+            if b'"path": "' not in body or b'"path": "kv/"' in body:
+                vault.clear("GET", path).on("GET", path, body).on("GET", "data/kv/data/a", {})
+                with suppress(CustodesError):
+                    check_secret(client, "kv/data/a")
+        vault.clear("GET", path).on("GET", path, valid)
+
+
 def check_heartbeat(body: bytes) -> watchdog.Health:
     settings = watchdog.Settings.from_config(make_config())
     return watchdog.check_target(settings.targets[1], settings, NOW.timestamp(), lambda *_request: Response(200, body))
@@ -258,6 +275,8 @@ def test_malformed_certificate_does_not_hide_the_others(tmp_path: Path) -> None:
     )
     assert "cannot be parsed" in results[0].problem
     assert results[1].verdict is not None
+    with pytest.raises(CustodesError, match="invalid PEM certificate"):
+        certificates.describe_certificate(certificates.to_pem(der, "ca"), "ca")
 
 
 def test_unreadable_drill_record_does_not_hide_the_others(tmp_path: Path) -> None:

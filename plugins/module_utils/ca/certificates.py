@@ -23,9 +23,12 @@ else:
 def parse_certificate(pem: str, source: str) -> x509.Certificate:
     """Parse one certificate in PEM. `source` appears in error messages. Raises CaError."""
     try:
-        return x509.load_pem_x509_certificate(pem.encode())
-    except (ValueError, AttributeError, x509.InvalidVersion) as error:
+        certificate = x509.load_pem_x509_certificate(pem.encode())
+        # cryptography parses these fields only on first use.
+        _unused = certificate.subject, certificate.issuer, certificate.not_valid_after_utc
+    except (ValueError, TypeError, LookupError, AttributeError, x509.InvalidVersion) as error:
         raise CaError(f"{source} returned an invalid PEM certificate: {error}.") from error
+    return certificate
 
 
 def to_pem(der: bytes, source: str) -> str:

@@ -14,7 +14,7 @@ from .errors import VaultUnreachableError
 MAX_RESPONSE_BYTES = 32 * 1024 * 1024
 """Size limit of every response except a snapshot. It is equal to Vault's default limit for a request."""
 
-_ENVELOPE = {"data": dict, "auth": {"client_token": str}, "warnings": [str]}
+_ENVELOPE = {"data": dict, "auth": {"client_token": str}, "warnings": [str], "lease_id": str, "lease_duration": int}
 _STATUS = {
     **dict.fromkeys(("initialized", "sealed", "standby", "removed_from_cluster", "recovery_seal", "migration"), bool),
     **dict.fromkeys(("version", "cluster_name", "cluster_id", "type", "recovery_seal_type", "storage_type"), str),

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Optional
 
+from ..host.untrusted import DataError, check_types
 from .client import VaultClient
 from .errors import VaultApiError, VaultError, VaultPermissionError
 from .failures import NO_BACKEND
@@ -60,13 +61,19 @@ def check_secret(client: VaultClient, path: str, values: bool = False, revoke_le
     path = path.strip("/")
     try:
         mount = _find_mount(client, path)
+        check_types(mount or {}, {"path": str, "options": dict})
         kv2 = mount is not None and (mount.get("options") or {}).get("version") == "2"
         read_path = path
         if kv2 and mount is not None:
-            prefix = str(mount["path"])
+            prefix = str(mount.get("path") or "")
             relative_path = path[len(prefix) :]
             read_path = path if relative_path.startswith("data/") else f"{prefix}data/{relative_path}"
         response = client.request("GET", read_path)
+        check_types(response, {"data": {"data": dict, "metadata": {"version": int}} if kv2 else dict})
+    except DataError as error:
+        return SecretCheck(
+            path, False, problem=f"The response for {path} at {client.connection.url} is invalid: {error}."
+        )
     except VaultPermissionError as error:
         return SecretCheck(path, False, problem=str(error))
     except VaultApiError as error:
