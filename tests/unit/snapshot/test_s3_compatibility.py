@@ -194,3 +194,55 @@ def test_advises_only_on_recognized_errors(
 def test_tls_advice_matches_the_cause(client: Any, reason: str, ending: str) -> None:
     error = SSLError(endpoint_url="https://minio.example", error=reason)
     assert str(s3_client.Bucket(OPTIONS, client)._explain(error, "read it", "get_object")).endswith(ending)
+
+
+@pytest.mark.parametrize(
+    ("reason", "advice"),
+    [
+        ("unable to get local issuer certificate", "AWS_CA_BUNDLE, REQUESTS_CA_BUNDLE and ca_bundle"),
+        ("[X509: NO_CERTIFICATE_OR_CRL_FOUND] no certificate or crl found", "Set ca_cert to a PEM file"),
+        ("[Errno 21] Is a directory", "Set ca_cert to a PEM file"),
+    ],
+)
+def test_tls_advice_explains_which_ca_file_is_used(client: Any, reason: str, advice: str) -> None:
+    error = SSLError(endpoint_url="https://minio.example", error=reason)
+    assert advice in str(s3_client.Bucket(OPTIONS, client)._explain(error, "read it", "get_object"))
+
+
+@pytest.mark.parametrize("missing", [f"{NAME}.json", NAME])
+def test_deleting_a_missing_object_succeeds(client: Any, stub: Stubber, missing: str) -> None:
+    for name in (f"{NAME}.json", NAME):
+        request = {"Bucket": "backups", "Key": f"eu/{name}"}
+        if name == missing:
+            stub.add_client_error("delete_object", "NoSuchKey", http_status_code=404, expected_params=request)
+        else:
+            stub.add_response("delete_object", {}, request)
+    make_store(client).delete(NAME)
+    stub.assert_no_pending_responses()
+
+
+def test_deleting_in_a_missing_bucket_fails(client: Any, stub: Stubber) -> None:
+    stub.add_client_error("delete_object", "NoSuchBucket", http_status_code=404)
+    with pytest.raises(FileError, match="NoSuchBucket"):
+        make_store(client).delete(NAME)
+
+
+def test_missing_kms_is_not_a_checksum_problem(client: Any, stub: Stubber) -> None:
+    expect_no_object(stub)
+    reason = "Server side encryption specified but KMS is not configured"
+    stub.add_client_error("put_object", "NotImplemented", reason, 501)
+    with pytest.raises(FileError, match=r"set server_side_encryption to none and remove kms_key_id\.$"):
+        put(make_store(client))
+
+
+@pytest.mark.parametrize(
+    ("code", "reason", "advice"),
+    [
+        ("AccessDenied", "Cannot download file, download bandwidth cap exceeded", "Raise the usage cap"),
+        ("InvalidObjectState", "Not valid for the storage class", "both the snapshot and its manifest"),
+    ],
+)
+def test_refused_download_has_matching_advice(client: Any, stub: Stubber, code: str, reason: str, advice: str) -> None:
+    stub.add_client_error("get_object", code, reason, 403)
+    with pytest.raises(RefusedError, match=advice):
+        make_store(client).read_manifest(NAME)

@@ -183,7 +183,12 @@ class S3Store:
     def delete(self, name: str) -> None:
         """See `Store`. In a versioned bucket, both objects remain as old versions until a lifecycle rule runs."""
         for suffix in (MANIFEST_SUFFIX, ""):
-            self._bucket.send("delete_object", f"delete {name}{suffix}", Key=self._key(name) + suffix)
+            try:
+                self._bucket.send("delete_object", f"delete {name}{suffix}", Key=self._key(name) + suffix)
+            except S3Error as error:
+                # AWS reports success for a missing object, but Google Cloud Storage reports an error.
+                if error.code != "NoSuchKey":
+                    raise
 
     def clean(self, older_than: timedelta) -> list[str]:
         action = "look for unfinished uploads"

@@ -30,7 +30,10 @@ _ADVICE = {
     "NoSuchKey": "List the snapshots in this store, and use one of them.",
     "AccessDenied": "Grant the permissions listed in docs/guides/snapshot-stores.md, including those for the KMS key.",
     "RequestTimeTooSkewed": "Correct this host's clock.",
-    "InvalidObjectState": "The object is in an archive storage class. Restore it in S3 first, or use another copy.",
+    "InvalidObjectState": (
+        "The object is in an archive storage class. Restore it in S3 first, or use another copy. Check the storage "
+        "class of both the snapshot and its manifest."
+    ),
     "InvalidStorageClass": "Correct the storage_class option.",
     "PermanentRedirect": "Correct the region option.",
     "AuthorizationHeaderMalformed": "Correct the region option.",
@@ -282,6 +285,10 @@ def _get_advice(operation: str, code: str, status: int, reason: str) -> str:
         return "Check that the credentials are valid and have not expired, and that this host's clock is correct."
     if code in _KMS_KEY_ERRORS:
         return "Check that the KMS key is enabled, is in the bucket's region, and can be used with these credentials."
+    if "kmsisnotconfigured" in words:
+        return "Configure a KMS in the service, or set server_side_encryption to none and remove kms_key_id."
+    if "capexceeded" in words:
+        return "Raise the usage cap of the storage account, or use another store."
     if status in (429, 502, 503, 504) or code in _THROTTLING_ERRORS:
         return "The service is overloaded or unavailable: run this again later, or contact its operator."
     if "missingobjectlockconfiguration" in words:
@@ -294,14 +301,23 @@ def _get_advice(operation: str, code: str, status: int, reason: str) -> str:
     return _ADVICE.get(code, "")
 
 
+def _get_tls_advice(reason: str) -> str:
+    """Return the next step, or an empty string if the error is not recognized."""
+    if "NO_CERTIFICATE_OR_CRL_FOUND" in reason or "Is a directory" in reason:
+        return "Set ca_cert to a PEM file that contains CA certificates."
+    explanation = explain_certificate_error(reason) or ""
+    # These settings make the AWS CLI work on the same host, so the operator does not expect this error.
+    note = "AWS_CA_BUNDLE, REQUESTS_CA_BUNDLE and ca_bundle are ignored. " if "ca_cert" in explanation else ""
+    return note + explanation[:1].upper() + explanation[1:]
+
+
 def _get_no_response_advice(error: Exception) -> str:
     """Return the next step, or an empty string if the error is not recognized."""
     name = type(error).__name__
     if name in ("NoCredentialsError", "PartialCredentialsError"):
         return "Set access_key and secret_key, profile, or AWS_ACCESS_KEY_ID, or assign a role to this host."
     if name == "SSLError":
-        explanation = explain_certificate_error(str(error)) or ""
-        return explanation[:1].upper() + explanation[1:]
+        return _get_tls_advice(str(error))
     if name == "ProxyConnectionError":
         return "Correct or remove this destination's proxies option. Then run this again."
     if name == "ParamValidationError":
