@@ -42,7 +42,7 @@ _value:
 
 def hide_secrets(message: str, options: Any = None) -> str:
     """Return the message without recognized secrets, and without the secrets that are inside `options`."""
-    return hide_in_file(Redactor(options).text(str(message)))
+    return hide_in_file(Redactor(options).text(str(message)), is_message=True)
 
 
 class FilterModule:

@@ -21,11 +21,12 @@ MIN_SECRET_LENGTH = 4
 
 # The patterns are compiled on demand, because most runs need only a few of them.
 _CONFIDENTIAL_NAME = (
-    r"(?i)(?:.*[_.-])?(?:\w*password|passwd|pass|passphrase|pwd|secret[_-]id|\w*token|jwt|pin|"
+    r"(?i)(?!cert_auth_private_key\Z)"  # This option holds a path.
+    r"(?:.*[_.-])?(?:\w*password|passwd|pass|passphrase|pwd|secret[_-]id|\w*token|jwt|pin|"
     r"credentials|authorization|cookie|"
     # In an Alertmanager receiver, options such as url_secret hold the name of a secret.
     r"(?<!url_)(?<!key_)(?<!token_)(?<!password_)secret|"
-    r"(?:api|secret|private|current|previous|routing|service|account|shared|secret[_-]access)[_-]?key)"
+    r"(?:api|auth|secret|private|current|previous|routing|service|account|shared|secret[_-]access)[_-]?key)"
     r"|secrets|SetCredential"
 )
 _CONFIDENTIAL_PARAMETER = r"(?i)(?:.*[_.-])?(?:key|sig|signature|auth|code|secret)"
@@ -37,7 +38,14 @@ _TOKEN = (
     r"\bhv[sbr]\.[\w-]+|\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b"  # noqa: S105 - a pattern
     r"|(?<![A-Za-z0-9])(?=[A-Za-z]*\d)(?=\d*[A-Za-z])[A-Za-z0-9]{20,}"
 )
-_VALUE = r"""(?:"((?:[^"\\\n]|\\.)*)"|'([^'\n]*)'|(?:(?i:bearer|basic|token|geniekey) +)?([^\s"'&,;]+))"""
+_VAULT_TOKEN = r"\bhv[sbr]\.(?=[\w-]{0,40}[A-Z])[\w-]{20,}"  # noqa: S105 - a pattern
+# A key share is 32 or 33 bytes in Base64. The capital letters distinguish it from a path.
+_KEY_SHARE = r"(?<![\w.+/-])(?=(?:[a-z\d+/]{0,40}[A-Z]){5})[A-Za-z\d+/]{43}[A-Za-z\d+/=](?![\w.+/=-])"
+_PRIVATE_KEY = r"(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(?:-----END [A-Z ]*PRIVATE KEY-----|\Z)"
+_SCHEME = r"(?i:bearer|basic|token|geniekey|apikey|splunk)"
+_VALUE = rf"""(?:"((?:[^"\\\n]|\\.)*)"|'([^'\n]*)'|(?:{_SCHEME} +)?([^\s"'&,;]+))"""
+# Such a value names a file or a variable, or begins a nested structure.
+_INDIRECT_VALUE = r"[$%@{\[].*|(~|\.\.?)?(/[\w.-]+)+|null|true|false"
 # The value is in a lookahead, so that the search also finds the inner assignment of Environment=TOKEN=value.
 _ASSIGNMENT = rf"""(?<![\w.-])([\w.-]{{1,80}})(?:["']?[ \t]*[=:][ \t]*|(?<=\w)[ \t]+)(?={_VALUE})"""
 _REFERENCE = ("env://", "file://", "${", HIDDEN)
@@ -117,7 +125,7 @@ def _describe(name: str, rule: Mapping[str, Any], value: Any) -> Any:
         return [_describe(name, rule, item) for item in value]
     if isinstance(value, Mapping):
         return describe_options(rule["options"], value) if rule.get("options") else HIDDEN
-    if "dict" in (rule.get("type"), rule.get("elements")) or re.search(r"[\s,=]", str(value)):
+    if "dict" in (rule.get("type"), rule.get("elements")) or re.search(rf"[\s,=]|{_VAULT_TOKEN}", str(value)):
         return HIDDEN
     return hide_url(value) if isinstance(value, str) and _is_url(name, value) else value
 
@@ -152,14 +160,16 @@ class Redactor:
         # A message may shorten a URL, so the beginning of its secret part must be enough to find it.
         if url.host and (segments or url.query):
             start = url.path.index(segments[0]) if segments else len(url.path)
-            self._url_beginnings[url.host + (url.path + url.query)[: start + 2]] = f"{url.host}/{HIDDEN}"
+            shown = "/" if segments else url.path + url.query[0]
+            self._url_beginnings[url.host + (url.path + url.query)[: start + 2]] = f"{url.host}{shown}{HIDDEN}"
         return [part for part in (*segments, *re.split(r"[?#&=]", url.query)) if len(part) > 15]
 
     def text(self, text: str) -> str:
-        """Return a message without the secrets of the options, and without the user info of any URL."""
+        """Return a message without the secrets of the options, Vault tokens, and the user info of any URL."""
         for beginning, replacement in self._url_beginnings.items():
             text = re.sub(rf"{re.escape(beginning)}[^\s\"']*(?<![.,:;)])", replacement.replace("\\", ""), text)
-        return re.sub(r"(?<=://)[^\s/\"']+@", f"{HIDDEN}@", _replace(text, self._in_text))
+        text = re.sub(_VAULT_TOKEN, HIDDEN, _replace(text, self._in_text))
+        return re.sub(r"(?<=://)[^\s/\"']+@", f"{HIDDEN}@", text)
 
     def result(self, value: Any, key: str = "") -> Any:
         """Return a copy of a module's result, or of its value named `key`, without the secrets.
@@ -183,10 +193,16 @@ class Redactor:
         return self.text(value) if key in _TEXT_RESULTS else _replace(value, self._in_data)
 
 
-def hide_in_file(content: str) -> str:
-    """Return the content of a configuration file without assigned secrets, and without credentials in URLs."""
-    spans = sorted(span for span, secret in _find_assignments(content))
+def hide_in_file(content: str, *, is_message: bool = False) -> str:
+    """Return the content of a configuration file without private keys, assigned secrets and credentials in URLs.
+
+    If `is_message` is true, the cause of an error stays, as in ``cannot create token: permission denied``.
+    """
+    content = re.sub(_PRIVATE_KEY, HIDDEN, content)
+    spans = sorted(span for span, secret in _find_assignments(content, quotes_are_literal=True))
     for start, end in reversed(spans):
+        if is_message and re.match(r": [a-z]+ [a-z]", content[start - 2 : end + 2]):
+            continue
         content = content[:start] + HIDDEN + content[end:]
     return re.sub(_URL, lambda url: hide_url(url[0]) if _may_hold_secret(_Url.parse(url[0])) else url[0], content)
 
@@ -235,7 +251,9 @@ def _find_secrets(path: tuple[str, ...], text: str) -> list[str]:
         return [text]
     if any("header" in name.lower() and re.fullmatch(_CONFIDENTIAL_NAME, key) for name, key in zip(path, path[1:])):
         return [] if path[-1] == "files" else [text]
-    secrets = [secret for _span, secret in _find_assignments(text)]
+    secrets = [secret for _span, secret in _find_assignments(text)] + re.findall(_VAULT_TOKEN, text)
+    if _COMMAND_OPTIONS.intersection(path):
+        secrets += _find_in_argument(text)
     for url in _find_urls("proxy" if "proxies" in path else path[-1], text):
         user, colon, password = url.user_info[:-1].partition(":")
         # Over HTTP, a user name without a password is usually a token.
@@ -245,16 +263,30 @@ def _find_secrets(path: tuple[str, ...], text: str) -> list[str]:
     return [secret for secret in secrets if secret and not secret.startswith(_REFERENCE)]
 
 
-def _find_assignments(text: str) -> Iterator[tuple[tuple[int, int], str]]:
-    """Yield the position and the value of ``token=x``, ``token: x``, ``--token x`` and ``-u user:x``."""
+def _find_in_argument(text: str) -> Iterator[str]:
+    """Yield the key shares, the tokens in URL paths, and the complete password in one argument of a command."""
+    yield from re.findall(_KEY_SHARE, text)
+    for url in _find_urls("", text):
+        yield from re.findall(_TOKEN, url.path)
+    # No shell splits an argument, so characters such as & and ; belong to the value.
+    match = re.fullmatch(r"""([\w.-]{1,80})=([^\s"']\S*)""", text)
+    if match and re.fullmatch(_CONFIDENTIAL_NAME, match[1]) and not re.fullmatch(_INDIRECT_VALUE, match[2]):
+        yield match[2]
+
+
+def _find_assignments(text: str, *, quotes_are_literal: bool = False) -> Iterator[tuple[tuple[int, int], str]]:
+    """Yield the position and the value of ``token=x``, ``token: x``, ``--token x`` and ``-u user:x``.
+
+    If `quotes_are_literal` is true, a quoted value such as ``"$x"`` is a secret and not the name of a variable.
+    """
     position = 0
     for match in re.finditer(_ASSIGNMENT, text):
         name, group = match[1], match.lastindex or 0
         value, is_option = match[group], name.startswith("-")
         if match.start() < position or not (is_option or re.search("[=:]", match[0])):
             continue
-        # Such a value names a file or a variable, or begins a nested structure.
-        if not value or value.startswith(_REFERENCE) or re.fullmatch(r"[$%@{\[].*|(/[\w.-]+)+|null|true|false", value):
+        is_literal = quotes_are_literal and text[match.start(group) - 1] in "\"'" and not value.startswith("/")
+        if not value or value.startswith(_REFERENCE) or (not is_literal and re.fullmatch(_INDIRECT_VALUE, value)):
             continue
         is_login = name in ("-u", "-U", "--user", "--proxy-user") and re.fullmatch(r"[^:]*:(?!\d+\Z|\$).+", value)
         if is_login or re.fullmatch(_CONFIDENTIAL_NAME, name):

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 import yaml
 from ansible.module_utils.testing import patch_module_args
+from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils import redaction
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.desired_state import DesiredState
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent.errors import ServiceError
@@ -150,3 +151,68 @@ def test_no_task_sends_credentials_through_a_redirect() -> None:
     for task in _find_tasks(files, "ansible.builtin.get_url"):
         assert task["unredirected_headers"] == ["Authorization"]
         assert not {"headers", "url_password"} & set(task)
+
+
+VAULT_TOKEN = f"hvs.{SECRET}"
+KEY_SHARE = "Sesame0/Planted1+Key2Share3/Of4The5+TestOnly"
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        ["vault", "operator", "unseal", KEY_SHARE],
+        ["ansible-playbook", "-e", json.dumps({"vault_recovery_key_shares": [KEY_SHARE]})],
+        ["vault", "login", VAULT_TOKEN],
+        ["curl", f"https://host/services/{SECRET}"],
+        ["tool", "--password=a&Sesame"],
+        ["env", "PGPASSWORD=long;Sesame"],
+        ["curl", "-H", "Authorization: ApiKey Sesame"],
+        ["curl", "-H", "X-Auth-Key: Sesame"],
+    ],
+    ids=lambda command: command[-1][:24],
+)
+def test_finds_and_hides_the_whole_secret_in_a_command(command: list[str]) -> None:
+    assert redaction.find_inline_secrets({"command": command}) == ["command"]
+    shown = redaction.Redactor({"command": command}).text(" ".join(command))
+    assert "Sesame" not in shown
+    assert "Planted" not in shown
+
+
+def test_a_vault_token_is_recognized_under_any_name() -> None:
+    assert redaction.find_inline_secrets({"unit": f"Environment=ID={VAULT_TOKEN}"}) == ["unit"]
+    assert redaction.describe_options({"token_file": {}}, {"token_file": VAULT_TOKEN}) == {"token_file": "(hidden)"}
+    assert redaction.Redactor({}).text(f"+ vault login {VAULT_TOKEN}") == "+ vault login (hidden)"
+
+
+def test_shortened_output_of_a_command_keeps_no_part_of_a_secret() -> None:
+    message = fault._describe_failure(["tool", "--password", SECRET], 1, f"{'.' * 285} {SECRET}")
+    assert SECRET[:8] not in message.partition("failed with status")[2]
+
+
+def test_diff_hides_private_keys_and_quoted_passwords() -> None:
+    before = 'password = "$sesame"\n-----BEGIN EC PRIVATE KEY-----\nsesame\n-----END EC PRIVATE KEY-----\nui = true\n'
+    assert redaction.Redactor({}).result(before, "diff") == 'password = "(hidden)"\n(hidden)\nui = true\n'
+
+
+@pytest.mark.parametrize(
+    "value",
+    [
+        {"vault": {"cert_auth_private_key": "/etc/tls/client.key"}},
+        {"command": ["ansible-playbook", "--private-key", "~/.ssh/id_ed25519"]},
+        {"command": ["sh", "-c", 'TOKEN="$(cat /etc/token)" tool --password="$PASSWORD"']},
+    ],
+    ids=str,
+)
+def test_the_path_of_a_secret_is_accepted_and_shown(value: dict[str, Any]) -> None:
+    assert redaction.find_inline_secrets(value) == []
+    assert redaction.Redactor(value).text(str(value)) == str(value)
+
+
+def test_messages_keep_the_cause_of_an_error() -> None:
+    for message in ("open /etc/step/password: no such file or directory", "cannot create token: permission denied"):
+        assert hide_secrets(message) == message
+    assert hide_secrets("password: sesame, token: s3same was refused") == (
+        "password: (hidden), token: (hidden) was refused"
+    )
+    url = "https://host/v1/sys/health?standbyok=true"
+    assert redaction.Redactor({"command": ["curl", url]}).text(url) == "https://host/v1/sys/health?(hidden)"

@@ -23,6 +23,7 @@ from typing import Any, Optional
 
 from ..host.files import FileError, explain, is_refusal, read_own_json, write_json
 from ..host.paths import open_private_directory, remove_file
+from ..redaction import Redactor
 from .errors import DrillError
 from .times import format_timestamp
 
@@ -386,5 +387,6 @@ def _build_result(state: dict[str, Any]) -> dict[str, Any]:
 
 
 def _describe_failure(argv: Sequence[str], status: int, output: str) -> str:
-    text = " ".join(output.split())[:300]
+    # The secrets are hidden first, because the beginning of a shortened secret would not be recognized.
+    text = " ".join(Redactor({"command": argv}).text(output).split())[:300]
     return f"'{' '.join(argv)}' failed with status {status}{': ' + text.rstrip('.') if text else ''}."
