@@ -153,9 +153,15 @@ def main() -> None:
         },
         vault=False,
     )
-    options = module.params
-    now = datetime.now(timezone.utc)
-    module.run(lambda: find(Path(options["path"]), options["candidates"], now, options["seal_type"]).to_dict())
+
+    def action() -> dict[str, object]:
+        options = module.params
+        found = find(Path(options["path"]), options["candidates"], datetime.now(timezone.utc), options["seal_type"])
+        for warning in found.warnings:
+            module.warn(warning)
+        return found.to_dict()
+
+    module.run(action)
 
 
 if __name__ == "__main__":

@@ -18,6 +18,7 @@ from datetime import datetime, timedelta, timezone
 from typing import Any
 
 from ..host.files import FileError
+from ..schema import sanitize
 from ..snapshot.stores import open_store
 from ..snapshot.stores.base import LOCK, MANIFEST_SUFFIX, Store
 from .errors import RecoveryError
@@ -115,6 +116,8 @@ def _refuse_if_locked(
         with suppress(FileError, LookupError, TypeError, ValueError):
             other = store.read_manifest(name) or {}
             valid = name == _get_lock_name(other) and abs(now - datetime.fromisoformat(other["since"])) < EXPIRES_AFTER
+            # The operator must be able to give the ID as force_unlock.
+            valid = valid and isinstance(other["id"], str) and other["id"] != ""
             if valid and other["id"] not in (holder["id"], force_unlock) and set(nodes) & set(other["nodes"]):
                 raise _make_locked_error(other, f"{store.label}/{name}{MANIFEST_SUFFIX}")
 
@@ -145,7 +148,9 @@ def _get_lock_name(holder: Mapping[str, Any]) -> str:
 
 
 def _make_locked_error(other: Mapping[str, Any], location: str) -> RecoveryError:
-    details = {name: other.get(name) or "not known" for name in ("id", "user", "host", "since", "directory")}
+    details = {
+        name: sanitize(other.get(name), str) or "not known" for name in ("id", "user", "host", "since", "directory")
+    }
     return RecoveryError(
         f"Cannot start: another recovery of this cluster is in progress. It was started by {details['user']} on the "
         f"controller {details['host']} at {details['since']}. Its lock is {location}. Its progress is in journal.json "

@@ -32,6 +32,9 @@ MAX_NAME_DELAY = timedelta(minutes=5)
 _MAX_COMPARED = 20
 """Maximum number of manifests to read in each search for an older snapshot."""
 
+_MAX_REASON_LENGTH = 1000
+"""Maximum number of characters to keep from the ``flagged`` field of a manifest."""
+
 
 @dataclass(frozen=True)
 class Copy:
@@ -59,22 +62,33 @@ class Copy:
         This finds a copy whose manifest was edited to match the new name. It needs more requests. Raises FileError.
         """
         manifest = self.manifest()
-        if manifest is None or manifest.get("flagged") or not (ahead := self.find_higher_index(manifest)):
+        if manifest is None or manifest.get("flagged"):
             return manifest
-        for entry, other in self._read_older(entry for entry in self.listing if entry.size == self.entry.size):
-            if other.get("sha256") == manifest["sha256"]:
-                reason = f"it is a copy of the older snapshot {entry.name}, and {ahead} has a higher Raft index"
-                return {**manifest, "flagged": reason}
-        return manifest
+        reason = self.describe_repetition(manifest.get("sha256"), manifest.get("index") or 0)
+        return {**manifest, "flagged": reason} if reason else manifest
 
-    def find_higher_index(self, manifest: Mapping[str, Any]) -> str | None:
-        """Return the name of the cluster's previous snapshot if it has a higher Raft index than `manifest`, or None."""
-        if not manifest.get("sha256") or manifest.get("escrow_of"):
+    def describe_repetition(self, sha256: str | None, index: int) -> str | None:
+        """Return the reason to flag this checksum and Raft index as a copy of an outdated snapshot, or None.
+
+        The other fields of the manifest are ignored, because the writer of a copy can edit them.
+        """
+        same_size = (entry for entry in self.listing if sha256 and entry.size == self.entry.size)
+        originals = [entry for entry, other in self._read_older(same_size) if other.get("sha256") == sha256]
+        if not originals:
             return None
         for entry, other in self._read_older(self.listing):
-            is_comparable = not other.get("escrow_of") and manifest.get("cluster_id") in (None, other.get("cluster_id"))
-            if is_comparable and other.get("sha256") != manifest["sha256"]:
-                return entry.name if (other.get("index") or 0) > (manifest.get("index") or 0) else None
+            if entry.taken_at > originals[-1].taken_at and (other.get("index") or 0) > index:
+                return (
+                    f"it is a copy of the older snapshot {originals[-1].name}, and {entry.name} has a higher Raft index"
+                )
+        return None
+
+    def find_higher_index(self, index: int) -> str | None:
+        """Return the name of a recent, older snapshot whose Raft index is higher than `index`, or None."""
+        for entry, other in self._read_older(self.listing):
+            # The seal migration increases the index of an escrow snapshot.
+            if not other.get("escrow_of") and (other.get("index") or 0) > index:
+                return entry.name
         return None
 
     def _read_older(self, entries: Iterable[StoredSnapshot]) -> Iterator[tuple[StoredSnapshot, dict[str, Any]]]:
@@ -92,8 +106,11 @@ class Copy:
 
 def flag_if_misdated(entry: StoredSnapshot, manifest: dict[str, Any] | None) -> dict[str, Any] | None:
     """Return the manifest. Set ``flagged`` if the manifest shows that the snapshot is older than `entry` claims."""
-    if manifest is None or manifest.get("flagged"):
-        return manifest
+    if manifest is None:
+        return None
+    if manifest.get("flagged"):
+        # Messages quote the reason, and every writer of the store can choose it.
+        return {**manifest, "flagged": escape_line(manifest["flagged"][:_MAX_REASON_LENGTH])}
     original_name = manifest.get("name") or entry.name
     tolerance = MAX_NAME_DELAY if original_name == entry.name else timedelta(0)
     recorded = _get_recorded_time(manifest)

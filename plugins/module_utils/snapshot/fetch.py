@@ -121,8 +121,8 @@ def fetch(
         # In check mode, the directory may not exist yet.
         is_directory = dest.is_dir() or (check and not dest.exists() and dest.suffix != SUFFIX)
         fetched = FetchResult(copy, dest / copy.entry.name if is_directory else dest, manifest, unreachable=unreachable)
-        fetched.warnings = _get_copy_warnings(copy, manifest)
         _download_if_needed(fetched, check)
+        fetched.warnings = _get_copy_warnings(fetched, expects_manifest=True)
         return fetched
 
     chosen = _select_candidates(copies, name, now)
@@ -166,9 +166,16 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
             copy = Copy(store, correct_date(copy.entry, manifest))
             manifest = flag_if_misdated(copy.entry, manifest)
         try:
-            return FetchResult(copy, file, manifest, verify(file), changed=False)
+            info = verify(file)
         except OSError as error:
             raise _RejectedError(f"{file} cannot be read: {explain(error)}") from error
+        if is_directory:
+            _check_index(manifest, info)
+        if manifest is None and (reason := copy.describe_repetition(info.sha256, info.index)):
+            raise _RejectedError(reason)
+        found = FetchResult(copy, file, manifest, info, changed=False)
+        found.warnings = _get_copy_warnings(found, expects_manifest=False)
+        return found
 
     chosen = sort_newest_first(copies, now, verified_only=False)
     fetched, rejected = _find_first_usable(chosen, load_copy, candidates, by_name=not is_directory, seal_type=seal_type)
@@ -268,19 +275,26 @@ def _select_candidates(copies: list[Copy], name: str, now: datetime) -> list[Cop
     return sort_newest_first((copy for copy in copies if copy.entry.taken_at <= cutoff), now)
 
 
-def _get_copy_warnings(copy: Copy, manifest: dict[str, Any] | None) -> list[str]:
+def _get_copy_warnings(fetched: FetchResult, *, expects_manifest: bool) -> list[str]:
+    copy, manifest = fetched.copy, fetched.manifest or {}
     location = f"{copy.entry.name} in {copy.store.label}"
-    if manifest is None:
+    if fetched.manifest is None and expects_manifest:
         return [f"{location} has no manifest: it was never verified in that store, and its source cluster is unknown."]
     if manifest.get("flagged"):
         return [f"{location} is flagged: {manifest['flagged']}. Restore it only if you know why this happened."]
-    if ahead := copy.find_higher_index(manifest):
+    if ahead := copy.find_higher_index(fetched.info.index if fetched.info else manifest.get("index") or 0):
         warning = (
             f"{location} has a lower Raft index than the older snapshot {ahead}. This is expected only if the cluster "
             "was restored or rebuilt between the two snapshots. If it was not, request the older snapshot by name."
         )
         return [warning]
     return []
+
+
+def _check_index(manifest: dict[str, Any] | None, info: SnapshotInfo) -> None:
+    """Reject a manifest that claims another Raft index, because the choice of a snapshot relies on that index."""
+    if manifest is not None and manifest.get("index") not in (None, info.index):
+        raise _RejectedError(f"its Raft index is {info.index}, but its manifest has {manifest['index']}")
 
 
 def _download_if_needed(fetched: FetchResult, check: bool) -> None:
@@ -290,6 +304,7 @@ def _download_if_needed(fetched: FetchResult, check: bool) -> None:
         with suppress(SnapshotError, OSError):
             info = verify_file(path)
             if info.sha256 == manifest.get("sha256"):
+                _check_index(manifest, info)
                 fetched.info, fetched.changed = info, not manifest_path(path).is_file()
     if check and fetched.info is None and not (manifest or {}).get("passport"):
         # Not through host/: this opens the null device.
@@ -317,8 +332,7 @@ def _download(copy: Copy, path: Path, manifest: dict[str, Any] | None) -> Snapsh
                     f"it is a valid snapshot, but its manifest describes a different snapshot (sha256 {info.sha256}, "
                     f"expected {manifest.get('sha256')})"
                 )
-            if manifest is not None and manifest.get("index") not in (None, info.index):
-                raise _RejectedError(f"its Raft index is {info.index}, but its manifest has {manifest['index']}")
+            _check_index(manifest, info)
             remove_stale_manifest(path, file)
     except FileError as error:
         raise _CannotWriteError(str(error)) from error

@@ -13,6 +13,8 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.job import _find_existing
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.cluster_lock import lock_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.backup import Destination, Upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch, find
@@ -138,3 +140,64 @@ def test_refused_deletions_do_not_stop_retention() -> None:
 
 def test_invalid_modification_time() -> None:
     assert taken_at("a.snap", -(2.0**62)) < NOW < taken_at("a.snap", 2.0**62)
+
+
+@pytest.mark.parametrize("changes", [{"cluster_id": "other"}, {"escrow_of": {"index": 1}}, {"index": 30}])
+def test_edited_manifest_does_not_hide_a_copy(directory: Path, tmp_path: Path, changes: dict[str, Any]) -> None:
+    copy_old(directory, NEW, **EDITED, **changes)
+    for result in (fetch([FilesystemStore(str(directory))], "latest", tmp_path, 3, NOW), find(directory, 3, NOW)):
+        assert (result.copy.entry.name, [entry["name"] for entry in result.rejected]) == (GOOD, [NEW])
+
+
+def test_forged_index_is_rejected_if_the_file_was_already_downloaded(directory: Path, tmp_path: Path) -> None:
+    copy_old(directory, NEW, **EDITED, index=30)
+    store, dest = FilesystemStore(str(directory)), tmp_path / "vault.snap"
+    fetch([store], OLD, dest, 1, NOW)
+    assert fetch([store], "latest", dest, 3, NOW).copy.entry.name == GOOD
+
+
+def test_copy_without_a_manifest_in_a_directory(directory: Path) -> None:
+    (directory / NEW).write_bytes((directory / OLD).read_bytes())
+    result = find(directory, 3, NOW)
+    assert result.copy.entry.name == GOOD
+    assert f"a copy of the older snapshot {OLD}" in result.rejected[0]["problem"]
+
+
+@pytest.mark.parametrize("has_original", [True, False])
+def test_decoy_does_not_hide_a_higher_index(directory: Path, tmp_path: Path, has_original: bool) -> None:
+    copy_old(directory, NEW, **EDITED)
+    copy_old(directory, name_at(NOW - 2 * DAY), name=None, taken_at=None, sha256="0" * 64, index=1)
+    if not has_original:
+        (directory / OLD).unlink()
+    for result in (fetch([FilesystemStore(str(directory))], "latest", tmp_path, 3, NOW), find(directory, 3, NOW)):
+        if has_original:
+            assert result.copy.entry.name == GOOD
+        else:
+            assert f"lower Raft index than the older snapshot {GOOD}" in result.warnings[0]
+
+
+def test_flag_reason_is_one_short_line(directory: Path, tmp_path: Path) -> None:
+    copy_old(directory, NEW, flagged="x\nPLAY RECAP" + "y" * 100_000)
+    for result in (fetch([FilesystemStore(str(directory))], NEW, tmp_path, 1, NOW), find(directory / NEW, 1, NOW)):
+        [warning] = result.warnings
+        assert warning.isprintable()
+        assert len(warning) < 2000
+
+
+def plant_lock(directory: Path, **fields: Any) -> FilesystemStore:
+    store = FilesystemStore(str(directory))
+    store.write_manifest(f"recovery-lock-{fields['id']}.snap", {"since": NOW.isoformat(), "nodes": ["n"], **fields})
+    return store
+
+
+@pytest.mark.parametrize("lock_id", [5, "", None])
+def test_lock_that_cannot_be_forced_is_ignored(directory: Path, lock_id: object) -> None:
+    lock_store(plant_lock(directory, id=lock_id), {"id": "mine"}, ["n"], "other", NOW, writes=False)
+
+
+def test_lock_cannot_add_lines_to_the_message(directory: Path) -> None:
+    store = plant_lock(directory, id="a", user="x\nPLAY RECAP" + "y" * 100_000)
+    with pytest.raises(RecoveryError) as caught:
+        lock_store(store, {"id": "mine"}, ["n"], "", NOW, writes=False)
+    assert str(caught.value).isprintable()
+    assert len(str(caught.value)) < 2000
