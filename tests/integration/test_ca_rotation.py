@@ -258,11 +258,10 @@ def test_a_root_is_rotated(vault_site: VaultSite) -> None:
         assert vault_site.issuers()[1] == "root-1"
         assert [vault_site.roots(host) for host in HOSTS] == [["root-1", "root-2"]] * 2
 
-        retire_run = assert_succeeded(rotate.run("-vvv", **confirmation), vault_site)
+        trust_role = write_role_that_shows_the_scan(vault_site.directory / "show_scan")
+        retire_run = assert_succeeded(rotate.run("-vvv", **confirmation, ca_rotation_trust_role=trust_role), vault_site)
         # Each host receives only the scan fields that its module reads, and no certificate chains.
-        (endpoint_scan, *_others) = re.findall(
-            r" endpoint_scan:\n(.+?) endpoint_scan_max_age:", retire_run.output, re.DOTALL
-        )
+        (endpoint_scan, *_others) = re.findall(r"received_scan:\n(.+?) the_end:", retire_run.output, re.DOTALL)
         assert endpoint_scan.count("anchor:") == len(HOSTS)
         assert "chain:" not in endpoint_scan
         assert vault_site.pki.issuer("root-1").revoked
@@ -287,6 +286,18 @@ def test_a_root_is_rotated(vault_site: VaultSite) -> None:
     )
     assert [vault_site.roots(host) for host in HOSTS] == [["root-2"]] * 2
     write_private(vault_site.directory / "host-1/server.pem", new_certificate)
+
+
+def write_role_that_shows_the_scan(directory: Path) -> str:
+    """Write a role that prints its endpoint scan, which -vvv hides, and then runs trust_store. Return its path."""
+    message = {"received_scan": "{{ trust_store_endpoint_scan | default([]) }}", "the_end": True}
+    tasks = [
+        {"ansible.builtin.debug": {"msg": message}},
+        {"ansible.builtin.include_role": {"name": "custodes.security_dr.trust_store"}},
+    ]
+    (directory / "tasks").mkdir(parents=True)
+    (directory / "tasks" / "main.yml").write_text(json.dumps(tasks))
+    return str(directory)
 
 
 def check_retirement_and_other_mounts(vault_site: VaultSite) -> None:
