@@ -16,7 +16,8 @@ from dataclasses import dataclass, field
 from http.client import HTTPException
 from typing import Any
 
-from ..host.untrusted import DataError, load_json, parse_timestamp
+from ..host.deadline import finish_in_time
+from ..host.untrusted import DataError, load_json, parse_timestamp, read_response
 from ..redaction import hide_url
 from .errors import AlertingError
 
@@ -82,12 +83,7 @@ class Http:
         headers = self._headers if body is None else {**self._headers, "Content-Type": "application/json"}
         request = urllib.request.Request(self.url + path, content, method=method, headers=headers)  # noqa: S310
         try:
-            try:
-                response = self._opener.open(request, timeout=self._timeout)
-            except urllib.error.HTTPError as error:
-                response = error
-            with response:
-                return response.status, response.read(_MAX_RESPONSE_BYTES).decode(errors="replace")
+            return finish_in_time(lambda: self._send(request), self._timeout)
         except (OSError, ValueError, HTTPException) as error:
             reason = getattr(error, "reason", None) or error
             # The path and the query may contain a secret.
@@ -96,6 +92,14 @@ class Http:
                 f"{self._server_name} is not responding at {safe_url}: {reason}. "
                 "Is it running, and is this its address?"
             ) from error
+
+    def _send(self, request: urllib.request.Request) -> Response:
+        try:
+            with self._opener.open(request, timeout=self._timeout) as response:
+                return response.status, read_response(response, _MAX_RESPONSE_BYTES).decode(errors="replace")
+        except urllib.error.HTTPError as error:
+            with error:
+                return error.code, read_response(error.fp, _MAX_RESPONSE_BYTES).decode(errors="replace")
 
 
 class _NoRedirect(urllib.request.HTTPRedirectHandler):

@@ -15,9 +15,11 @@ from __future__ import annotations
 import secrets
 import time
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any, Optional
 
-from ..host.untrusted import DataError, limit_response, load_json
+from ..host.deadline import finish_in_time
+from ..host.untrusted import DataError, ignore_redirects, limit_response, load_json
 from ..tls_errors import explain_certificate_error
 from .certificates import describe_certificate
 from .errors import CaError
@@ -66,6 +68,7 @@ class StepCa:
         self._session = session or requests.Session()
         # A CA bundle or proxy in the environment would override the operator's settings.
         self._session.trust_env = False
+        ignore_redirects(self._session)
         self._clock = clock
 
     def check_health(self) -> None:
@@ -176,7 +179,8 @@ class StepCa:
     def _call(self, method: str, path: str, body: Any = None) -> Mapping[str, Any]:
         request_url = f"{self.url}/{path}"
         try:
-            response = self._session.request(
+            send = partial(
+                self._session.request,
                 method,
                 request_url,
                 json=body,
@@ -185,6 +189,7 @@ class StepCa:
                 allow_redirects=False,
                 hooks=limit_response(MAX_RESPONSE_BYTES),
             )
+            response = finish_in_time(send, self._timeout)
         except DataError as error:
             raise CaError(
                 f"{method} {request_url} returned an invalid response: {error}. Check that url is the address of "

@@ -128,6 +128,36 @@ def join_chunks(chunks: Iterable[bytes], max_bytes: int) -> bytes:
     return bytes(data)
 
 
+def reject_negative_chunks(response: Any) -> None:
+    """Make an `http.client.HTTPResponse` raise HTTPException for a chunk with a negative size.
+
+    http.client and urllib3 pass the size to ``read()`` unchecked. With -1, they read without any limit. Other negative
+    sizes raise ValueError or OverflowError. Neither library has an option for this, but both call ``_safe_read``.
+    """
+    if not getattr(response, "chunked", False):
+        return
+    from http.client import HTTPException  # noqa: PLC0415 - the caller has already imported it
+
+    read = response._safe_read  # noqa: SLF001 - see above
+
+    def read_checked(size: int) -> Any:
+        if size < 0:
+            raise HTTPException("the response has a negative chunk size")
+        return read(size)
+
+    response._safe_read = read_checked  # noqa: SLF001 - see above
+
+
+def read_response(response: Any, max_bytes: int) -> bytes:
+    """Return at most `max_bytes` bytes of the body of an `http.client.HTTPResponse`. Raises OSError, HTTPException."""
+    reject_negative_chunks(response)
+    data = bytearray()
+    # A single large read needs about 90 bytes of memory for each chunk, and a chunk can be as small as one byte.
+    while len(data) < max_bytes and (part := response.read(min(8192, max_bytes - len(data)))):
+        data += part
+    return bytes(data)
+
+
 def limit_response(max_bytes: int) -> dict[str, Any]:
     """Return the ``hooks`` argument that makes `requests` raise DataError for a body of more than `max_bytes` bytes.
 
@@ -136,11 +166,17 @@ def limit_response(max_bytes: int) -> dict[str, Any]:
     """
 
     def read_body(response: Any, stream: bool = False, **_options: Any) -> None:
+        reject_negative_chunks(getattr(response.raw, "_fp", None))
         if not stream or response.status_code >= 300:
             with response:
                 response._content = join_chunks(response.iter_content(16 * 1024), max_bytes)  # noqa: SLF001 - no setter
 
     return {"response": read_body}
+
+
+def ignore_redirects(session: Any) -> None:
+    """Stop a `requests` session from parsing Location, which can raise ValueError even with allow_redirects=False."""
+    session.get_redirect_target = lambda _response: None
 
 
 def _parse_int(text: str) -> int:

@@ -26,7 +26,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
-from ..host.untrusted import DataError, check_types, load_json
+from ..host.deadline import finish_in_time
+from ..host.untrusted import DataError, check_types, load_json, read_response
 from .errors import LogsError
 
 MARKER = re.compile(r"[A-Za-z0-9_.-]{8,128}")
@@ -293,10 +294,13 @@ def _fetch(backend: Backend, address: str, body: Any = None) -> bytes:
         headers["Content-Type"] = "application/json"
     request = urllib.request.Request(address, data, headers)  # noqa: S310 - the URL scheme was checked
     opener = urllib.request.build_opener(_NoRedirect, urllib.request.HTTPSHandler(context=_create_tls_context(backend)))
-    try:
+
+    def send() -> bytes:
         with opener.open(request, timeout=backend.timeout) as response:
-            content: bytes = response.read(MAX_RESPONSE)
-            return content
+            return read_response(response, MAX_RESPONSE)
+
+    try:
+        return finish_in_time(send, backend.timeout)
     except urllib.error.HTTPError as error:
         hint = "Check its credentials." if error.code in (401, 403) else "Check url."
         if error.code == 429 or error.code >= 500:

@@ -29,7 +29,7 @@ from ..host.paths import (
     open_for_reading,
     remove_file,
 )
-from ..host.untrusted import MAX_BYTES
+from ..host.untrusted import MAX_BYTES, read_response
 from .errors import LogsError
 from .fluent_bit import PRIMARY, SECONDARY
 
@@ -94,7 +94,7 @@ def metrics_ready(url: str) -> bool:
     try:
         # Ignore proxy variables: the address is local.
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=2) as response:
-            text = response.read(MAX_BYTES).decode(errors="replace")
+            text = read_response(response, MAX_BYTES).decode(errors="replace")
     except (OSError, http.client.HTTPException):
         # Fluent Bit is not up yet, or another service uses the port.
         return False

@@ -154,7 +154,7 @@ class _Sender:
         self._spool, self._options, self._save = spool, options, save
         self._clock, self._sleep, self._post = clock, sleep, post
         self._jitter, self._monotonic = jitter, monotonic
-        self._deadline = monotonic() + options.budget
+        self._deadline = self._turn_ends = monotonic() + options.budget
         self.save_error: Optional[FileError] = None
 
     def save(self) -> None:
@@ -170,6 +170,9 @@ class _Sender:
         usable = [candidate for candidate in self._options.destinations if not self._get_retry_delay(candidate)]
         for number, destination in enumerate(usable):
             destinations_left = len(usable) - number
+            # Each destination gets a share of the time, so that many slow responses cannot use up the whole budget.
+            now = self._monotonic()
+            self._turn_ends = now + (self._deadline - now) / destinations_left
             if not include_firing or self._send_all(
                 destination, self._spool.pending_alerts(destination.name), destinations_left
             ):
@@ -210,7 +213,7 @@ class _Sender:
         state = self._spool.state(destination.name)
         for pauses in range(MAX_PAUSES + 1):
             remaining = self._deadline - self._monotonic()
-            if remaining < 1:
+            if remaining < 1 or self._monotonic() > self._turn_ends:
                 return None
             timeout = min(destination.timeout, remaining / destinations_left)
             try:
@@ -227,7 +230,7 @@ class _Sender:
             state["problem"] = f"It returned HTTP {status}."
             if 400 <= status < 500 and status not in (408, 429):
                 return status
-            remaining = self._deadline - self._monotonic()
+            remaining = self._turn_ends - self._monotonic()
             if response.retry_after is None or wait > min(MAX_PAUSE_SECONDS, remaining - 1) or pauses == MAX_PAUSES:
                 break
             self._sleep(wait)

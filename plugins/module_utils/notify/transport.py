@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 
 from ..errors import ConfigError, CustodesError
 from ..host.files import read_regular
+from ..host.untrusted import read_response
 
 if TYPE_CHECKING:
     import socket
@@ -200,7 +201,7 @@ def _request(sock: _TimedSocket, peer: Url, method: str, body: Optional[bytes], 
         raise OSError(errno.EPROTO, type(error).__name__) from None
     try:
         # The status is valid even if the body cannot be read.
-        content = response.read(MAX_BODY if method == "POST" else MAX_FETCH_BYTES)
+        content = read_response(response, MAX_BODY if method == "POST" else MAX_FETCH_BYTES)
     except (OSError, http.client.HTTPException, ValueError):
         content = b""
     return Response(response.status, content, _parse_retry_after(response.getheader("Retry-After")))

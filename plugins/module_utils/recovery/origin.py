@@ -16,7 +16,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 from urllib.parse import SplitResult, urlsplit
 
-from ..host.untrusted import load_json
+from ..host.untrusted import load_json, read_response
 
 MAX_RESPONSE_BYTES = 64 * 1024
 """Maximum number of bytes to read from a sys/health response."""
@@ -93,7 +93,7 @@ def _query_health(parts: SplitResult, context: ssl.SSLContext | None, timeout: f
         connection.connect()
         try:
             connection.request("GET", "/v1/sys/health")
-            body = load_json(connection.getresponse().read(MAX_RESPONSE_BYTES))
+            body = load_json(read_response(connection.getresponse(), MAX_RESPONSE_BYTES))
         except (OSError, http.client.HTTPException, ValueError) as error:
             return {"reachable": True, "problem": str(error) or type(error).__name__}
     finally:

@@ -23,7 +23,7 @@ from functools import partial
 from typing import Any, Optional, Union
 from urllib.parse import urlsplit
 
-from ..host.untrusted import DataError, limit_response
+from ..host.untrusted import DataError, ignore_redirects, limit_response
 from .encoding import CHUNK, decode_chunks
 from .errors import (
     VaultAuthError,
@@ -141,6 +141,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
             session = requests.Session()
         # If trust_env were enabled, REQUESTS_CA_BUNDLE and .netrc would override the operator's settings.
         session.trust_env = False
+        ignore_redirects(session)
         session.verify = connection.verify
         session.cert = connection.client_cert
         session.proxies = dict(

@@ -172,16 +172,17 @@ def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) ->
         items = load_json(body, list)
     except DataError as error:
         return Health(f"{title} did not return a list of alerts ({error}). Check its URL.", settings.grace_period)
-    alerts, errors = [], []
+    alerts, first_error = [], ""
     for item in items:
         try:
             alerts.append(_parse_alert(item, now + settings.heartbeat_age))
         except DataError as error:
-            errors.append(error)
+            # Keeping every exception of a large response would exceed the memory limit of the service.
+            first_error = first_error or str(error)
     health = _check_senders(title, alerts, settings, now)
-    if not errors:
+    if not first_error:
         return health
-    problem = f"{title} returned an invalid alert: {errors[0]}."
+    problem = f"{title} returned an invalid alert: {first_error}."
     # An invalid alert must not hide or delay the report about a valid alert.
     if alerts and health.problem:
         return Health(f"{health.problem} {problem}", min(health.grace_period, settings.grace_period))

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from ...host.untrusted import DataError, join_chunks
+from ...host.untrusted import DataError, join_chunks, reject_negative_chunks
 from ..errors import StoreError
 
 MAX_RESPONSE_BYTES = 16 * 1024 * 1024
@@ -28,6 +28,7 @@ def limit_responses(client: Any, label: str) -> None:
     def send_with_limit(request: Any) -> Any:
         is_download, request.stream_output = request.stream_output, True
         response = send(request)
+        reject_negative_chunks(getattr(response.raw, "_fp", None))
         if is_download and response.status_code < 300:
             return response
         try:
