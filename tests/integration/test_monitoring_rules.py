@@ -358,6 +358,20 @@ def test_link_of_the_prometheus_user_is_refused(site: Site, tmp_path: Path) -> N
         attacker.assert_no_harm(result.output)
 
 
+def test_link_that_appears_after_the_check_is_refused(site: Site, tmp_path: Path) -> None:
+    with start_attacker() as attacker:
+        attacker.run("mkdir rules")
+        # This simulates an attacker who wins the race: the link appears while the first rule file is validated.
+        rules, promtool = attacker.home / "rules", tmp_path / "promtool"
+        promtool.write_text(f"#!/bin/sh\n[ -L {rules} ] || {{ rmdir {rules} && ln -s ../private {rules}; }}\n")
+        promtool.chmod(0o755)
+        run = make_configure_playbook(site, tmp_path)
+        result = run.run("--diff", monitoring_rules_directory=str(rules), monitoring_rules_promtool=str(promtool))
+        attacker.assert_no_harm(result.output)
+        assert result.rc != 0
+        assert "link that another user" in result.words
+
+
 def test_packaged_prometheus_gets_a_complete_configuration(rendered: Path) -> None:
     config = yaml.safe_load((rendered / "prometheus.yml").read_text())
     assert config["global"]["external_labels"] == {"region": "eu"}

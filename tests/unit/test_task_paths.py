@@ -106,20 +106,15 @@ def find_problems(file: str, task: Task) -> Iterator[str]:
             r"\b(chown|chmod|chgrp|cp|mv)\b|\brm\W+-\w*r|/tmp\b", str(options)
         ):
             yield "changes files with a command"
+        if key == "custodes.security_dr.safe_file" and options.get("state") != "absent":
+            if not task.get("no_log") and not re.search("show_diff|exposed", str(task.get("diff"))):
+                yield "may show another file in its diff"
+        elif module in PATH_OPTIONS and file in CHECKED_FILES:
+            yield "needs safe_file, safe_file_info or safe_directory"
         if module not in PATH_OPTIONS:
             continue
         if options.get("recurse") or options.get("follow"):
             yield "recurses or follows links"
-        if file in CHECKED_FILES:
-            if module in ("slurp", "fetch") or options.get("remote_src") or options.get("state") == "directory":
-                yield "needs safe_file_info or safe_directory"
-            elif (
-                module != "file"
-                and not task.get("no_log")
-                and not re.search("show_diff|exposed", str(task.get("diff")))
-            ):
-                yield "may show another file in its diff"
-            continue
         for name in (*PATH_OPTIONS[module], *(["src"] if options.get("remote_src") else [])):
             if name in options and not is_reviewed(file, options[name]):
                 yield f"uses an unreviewed path: {options[name]}"

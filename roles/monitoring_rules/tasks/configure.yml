@@ -20,61 +20,60 @@
   when: __monitoring_rules_present
 
 - name: Write the rules
-  ansible.builtin.template:
-    src: rules.yml.j2
-    dest: "{{ monitoring_rules_directory }}/{{ item }}.yml"
+  custodes.security_dr.safe_file:
+    path: "{{ monitoring_rules_directory }}/{{ item }}.yml"
+    content: "{{ lookup('ansible.builtin.template', 'rules.yml.j2') | b64encode }}"
     mode: "0644"
-    validate: "{{ monitoring_rules_promtool }} check rules %s"
+    validate: ["{{ monitoring_rules_promtool }}", check, rules]
   loop: "{{ __monitoring_rules_enabled_groups }}"
   diff: "{{ __monitoring_rules_show_diff }}"
   register: __monitoring_rules_written
 
 - name: Remove the rules for unselected components
-  ansible.builtin.file:
+  custodes.security_dr.safe_file:
     path: "{{ item }}"
     state: absent
   loop: "{{ __monitoring_rules_existing.files | map(attribute='path') | select('in', __monitoring_rules_obsolete_paths) }}"
   register: __monitoring_rules_removed
 
 - name: Write the scrape jobs
-  ansible.builtin.template:
-    src: scrape.yml.j2
-    dest: "{{ monitoring_rules_scrape_file }}"
+  custodes.security_dr.safe_file:
+    path: "{{ monitoring_rules_scrape_file }}"
+    content: "{{ lookup('ansible.builtin.template', 'scrape.yml.j2') | b64encode }}"
     mode: "0644"
-    validate: "{{ monitoring_rules_promtool }} check config %s"
+    validate: ["{{ monitoring_rules_promtool }}", check, config]
   when: __monitoring_rules_present and monitoring_rules_scrape_file | length > 0
   diff: "{{ __monitoring_rules_show_diff and monitoring_rules_scrape_file not in __monitoring_rules_unmanaged_files }}"
   register: __monitoring_rules_scrape_written
 
 - name: Remove the scrape jobs
-  ansible.builtin.file:
+  custodes.security_dr.safe_file:
     path: "{{ monitoring_rules_scrape_file }}"
     state: absent
   when: not __monitoring_rules_present and monitoring_rules_scrape_file | length > 0
   register: __monitoring_rules_scrape_removed
 
 - name: Back up the configuration if this role did not write it
-  ansible.builtin.copy:
-    content: "{{ __monitoring_rules_config_stat.content | b64decode }}"
-    dest: "{{ __monitoring_rules_config_file }}.orig"
-    # Keep the first copy. A later run would replace it with an intermediate state.
-    force: false
-    owner: "{{ __monitoring_rules_config_stat.uid }}"
-    group: "{{ __monitoring_rules_config_stat.gid }}"
+  custodes.security_dr.safe_file:
+    path: "{{ __monitoring_rules_config_file }}.orig"
+    content: "{{ __monitoring_rules_config_stat.content }}"
+    uid: "{{ __monitoring_rules_config_stat.uid }}"
+    gid: "{{ __monitoring_rules_config_stat.gid }}"
     mode: "{{ __monitoring_rules_config_stat.mode }}"
-  when: __monitoring_rules_present and monitoring_rules_install | bool and __monitoring_rules_config_unmanaged
+  when:
+    - __monitoring_rules_present and monitoring_rules_install | bool and __monitoring_rules_config_unmanaged
+    # Keep the first copy. A later run would replace it with an intermediate state.
+    - __monitoring_rules_existing.files | selectattr('path', 'in', __monitoring_rules_backup_files) | length == 0
   diff: false
   no_log: true
   register: __monitoring_rules_config_backup
 
 - name: Write the Prometheus configuration
-  ansible.builtin.template:
-    src: prometheus.yml.j2
-    dest: "{{ __monitoring_rules_config_file }}"
-    owner: "{{ __monitoring_rules_config_stat.uid | default(omit) }}"
-    group: "{{ __monitoring_rules_config_stat.gid | default(omit) }}"
+  custodes.security_dr.safe_file:
+    path: "{{ __monitoring_rules_config_file }}"
+    content: "{{ lookup('ansible.builtin.template', 'prometheus.yml.j2') | b64encode }}"
     mode: "{{ __monitoring_rules_config_stat.mode | default('0644') }}"
-    validate: "{{ monitoring_rules_promtool }} check config %s"
+    validate: ["{{ monitoring_rules_promtool }}", check, config]
   when: __monitoring_rules_present and monitoring_rules_install | bool
   # A configuration that the role wrote contains no secrets.
   diff: "{{ __monitoring_rules_show_diff and not __monitoring_rules_config_unmanaged }}"

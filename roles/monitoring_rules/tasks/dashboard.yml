@@ -13,15 +13,15 @@
   when: __monitoring_rules_present and monitoring_rules_dashboard_directory | length > 0
 
 - name: Install the Grafana dashboard
-  ansible.builtin.copy:
-    src: security-infrastructure.json
-    dest: "{{ monitoring_rules_dashboard_directory }}/"
+  custodes.security_dr.safe_file:
+    path: "{{ monitoring_rules_dashboard_directory }}/security-infrastructure.json"
+    content: "{{ lookup('ansible.builtin.file', 'security-infrastructure.json', rstrip=false) | b64encode }}"
     mode: "0644"
   diff: "{{ ansible_diff_mode and not __monitoring_rules_dashboard.exposed | default(true) }}"
   when: __monitoring_rules_present and monitoring_rules_dashboard_directory | length > 0
 
 - name: Remove the Grafana dashboard
-  ansible.builtin.file:
+  custodes.security_dr.safe_file:
     path: "{{ monitoring_rules_dashboard_directory }}/security-infrastructure.json"
     state: absent
   when: not __monitoring_rules_present and monitoring_rules_dashboard_directory | length > 0

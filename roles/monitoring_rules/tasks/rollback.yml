@@ -1,16 +1,16 @@
 ---
 - name: Restore the previous files
-  ansible.builtin.copy:
-    content: "{{ item.content | b64decode }}"
-    dest: "{{ item.path }}"
-    owner: "{{ item.uid }}"
-    group: "{{ item.gid }}"
+  custodes.security_dr.safe_file:
+    path: "{{ item.path }}"
+    content: "{{ item.content }}"
+    uid: "{{ item.uid }}"
+    gid: "{{ item.gid }}"
     mode: "{{ item.mode }}"
   loop: "{{ __monitoring_rules_previous_files.files | default([]) | selectattr('path', 'in', __monitoring_rules_changed_paths) }}"
   no_log: true
 
 - name: Remove the files that did not exist before
-  ansible.builtin.file:
+  custodes.security_dr.safe_file:
     path: "{{ item }}"
     state: absent
   loop: >-
@@ -18,7 +18,7 @@
     | reject('in', __monitoring_rules_existing.files | default([]) | map(attribute='path') | list) }}
 
 - name: Remove the configuration backup that this run created
-  ansible.builtin.file:
+  custodes.security_dr.safe_file:
     path: "{{ __monitoring_rules_config_file }}.orig"
     state: absent
   when: __monitoring_rules_config_backup is defined and __monitoring_rules_config_backup is changed
@@ -35,7 +35,6 @@
   vars:
     __monitoring_rules_results: "{{ ansible_failed_result.results | default([ansible_failed_result]) }}"
     __monitoring_rules_failed: "{{ __monitoring_rules_results | selectattr('failed', 'defined') | selectattr('failed') }}"
-    # The output of promtool is not in msg.
     __monitoring_rules_messages: >-
       {{ __monitoring_rules_failed | map(attribute='msg', default='') | list
       + __monitoring_rules_failed | map(attribute='stderr', default='') | map('trim') | list }}

@@ -32,14 +32,12 @@ __monitoring_rules_paths: >-
   {{ __monitoring_rules_sources.keys() | map('regex_replace', '^(.*)$', monitoring_rules_directory ~ '/\1.yml') | list }}
 __monitoring_rules_other_files: >-
   {{ [monitoring_rules_scrape_file] | select | list + ([__monitoring_rules_config_file] if monitoring_rules_install | bool else []) }}
-# The files that this run wrote or removed. Modules return the path as dest or as path.
+# The files that this run wrote or removed.
 __monitoring_rules_changed_results: >-
   {{ ((__monitoring_rules_written | default({})).results | default([]) + (__monitoring_rules_removed | default({})).results | default([])
   + [__monitoring_rules_scrape_written | default({}), __monitoring_rules_scrape_removed | default({}), __monitoring_rules_configured | default({})])
   | selectattr('changed', 'defined') | selectattr('changed') | list }}
-__monitoring_rules_changed_paths: >-
-  {{ ((__monitoring_rules_changed_results | map(attribute='dest', default='')) + (__monitoring_rules_changed_results | map(attribute='path', default='')))
-  | select | unique }}
+__monitoring_rules_changed_paths: "{{ __monitoring_rules_changed_results | map(attribute='path', default='') | select | unique }}"
 
 __monitoring_rules_package: prometheus
 __monitoring_rules_config_file: /etc/prometheus/prometheus.yml
@@ -54,7 +52,7 @@ __monitoring_rules_unmanaged_files: >-
   | zip(__monitoring_rules_previous_files.files | map(attribute='content') | map('b64decode'))
   | rejectattr('1', 'match', __monitoring_rules_signature | regex_escape) | map('first') | list }}
 __monitoring_rules_config_unmanaged: "{{ __monitoring_rules_config_file in __monitoring_rules_unmanaged_files }}"
-# The diff follows links, so it is not shown if another user could create a link after the check.
+# The diff is not shown if another user could rename a file with secrets to one of these paths.
 __monitoring_rules_show_diff: "{{ ansible_diff_mode and not __monitoring_rules_existing.exposed }}"
 __monitoring_rules_base_config:
   global:

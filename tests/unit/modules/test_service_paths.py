@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test safe_directory and safe_file_info against a user who owns a part of the path."""
+"""Test safe_directory, safe_file and safe_file_info against a user who owns a part of the path."""
 
 from __future__ import annotations
 
@@ -141,3 +141,45 @@ def test_attacker_who_wins_every_race_gains_nothing(
         if calls_left[0] > 0:
             break
     assert pause_at > 3
+
+
+@pytest.fixture
+def file(capsys: pytest.CaptureFixture[str]) -> Runner:
+    return Runner(capsys, "safe_file", content=base64.b64encode(b"new text\n").decode())
+
+
+def test_file_keeps_its_owner_and_can_be_emptied_and_removed(attacker: Attacker, file: Runner) -> None:
+    attacker.run("echo old > file")
+    path = attacker.home / "file"
+    results = file.four_runs(path=str(path), mode="0640", _ansible_diff=True)
+    assert [results[0]["diff"][side] for side in ("before", "after")] == ["old\n", "new text\n"]
+    assert (path.read_text(), read_permissions(path)) == ("new text\n", (UID, 0o640))
+    assert "diff" not in file.four_runs(path=str(path), content="", uid=0)[0]
+    assert (path.read_text(), read_permissions(path)) == ("", (0, 0o644))
+    file.four_runs(path=str(path), state="absent")
+    assert not path.exists()
+
+
+def test_invalid_content_is_not_written(tmp_path: Path, file: Runner) -> None:
+    path = tmp_path / "file"
+    message = file.fails(path=str(path), validate=["sh", "-c", 'cat "$0"; exit 3'])["msg"]
+    assert "exit code 3" in message
+    assert "new text" in message
+    assert "not Base64" in file.fails(path=str(path), content="plain text")["msg"]
+    assert not path.exists()
+
+
+@pytest.mark.parametrize("state", ["present", "absent"])
+def test_file_behind_a_link_is_not_changed(attacker: Attacker, file: Runner, state: str) -> None:
+    attacker.run("ln -s ../private rules; ln -s ../private/file file")
+    for name in ("rules/file", "file"):
+        file.fails(path=str(attacker.home / name), state=state, _ansible_diff=True)
+    attacker.assert_no_harm(file.output)
+
+
+def test_link_that_appears_during_the_validation_is_refused(attacker: Attacker, file: Runner) -> None:
+    attacker.run("mkdir rules")
+    rules = attacker.home / "rules"
+    swap = ["sh", "-c", f"rmdir {rules}; ln -s ../private {rules}"]
+    assert "link that another user" in file.fails(path=str(rules / "file"), uid=UID, validate=swap)["msg"]
+    attacker.assert_no_harm(file.output)
