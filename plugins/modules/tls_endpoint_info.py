@@ -123,10 +123,11 @@ problems:
 """
 
 from datetime import datetime, timezone
-from pathlib import Path
 from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import read_regular
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.untrusted import MAX_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import endpoints as tls
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import IMPORT_ERROR, Bundle
@@ -163,7 +164,7 @@ def _verify(module: SecurityDrModule) -> dict[str, Any]:
     if not options["endpoints"] and not options["files"]:
         raise TlsError("Neither endpoints nor files is set. Set at least one of them.")
     try:
-        bundle = Bundle(Path(options["ca_cert"]).read_bytes(), options["ca_cert"])
+        bundle = Bundle(read_regular(options["ca_cert"], MAX_BYTES), options["ca_cert"])
     except OSError as error:
         raise TlsError(f"Cannot read ca_cert, {options['ca_cert']}: {error.strerror}.") from error
     checked_at = datetime.now(timezone.utc).isoformat(timespec="seconds")

@@ -11,6 +11,9 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Protocol
 
+from ..host import service_paths
+from ..host.files import FileError
+from ..host.untrusted import MAX_BYTES
 from .errors import AlertingError
 from .prometheus import ConfigStatus
 
@@ -28,11 +31,11 @@ class Server(Protocol):
 def read_alert_names(path: str) -> list[str]:
     """Return the alert names in a rule file, in order, or [] if the file does not exist. Raises AlertingError."""
     try:
-        with open(path, encoding="utf-8") as file:
-            return _ALERT.findall(file.read())
-    except FileNotFoundError:
-        return []
-    except (OSError, ValueError) as error:
+        file = service_paths.read(path, MAX_BYTES)
+        return _ALERT.findall(file.data.decode()) if file else []
+    except FileError as error:
+        raise AlertingError(str(error)) from error
+    except ValueError as error:
         raise AlertingError(f"Cannot read {path}: {error}.") from error
 
 

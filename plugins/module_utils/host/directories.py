@@ -284,12 +284,24 @@ def _is_trusted(directory: Directory) -> bool:
     return directory.status.st_uid in (0, os.geteuid()) and not directory.status.st_mode & stat.S_IWOTH
 
 
+def _is_writable_by_other_group(directory: Directory) -> bool:
+    """Return whether a group that the current user does not trust can write to the directory.
+
+    Such a group can rename root's links. `_check_owner` accepts the group, because a service's directory may be in
+    /var/log, which the syslog group can write to on Ubuntu.
+    """
+    # Operators often share a project directory through a supplementary group. Root trusts no such group.
+    trusted_groups = (0, os.getegid(), *(os.getgroups() if os.geteuid() else ()))
+    return bool(directory.status.st_mode & stat.S_IWGRP) and directory.status.st_gid not in trusted_groups
+
+
 def read_trusted_link(directory: Directory, name: str) -> str | None:
     """Return the target of a link that no other user controls, or None for any other entry."""
     status = os.stat(name, dir_fd=directory.handle, follow_symlinks=False)
     # In a sticky directory, such as /tmp, no other user can replace the link, but one can add a hard link to a link.
     is_sticky = directory.status.st_uid == 0 and directory.status.st_mode & stat.S_ISVTX
-    is_protected = _is_trusted(directory) or (is_sticky and status.st_nlink == 1)
+    is_private = _is_trusted(directory) and not _is_writable_by_other_group(directory)
+    is_protected = is_private or (is_sticky and status.st_nlink == 1)
     if not stat.S_ISLNK(status.st_mode) or status.st_uid not in (0, os.geteuid()) or not is_protected:
         return None
     return os.readlink(name, dir_fd=directory.handle)

@@ -216,12 +216,19 @@ def _open_for_keys(directory: Directory, dest: Path) -> int:
     return handle
 
 
+def open_regular(path: Name) -> int:
+    """Open a regular file for reading and return its descriptor. Never block on a FIFO. Raises OSError."""
+    handle = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
+    if not stat.S_ISREG(os.fstat(handle).st_mode):
+        os.close(handle)
+        raise OSError(0, "it is not a regular file")
+    return handle
+
+
 def read_regular(path: Name, max_bytes: int) -> bytes:
     """Return the content of a regular file of at most `max_bytes` bytes. Never block on a FIFO. Raises OSError."""
-    handle = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
+    handle = open_regular(path)
     try:
-        if not stat.S_ISREG(os.fstat(handle).st_mode):
-            raise OSError(0, "it is not a regular file")
         data = b""
         while len(data) <= max_bytes and (part := os.read(handle, max_bytes + 1 - len(data))):
             data += part

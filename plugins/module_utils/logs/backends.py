@@ -26,6 +26,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
+from ..host.files import open_regular
 from ..host.untrusted import DataError, check_types, load_json
 from .errors import LogsError
 
@@ -247,7 +248,7 @@ def _build_body(backend: Backend, marker: str, since: float) -> Any:
 def _search_file(backend: Backend, marker: str, _since: float) -> bool:
     path = backend.url
     try:
-        with open(path, "rb") as file:
+        with os.fdopen(open_regular(path), "rb") as file:
             file.seek(max(0, os.fstat(file.fileno()).st_size - MAX_RESPONSE))
             return marker.encode() in file.read(MAX_RESPONSE)
     except FileNotFoundError:

@@ -12,7 +12,7 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
-from ..host.files import FileError, explain, read_json
+from ..host.files import MAX_JSON_BYTES, FileError, explain, read_json, read_regular
 from ..host.paths import rename
 from ..snapshot.passport import get_passport
 from ..text import escape_line
@@ -149,7 +149,7 @@ def _find_recent_record(directory: Path, snapshot: Mapping[str, Any], now: datet
 def _read_root_token(init_file: Path) -> str | None:
     """Return the temporary cluster's root token, or None if the file does not exist or a killed run left it empty."""
     try:
-        if not init_file.read_text(encoding="utf-8").strip():
+        if not read_regular(init_file, MAX_JSON_BYTES).strip():
             return None
     except FileNotFoundError:
         return None
