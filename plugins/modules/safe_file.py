@@ -12,7 +12,7 @@ short_description: Write or remove a file without following a link that another 
 version_added: 1.0.0
 description:
   - Replaces a file atomically, or removes it. The roles use this module where a service's user may be able to replace
-    a part of the path with a link. Unlike M(ansible.builtin.copy), the module refuses such a link, even if the link
+    a part of the path with a link. Unlike C(ansible.builtin.copy), the module refuses such a link, even if the link
     appears while the module runs.
   - Follows a link to a directory if the link belongs to root or to the current user, and no other user can replace it.
   - The diff shows the previous content. If that content may contain a secret, disable the diff for the task.

@@ -12,7 +12,7 @@ short_description: Read files without following a link that another user control
 version_added: 1.0.0
 description:
   - Reads regular files of at most 16 MiB. The roles use this module where a service's user may be able to replace a
-    part of the path with a link. Unlike M(ansible.builtin.slurp), the module refuses such a link.
+    part of the path with a link. Unlike C(ansible.builtin.slurp), the module refuses such a link.
   - Follows a link that belongs to root or to the current user, if no other user can replace the link.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
