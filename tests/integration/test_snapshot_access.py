@@ -51,7 +51,8 @@ def test_replaces_a_secret_id_only_if_necessary(node: VaultCluster, access: Runn
     log_in(node, access, expiring)
     kept = run(expiring["secret_id"], DAY)
     assert (kept["changed"], kept["secret_id"]) == (False, None)
-    assert kept["secret_id_expires_at"] == expiring["secret_id_expires_at"] is not None
+    assert kept["secret_id_expires_at"] == expiring["secret_id_expires_at"]
+    assert kept["secret_id_expires_at"] is not None
     path = f"auth/{access.options['approle_mount']}/role/backup/secret-id/lookup"
     metadata = node.client().write_data(path, data={"secret_id": expiring["secret_id"]})["data"]
     assert approle.needs_replacement(metadata, DAY, time.time() + 0.6 * DAY)

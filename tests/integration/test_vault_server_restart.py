@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 from lab import Lab
-from lab.playbook import FORKED_VAULT_MODULES, Playbook
+from lab.playbook import FEWER_FORKS, Playbook
 from lab.vault import VaultCluster, VaultNode
 
 SYSTEMCTL = """#!/bin/sh
@@ -97,7 +97,7 @@ def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
     def run(*plays: dict[str, Any], limit: str = "all") -> str:
         file = tmp_path / "plays.json"
         file.write_text(json.dumps(plays))
-        environment = {**FORKED_VAULT_MODULES, **CONFIGURATION}
+        environment = {**FEWER_FORKS, **CONFIGURATION}
         result = Playbook(variables, tmp_path / "run", inventory, str(file), environment).run("--limit", limit)
         assert result.rc == 0, result.output
         # Ansible quotes messages in its output.

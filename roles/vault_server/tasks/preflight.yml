@@ -68,7 +68,7 @@
 
 - name: Fail if the existing configuration cannot be read
   ansible.builtin.fail:
-    msg: "{{ __vault_server_old.msg }} Nothing was changed."
+    msg: "{{ __vault_server_old.msg | default('Cannot read ' ~ __vault_server_config_file ~ ': the module failed without a message.') }} Nothing was changed."
   when: __vault_server_old.files is not defined
 
 - name: Check whether the host has Raft data

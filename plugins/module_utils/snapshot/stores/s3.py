@@ -112,7 +112,7 @@ class S3Store:
         except S3Error as error:
             if error.status != 403:
                 raise
-            raise StoreError(f"{error} Without s3:ListBucket, a missing object causes the same error.") from error
+            raise StoreError(f"{error} Without s3:ListBucket, a missing object causes the same error.") from None
         try:
             self._bucket.send("head_object", f"read {name}{MANIFEST_SUFFIX}", Key=key + MANIFEST_SUFFIX)
         except S3Error as error:
