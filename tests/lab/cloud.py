@@ -149,7 +149,9 @@ class SeaweedFS(S3Server):
         # Each server has a second port, for gRPC.
         options = {f"{name}.port": port for name, port in ports.items()}
         options |= {f"{name}.port.grpc": free_port() for name in ports}
-        switches = ("webdav=false", "admin.ui=false", "master.telemetry=false", "s3.port.iceberg=0", "metricsPort=0")
+        switches = ["webdav=false", "admin.ui=false", "master.telemetry=false"]
+        # Two servers would compete for the default ports of these unused services.
+        switches += ["s3.port.iceberg=0", "s3.port.lance=0", "metricsPort=0"]
         command = [
             *(str(binary(SEAWEEDFS)), "mini", f"-dir={directory / 'data'}", "-ip=127.0.0.1", "-ip.bind=127.0.0.1"),
             *(f"-{name}={port}" for name, port in options.items()),
