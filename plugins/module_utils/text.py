@@ -26,3 +26,8 @@ def escape_markdown(value: object) -> str:
     for char in "\\`*_[]<>|#~&$":
         line = line.replace(char, f"\\{char}")
     return line
+
+
+def markdown_row(*cells: object) -> str:
+    """Return a row of a Markdown table. Every cell is escaped."""
+    return f"| {' | '.join(map(escape_markdown, cells))} |"

@@ -15,7 +15,7 @@ from typing import Any, Optional
 from ..report import charts
 from ..report.charts import Bar, duration
 from ..report.page import Page, svg_markup
-from ..text import escape_markdown
+from ..text import escape_markdown, markdown_row
 from .errors import DrillError
 from .times import parse_timestamp
 
@@ -112,7 +112,7 @@ def render_markdown(records: Records, problems: Sequence[str], today: str) -> st
     ]
     for _name, entry in reversed(records):
         cells = (entry["mode"], entry["outcome"], entry["verdict"], _format_unpassed_parts(entry))
-        lines.append(_format_row(_format_start_time(entry), *cells))
+        lines.append(markdown_row(_format_start_time(entry), *cells))
     if records:
         lines += ["", f"Newest hash: {escape_markdown(records[-1][1].get('sha256'))}", "", NOT_CHECKED]
     return "\n".join(lines) + "\n"
@@ -130,7 +130,7 @@ def _render_newest_drill(drill: Record, today: str) -> list[str]:
     for part in drill["parts"]:
         unit = part["objective"]["unit"]
         measured, maximum = _format_value(part["measured"], unit), _format_value(part["objective"]["maximum"], unit)
-        lines.append(_format_row(part["title"], measured, maximum, part["verdict"]))
+        lines.append(markdown_row(part["title"], measured, maximum, part["verdict"]))
     lines += ["", "## Open findings", ""]
     for finding in _get_open_findings(drill):
         due = f"due {finding['due']}{', OVERDUE' if finding['due'] < today else ''}"
@@ -188,11 +188,6 @@ def _list_evidence(part: Record) -> list[str]:
         )
         lines.append(f"Fault: {fault['description']}, injected {fault['injected_at']}, {confirmed}, {rollback}")
     return lines + [f"{name}: {value if isinstance(value, str) else round(value, 1)}" for name, value in measured]
-
-
-def _format_row(*cells: object) -> str:
-    """Return a row of a Markdown table. Every cell is escaped."""
-    return f"| {' | '.join(map(escape_markdown, cells))} |"
 
 
 PAGE = Page(

@@ -13,7 +13,7 @@ from typing import Any
 
 from ..host.user import user_name
 from ..snapshot.manifest import known_product
-from ..text import escape_line, escape_markdown
+from ..text import escape_line, escape_markdown, markdown_row
 from ..vault.products import VAULT, name_product
 from .journal import Journal
 
@@ -213,20 +213,15 @@ def summary_lines(record: Mapping[str, Any]) -> list[str]:
     return [escape_line(" ".join(line.splitlines())) for line in lines]
 
 
-def _format_row(*cells: object) -> str:
-    """Return a row of a Markdown table. Every cell is escaped."""
-    return f"| {' | '.join(map(escape_markdown, cells))} |"
-
-
 def markdown(record: Mapping[str, Any]) -> str:
     """Return the record as a Markdown page for the incident records."""
     title = escape_markdown(f"{record['product']} recovery of {record['started_at']}")
     lines = [f"# {title}", "", "| | |", "| --- | --- |"]
     rows = [*_build_verdict_rows(record), ("Operator", record["operator"]), ("Runs", record["runs"])]
-    lines += [_format_row(*row) for row in rows]
+    lines += [markdown_row(*row) for row in rows]
     lines += ["", "## Steps", "", "| step | started | seconds | detail |", "| --- | --- | ---: | --- |"]
     for step in record["steps"]:
-        lines.append(_format_row(step["name"], step["started_at"], f"{step['seconds']:.1f}", step_detail(step)))
+        lines.append(markdown_row(step["name"], step["started_at"], f"{step['seconds']:.1f}", step_detail(step)))
     lines += [
         "",
         "## Canaries read",
@@ -237,9 +232,9 @@ def markdown(record: Mapping[str, Any]) -> str:
     for item in record["secrets"]:
         readable = "yes" if item["readable"] else "NO"
         lines.append(
-            _format_row(item["path"], item["node"], readable, ", ".join(item["fields"]), item["problem"] or "")
+            markdown_row(item["path"], item["node"], readable, ", ".join(item["fields"]), item["problem"] or "")
         )
     lines += ["", "## Preflight", "", "| check | result | detail |", "| --- | --- | --- |"]
-    lines += [_format_row(item["name"], item["result"], item["detail"]) for item in record["checks"]]
-    lines += [_format_row(risk["kind"], "risk", risk["message"]) for risk in record["risks"]]
+    lines += [markdown_row(item["name"], item["result"], item["detail"]) for item in record["checks"]]
+    lines += [markdown_row(risk["kind"], "risk", risk["message"]) for risk in record["risks"]]
     return "\n".join(lines) + "\n"
