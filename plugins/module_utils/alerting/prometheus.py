@@ -70,7 +70,9 @@ class Http:
             encoded = base64.b64encode(f"{username}:{password}".encode()).decode()
             self._headers["Authorization"] = f"Basic {encoded}"
         try:
-            context = ssl.create_default_context(cafile=ca_cert or None)
+            # Loading the system's CA certificates takes up to 0.1 s, and plain HTTP does not need them.
+            is_plain_http = self.url.startswith("http://") and not ca_cert
+            context = None if is_plain_http else ssl.create_default_context(cafile=ca_cert or None)
         except OSError as error:
             raise AlertingError(f"Cannot use the CA certificates {ca_cert}: {error.strerror or error}.") from error
         self._opener = urllib.request.build_opener(

@@ -125,7 +125,10 @@ def _describe_backend(backend: Backend) -> str:
     return f"{backend.name} ({parts.scheme}://{parts.netloc})"
 
 
-def _create_tls_context(backend: Backend) -> ssl.SSLContext:
+def _create_tls_context(backend: Backend) -> Optional[ssl.SSLContext]:
+    # Loading the system's CA certificates takes up to 0.1 s, and plain HTTP does not need them.
+    if backend.url.startswith("http://") and not backend.ca_cert:
+        return None
     try:
         return ssl.create_default_context(cafile=backend.ca_cert)
     except (OSError, ValueError) as error:
