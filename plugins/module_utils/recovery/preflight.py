@@ -31,7 +31,7 @@ STEPS = {
     CONTINUE: ["continue with the temporary cluster that a previous run initialized"],
     REPLACE: ["take a safety snapshot of the cluster being replaced"],
     VERIFY: [
-        ("skip the restore: a previous run completed it (to restore again, start nodes with empty data directories)")
+        "skip the upload: a previous run sent the snapshot (to restore again, start nodes with empty data directories)"
     ],
 }
 
