@@ -21,17 +21,19 @@ from lab.vault import VaultCluster
 Server.base_env = {"GOMAXPROCS": "1", "GOGC": "300"}
 
 SLOWEST_TEST_FILES = (
-    "test_monitoring.py",
-    "test_recover_vault_faults.py",
-    "test_ca_rotation.py",
-    "test_quorum.py",
     "test_snapshot_role.py",
-    "test_monitoring_rules.py",
-    "test_recover_vault.py",
-    "test_recover_vault_living.py",
+    "test_monitoring.py",
+    "test_ca_rotation.py",
     "test_recover_openbao.py",
-    "test_escrow.py",
+    "test_recover_vault_faults.py",
     "test_watchdog.py",
+    "test_escrow.py",
+    "test_quorum.py",
+    "test_monitoring_rules.py",
+    "test_snapshot_backup.py",
+    "test_recover_vault.py",
+    "test_recover_dependencies.py",
+    "test_recover_vault_living.py",
 )
 
 
@@ -40,7 +42,8 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
     Tests marked `vault` or `openbao` are skipped on the other product.
     """
-    items.sort(key=lambda item: item.path.name not in SLOWEST_TEST_FILES)
+    ranks = {name: rank for rank, name in enumerate(SLOWEST_TEST_FILES)}
+    items.sort(key=lambda item: ranks.get(item.path.name, len(ranks)))
     for item in items:
         for marker, product in PRODUCTS.items():
             if item.get_closest_marker(marker) and server().product != product:

@@ -60,7 +60,7 @@ def _load_vault_module_names() -> frozenset[str]:
     return frozenset(yaml.safe_load((root / "meta" / "runtime.yml").read_text())["action_groups"]["vault"])
 
 
-def four_runs(module: str, *, no_log: bool = False, **options: Any) -> list[Task]:
+def check_and_apply_twice(module: str, *, no_log: bool = False, **options: Any) -> list[Task]:
     """Return tasks that run a module in check mode, in normal mode, and then in both modes again."""
     return [task(module, check=check, no_log=no_log, **options) for check in (True, False, True, False)]
 

@@ -26,7 +26,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.aler
     compute_config_hash,
     serialize_config,
 )
-from integration.run_ansible import Ansible, four_runs, task
+from integration.run_ansible import Ansible, check_and_apply_twice, task
 from lab.alertmanager import PACKAGE, Alertmanager
 from lab.cases import refusals
 from lab.debian import debian_program
@@ -157,7 +157,7 @@ def ansible(ansible: Ansible) -> Ansible:
 
 def test_check_install_and_remove(site: Site, ansible: Ansible) -> None:
     pid = site.server.pid
-    check_run, install_run, *rerun = ansible.run(four_runs("alertmanager_config", **site.options()))
+    check_run, install_run, *rerun = ansible.run(check_and_apply_twice("alertmanager_config", **site.options()))
     assert [check_run["changed"], install_run["changed"], *(result["changed"] for result in rerun)] == [
         True,
         True,

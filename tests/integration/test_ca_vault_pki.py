@@ -11,7 +11,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.ca.authority 
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.vault_pki import VaultPki
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
-from integration.run_ansible import Ansible, four_runs, task
+from integration.run_ansible import Ansible, check_and_apply_twice, task
 from lab import Lab
 
 
@@ -62,11 +62,11 @@ def test_ca_modules_end_to_end(lab: Lab, ansible: Ansible) -> None:
     provider = {"provider": "vault_pki"}
     results = ansible.run(
         [
-            *four_runs("ca_issuer", **provider, name="old", state="prepared"),
-            *four_runs("ca_issuer", **provider, name="new", common_name="Root 2", state="prepared"),
-            *four_runs("ca_issuer", **provider, name="new", state="active"),
+            *check_and_apply_twice("ca_issuer", **provider, name="old", state="prepared"),
+            *check_and_apply_twice("ca_issuer", **provider, name="new", common_name="Root 2", state="prepared"),
+            *check_and_apply_twice("ca_issuer", **provider, name="new", state="active"),
             task("ca_issuer", **provider, name="old", state="retired"),
-            *four_runs("ca_issuer", **provider, name="old", state="retired", confirm=True),
+            *check_and_apply_twice("ca_issuer", **provider, name="old", state="retired", confirm=True),
             task("ca_issuer", **provider, name="new", state="retired", confirm=True),
             task("ca_issuer", **provider, name="none", state="active"),
             task("ca_issuer", **provider, state="prepared"),

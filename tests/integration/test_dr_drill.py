@@ -20,7 +20,7 @@ import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import chain
 from lab import Lab
 from lab.drill import BUCKET, DrillLab
-from lab.playbook import FEWER_FORKS, FORKED_VAULT_MODULES, ROOT, Playbook
+from lab.playbook import FEWER_FORKS, FORKED_MODULES, ROOT, Playbook
 from lab.processes import wait_for
 
 SCHEMA = json.loads((ROOT / "docs/reference/schemas/drill-record.schema.json").read_text())
@@ -31,7 +31,7 @@ AFTER_INJECTION_TASK = "Fail if the fault was not injected"
 @pytest.fixture(scope="module")
 def site(lab: Lab) -> Iterator[DrillLab]:
     site = DrillLab(lab)
-    site.env = FORKED_VAULT_MODULES
+    site.env = FORKED_MODULES
     yield site
     site.stop()
 

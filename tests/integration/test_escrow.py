@@ -19,7 +19,7 @@ import pytest
 from integration.run_ansible import Ansible, task
 from lab import Lab
 from lab.binaries import vault_binary
-from lab.playbook import FORKED_VAULT_MODULES, Origin, Playbook, make_origin, take_snapshot
+from lab.playbook import FORKED_MODULES, Origin, Playbook, make_origin, take_snapshot
 from lab.processes import free_port, wait_for
 from lab.vault import audit_stanza
 
@@ -159,7 +159,7 @@ def playbook(lab: Lab, origin: Origin, options: dict[str, Any]) -> Playbook:
         },
         Path(options["work_directory"]).with_name("run"),
         name="playbooks/escrow_vault_snapshot.yml",
-        env={"PATH": f"{binary.parent}{os.pathsep}{os.defpath}"},
+        env={**FORKED_MODULES, "PATH": f"{binary.parent}{os.pathsep}{os.defpath}"},
     )
 
 
@@ -216,7 +216,7 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
         },
         tmp_path / "recovery",
         lab.inventory(shamir),
-        env=FORKED_VAULT_MODULES,
+        env=FORKED_MODULES,
     )
     refused = recovery.run(vault_recovery_seal="")
     assert refused.rc != 0

@@ -22,7 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.logs.backends
 from integration.run_ansible import Ansible, Task, task
 from lab.loki import Loki
 from lab.pki import Authority
-from lab.playbook import Playbook
+from lab.playbook import FORKED_MODULES, Playbook
 from lab.processes import wait_for
 from lab.receiver import Receiver
 
@@ -63,7 +63,7 @@ def test_removing_the_pipeline_verifies_no_delivery(tmp_path: Path) -> None:
         "ansible_become": False,
         "fluent_bit_config_directory": str(tmp_path / "etc"),
     }
-    playbook = Playbook(variables, tmp_path / "run", inventory, "playbooks/deploy_log_pipeline.yml")
+    playbook = Playbook(variables, tmp_path / "run", inventory, "playbooks/deploy_log_pipeline.yml", FORKED_MODULES)
     removed = playbook.run("--check", fluent_bit_state="absent")
     assert removed.rc == 0, removed.output
     assert "Search for the marker line in every backend" in removed.output

@@ -6,15 +6,13 @@
 from __future__ import annotations
 
 import json
-import os
 import re
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 import yaml
-from lab.playbook import ROOT, ansible_playbook
+from lab.playbook import FEWER_FORKS, ROOT, Playbook
 
 PLAYBOOKS = sorted(path.name for path in (ROOT / "playbooks").glob("*.yml") if "-" not in path.name)
 GROUPS = ("vault", "alertmanager", "prometheus", "watchdog", "ca_rotation_clients", "dr_drill_controller")
@@ -32,18 +30,11 @@ def write_inventory(directory: Path) -> Path:
     return file
 
 
-def run(directory: Path, *arguments: str) -> tuple[int, str]:
-    result = subprocess.run(
-        [*ansible_playbook(), "-i", str(write_inventory(directory)), *arguments],
-        cwd=directory,
-        # The playbooks write relative paths here.
-        env={**os.environ, "PWD": str(directory)},
-        stdin=subprocess.DEVNULL,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    return result.returncode, " ".join((result.stdout + result.stderr).split())
+def run(directory: Path, playbook: str, *arguments: str) -> tuple[int, str]:
+    # The playbooks write relative paths to PWD.
+    env = {**FEWER_FORKS, "PWD": str(directory)}
+    finished = Playbook({}, directory / "run", write_inventory(directory), playbook, env).run(*arguments)
+    return finished.rc, finished.words
 
 
 def find_target_groups(playbook: str) -> set[str]:
@@ -85,7 +76,7 @@ def test_role_fails_without_its_playbook(tmp_path: Path) -> None:
     # Use one play for all roles, because Ansible stops after a play in which every host failed.
     role = {"ansible.builtin.include_role": {"name": "custodes.security_dr.{{ inventory_hostname.split('-', 1)[1] }}"}}
     (tmp_path / "play.json").write_text(json.dumps([{"hosts": "roles", "gather_facts": False, "tasks": [role]}]))
-    code, output = run(tmp_path, "play.json")
+    code, output = run(tmp_path, str(tmp_path / "play.json"))
     assert code != 0
     for role in ROLES:
         recap = re.search(rf"role-{role} : ok=\d+ changed=(\d+) unreachable=(\d+) failed=(\d+)", output)

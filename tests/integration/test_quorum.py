@@ -15,7 +15,7 @@ from typing import Any
 import pytest
 from integration.run_ansible import Ansible, task
 from lab import Lab
-from lab.playbook import FORKED_VAULT_MODULES, Origin, Playbook, accessors, make_origin
+from lab.playbook import FORKED_MODULES, Origin, Playbook, accessors, make_origin
 from lab.processes import wait_for
 from lab.vault import VaultNode
 
@@ -145,7 +145,7 @@ def test_nodes_that_return_after_the_preflight_are_not_stopped(unsealed_by_kms: 
     pid = loss.survivor.pid
     for node in loss.lost:
         node.kill()
-    run = loss.playbook(tmp_path, *loss.lost, env=FORKED_VAULT_MODULES).start()
+    run = loss.playbook(tmp_path, *loss.lost, env=FORKED_MODULES).start()
     run.wait_for_task("Show the planned steps")
     run.pause()
     cluster.start()
@@ -186,13 +186,13 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
     assert "In vault_quorum_lost: " + loss.names(first_lost)[0] in loss.run_preflight(ansible, first_lost)["msg"]
     assert loss.run_preflight(ansible, first_lost, second_lost)["action"] == "recover"
 
-    refused = loss.playbook(tmp_path, env=FORKED_VAULT_MODULES).run("-v")
+    refused = loss.playbook(tmp_path, env=FORKED_MODULES).run("-v")
     assert refused.rc == 2, refused.output
     assert "In vault_quorum_lost: nothing" in refused.words
     first, second = sorted(loss.names(first_lost, second_lost))
     assert f"Unresponsive nodes: {first}, {second}." in refused.words
     loss.assert_untouched(pid)
-    check_run = loss.playbook(tmp_path, first_lost, second_lost, env=FORKED_VAULT_MODULES).run("--check")
+    check_run = loss.playbook(tmp_path, first_lost, second_lost, env=FORKED_MODULES).run("--check")
     assert check_run.rc == 0, check_run.output
     loss.assert_untouched(pid)
 
@@ -241,7 +241,7 @@ def test_recovery_resumes_after_a_kill_at_every_step(shamir: Loss, ansible: Ansi
     cluster.wait_ready_all()
     for node in shamir.lost:
         node.kill()
-    run = shamir.playbook(tmp_path, *shamir.lost, env=FORKED_VAULT_MODULES)
+    run = shamir.playbook(tmp_path, *shamir.lost, env=FORKED_MODULES)
     for step in STEPS:
         started = run.start()
         started.wait_for_task(step)

@@ -18,7 +18,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.journal import Journal
 from lab import Lab
 from lab.backup import RECOVERY_ROLE, back_up, documented_recovery_policy, rekey
-from lab.playbook import FORKED_VAULT_MODULES, Origin, Playbook, make_origin
+from lab.playbook import FORKED_MODULES, Origin, Playbook, make_origin
 from lab.processes import free_port, wait_for
 
 
@@ -38,7 +38,7 @@ def recovery(origin: Origin, directory: Path) -> Playbook:
         vault_recovery_redundancy_timeout=0,
         vault_recovery_dynamic_canaries=[],
     )
-    return replace(playbook, env=FORKED_VAULT_MODULES)
+    return replace(playbook, env=FORKED_MODULES)
 
 
 def test_rekey_and_lost_audit_directory_are_named_before_the_restore(lab: Lab, tmp_path: Path) -> None:

@@ -17,7 +17,7 @@ import requests
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.approle import SNAPSHOT_POLICY
 from integration.run_ansible import Ansible, task
 from lab import Lab
-from lab.playbook import FORKED_VAULT_MODULES, Origin, Playbook, make_origin, take_snapshot
+from lab.playbook import FORKED_MODULES, Origin, Playbook, make_origin, take_snapshot
 from lab.processes import wait_for
 from lab.vault import VaultNode, audit_stanza
 
@@ -33,7 +33,7 @@ def lab() -> Iterator[Lab]:
 
 def recovery(origin: Origin, directory: Path, **variables: Any) -> Playbook:
     playbook = origin.playbook(directory, vault_recovery_redundancy_timeout=0, **variables)
-    return replace(playbook, env=FORKED_VAULT_MODULES)
+    return replace(playbook, env=FORKED_MODULES)
 
 
 def serves_reads(node: VaultNode, token: str) -> bool:

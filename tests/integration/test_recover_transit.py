@@ -9,7 +9,7 @@ from pathlib import Path
 
 from integration.run_ansible import Ansible
 from lab import Lab
-from lab.playbook import FORKED_VAULT_MODULES, make_origin
+from lab.playbook import FORKED_MODULES, make_origin
 
 
 def test_transit_cluster_must_be_available_before_the_recovery(ansible: Ansible, tmp_path: Path) -> None:
@@ -43,7 +43,7 @@ def test_transit_cluster_must_be_available_before_the_recovery(ansible: Ansible,
         playbook = origin.playbook(
             tmp_path, login=origin.seed.recovery, vault_server_seal_type="transit", vault_server_seal_options=options
         )
-        playbook.env = FORKED_VAULT_MODULES
+        playbook.env = FORKED_MODULES
         assert "Recover or unseal the transit cluster first" in playbook.run().words
         assert "If that cluster is lost too, recover it first" in playbook.run(vault_recovery_transit_url="").words
 

@@ -21,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.reco
 from lab import Lab
 from lab.binaries import server
 from lab.playbook import (
-    FORKED_VAULT_MODULES,
+    FORKED_MODULES,
     RESTART,
     RESTART_STANDBYS,
     Finished,
@@ -136,7 +136,7 @@ def total(
     playbook = origin.playbook(
         directory, login=origin.seed.recovery, vault_recovery_snapshot="latest", vault_recovery_store=store
     )
-    playbook.env = FORKED_VAULT_MODULES
+    playbook.env = FORKED_MODULES
     check_run = playbook.run("--check")
     checked_health, checked_left = [node.health() for node in origin.cluster.nodes], playbook.directory.exists()
 
@@ -331,7 +331,7 @@ def test_repeated_command_has_nothing_to_do(
     directory, kit = total.finished.directory, tmp_path / "kit"
     write_kit(str(kit), {"url": serving.cluster.addresses[0], "ca_cert": str(serving.cluster.ca_file)}, [store])
     variables = {"vault_recovery_nodes": serving.cluster.addresses, "vault_recovery_directory": str(directory)}
-    playbook = Playbook(variables, directory, env={**FORKED_VAULT_MODULES, "PWD": str(kit)})
+    playbook = Playbook(variables, directory, env={**FORKED_MODULES, "PWD": str(kit)})
     before = sorted(directory.iterdir())
     rerun = playbook.run("-e", f"@{kit}/recovery.yml", "custodes.security_dr.list_vault_snapshots")
     assert rerun.rc == 0, rerun.output
@@ -347,7 +347,7 @@ def test_does_not_replace_data_without_the_name_of_the_cluster(
     serving: Origin, tmp_path: Path, confirm: str, check: tuple[str, ...]
 ) -> None:
     playbook = serving.playbook(tmp_path, login=serving.seed.recovery, vault_recovery_confirm=confirm)
-    playbook.env = FORKED_VAULT_MODULES
+    playbook.env = FORKED_MODULES
     finished = playbook.run(*check)
     assert finished.rc == 2, finished.output
     if confirm:
@@ -385,7 +385,7 @@ def test_replaces_confirmed_data_after_a_safety_snapshot(serving: Origin, tmp_pa
         vault_recovery_target_token=serving.root_token,
         **SKIP_REDUNDANCY_WAIT,
     )
-    playbook.env = FORKED_VAULT_MODULES
+    playbook.env = FORKED_MODULES
     assert_replaced(serving, playbook.run())
 
 
@@ -399,7 +399,7 @@ def test_generates_root_tokens_from_key_shares_without_a_login(serving: Origin, 
         vault_recovery_target_key_shares=list(serving.keys[: serving.threshold]),
         **SKIP_REDUNDANCY_WAIT,
     )
-    playbook.env = FORKED_VAULT_MODULES
+    playbook.env = FORKED_MODULES
     failed = playbook.run("-vvv", vault_recovery_key_shares=wrong_shares)
     assert failed.rc == 2, failed.output
     assert "refused key share" in failed.words

@@ -22,7 +22,7 @@ from integration.run_ansible import Ansible
 from lab import Lab, LabError
 from lab.pki import write_private
 from lab.playbook import (
-    FORKED_VAULT_MODULES,
+    FORKED_MODULES,
     RESTART,
     RESTART_STANDBYS,
     ROOT,
@@ -107,15 +107,15 @@ def test_recovery_finishes_after_a_kill_at_every_step_and_a_wrong_login(single: 
     cluster, [node] = single.cluster, single.cluster.nodes
     cluster.wipe_and_start()
     playbook = single.playbook(tmp_path, login=single.seed.recovery, **SKIP_REDUNDANCY_WAIT)
-    playbook.env = FORKED_VAULT_MODULES
+    playbook.env = FORKED_MODULES
 
     # A concurrent recovery is refused, and the first one continues.
     first = playbook.start()
     first.wait_for_task(PREFLIGHT)
     first.pause()
-    playbook.env = {**FORKED_VAULT_MODULES, "TZ": "Asia/Tokyo"}
+    playbook.env = {**FORKED_MODULES, "TZ": "Asia/Tokyo"}
     second = playbook.run()
-    playbook.env = FORKED_VAULT_MODULES
+    playbook.env = FORKED_MODULES
     assert second.rc == 2, second.output
     assert f"Another recovery is running: ansible-playbook with process id {first.pid} " in second.words
     assert node.health() == 501
@@ -150,7 +150,7 @@ def test_recovery_finishes_after_a_kill_at_every_step_and_a_wrong_login(single: 
     run.kill_all()
     rerun = playbook.run()
     assert rerun.rc == 0, rerun.output
-    assert "skip the restore: a previous run completed it" in rerun.words
+    assert "skip the upload: a previous run sent the snapshot" in rerun.words
     assert_recovered(single)
     assert rerun.record["runs"] == 5
     assert "init.json" not in [file.name for file in rerun.directory.iterdir()]
@@ -168,7 +168,7 @@ def test_shamir_recovery_without_inventory_finishes_after_a_kill(shamir: Origin,
         vault_recovery_key_shares=list(shamir.keys),
     )
     assert len(shamir.keys) > shamir.threshold
-    playbook = Playbook(base_playbook.variables, base_playbook.directory, env=FORKED_VAULT_MODULES)
+    playbook = Playbook(base_playbook.variables, base_playbook.directory, env=FORKED_MODULES)
     too_few = playbook.run(vault_recovery_key_shares=[shamir.keys[0]] * 2)
     assert "Cannot recover with 1 distinct key shares: the snapshot needs at least 2." in too_few.words
     assert {node.health() for node in cluster.nodes} == {501}
@@ -230,7 +230,7 @@ def test_node_that_missed_the_key_change_is_reported_even_if_it_serves_requests(
 def test_node_that_missed_the_key_change_is_restarted(lost: Origin, tmp_path: Path) -> None:
     late_node = lost.cluster.nodes[2]
     playbook = lost.playbook(tmp_path, login=lost.seed.recovery)
-    playbook.env = FORKED_VAULT_MODULES
+    playbook.env = FORKED_MODULES
     run = playbook.start()
     run.wait_for_task("Record the start of the restore")
     run.pause()
@@ -259,7 +259,7 @@ def test_node_that_stays_down_is_excluded_and_joins_later(lost: Origin, tmp_path
     cluster = lost.cluster
     first, second, dead = cluster.nodes
     playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **SKIP_REDUNDANCY_WAIT)
-    playbook.env = FORKED_VAULT_MODULES
+    playbook.env = FORKED_MODULES
     run = playbook.start()
     run.wait_for_task(RECORD_RESTORE)
     run.kill_all()
@@ -291,7 +291,7 @@ def test_openbao_standbys_use_the_restored_mounts(lost: Origin, tmp_path: Path) 
         node.config_file.write_text(json.dumps(config))
     cluster.wipe_and_start()
     playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **SKIP_REDUNDANCY_WAIT)
-    playbook.env = FORKED_VAULT_MODULES
+    playbook.env = FORKED_MODULES
     # An address with a trailing slash refers to the same node.
     playbook.inventory = tmp_path / "inventory.json"
     hosts = re.sub(r'("vault_api_addr": "[^"]+)"', r'\1/"', lost.inventory.read_text())
@@ -323,7 +323,7 @@ def test_every_reason_to_refuse_is_reported(lab: Lab, single: Origin, tmp_path: 
         vault_recovery_snapshot=str(snapshot),
         vault_recovery_nodes=[*cluster.addresses, down],
     )
-    playbook.env = FORKED_VAULT_MODULES
+    playbook.env = FORKED_MODULES
     refused = playbook.run()
     assert refused.rc == 2
     assert f"{down}: connection refused" in refused.words

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 from lab import Lab
-from lab.playbook import FORKED_VAULT_MODULES, Origin, Playbook, make_origin
+from lab.playbook import FORKED_MODULES, Origin, Playbook, make_origin
 from lab.processes import wait_for
 from lab.vault import VaultNode
 
@@ -60,7 +60,7 @@ def recovery(origin: Origin, node: VaultNode, directory: Path, **variables: Any)
         vault_recovery_redundancy_timeout=0,
         **variables,
     )
-    playbook.env = {**FORKED_VAULT_MODULES, "VAULT_TOKEN": origin.root_token}
+    playbook.env = {**FORKED_MODULES, "VAULT_TOKEN": origin.root_token}
     return playbook
 
 
@@ -161,7 +161,7 @@ def test_restore_targets_the_copy_even_if_it_advertises_the_origin_address(
         vault_recovery_redundancy_timeout=0,
     )
     prepared.inventory = None
-    prepared.env = FORKED_VAULT_MODULES
+    prepared.env = FORKED_MODULES
     result = prepared.run()
     assert result.rc == 0, result.output
     node.stop()

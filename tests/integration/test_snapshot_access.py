@@ -75,10 +75,10 @@ def test_rejects_a_lifetime_that_the_server_would_shorten(node: VaultCluster, ac
 @pytest.mark.both_products
 def test_bounds_are_enforced_idempotent_and_removable(node: VaultCluster, access: Runner) -> None:
     login = access(new_secret_id=True, no_log=True)
-    access.four_runs(bound_cidrs=["192.0.2.1/32", "192.0.2.2", "198.51.100.0/24", "2001:DB8::1/128"])
+    access.check_and_apply_twice(bound_cidrs=["192.0.2.1/32", "192.0.2.2", "198.51.100.0/24", "2001:DB8::1/128"])
     with pytest.raises(hvac.exceptions.InvalidRequest, match="CIDR"):
         log_in(node, access, login)
     for networks in (["127.0.0.0/8"], []):
-        access.four_runs(bound_cidrs=networks)
+        access.check_and_apply_twice(bound_cidrs=networks)
         log_in(node, access, login)
     assert "Nothing was changed" in access.fails(bound_cidrs=["vault-1"])["msg"]

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.archive import verify_file
-from integration.run_ansible import Ansible, LeakError, four_runs, task
+from integration.run_ansible import Ansible, LeakError, check_and_apply_twice, task
 from lab import Lab
 from lab.processes import free_port, wait_for
 from lab.seed import Seed
@@ -69,7 +69,7 @@ def test_detects_a_secret_in_the_output(ansible: Ansible) -> None:
 def test_health_of_the_active_node_and_a_standby(ansible: Ansible, cluster: VaultCluster, standby: VaultNode) -> None:
     leader = cluster.leader()
     without_token = [
-        *four_runs("vault_health_info", url=leader.address),
+        *check_and_apply_twice("vault_health_info", url=leader.address),
         task("vault_health_info", url=standby.address),
     ]
     results = ansible.run(without_token, ca_cert=str(cluster.ca_file))
@@ -137,7 +137,7 @@ def test_cluster_info_with_every_goal(ansible: Ansible, cluster: VaultCluster, s
     goals = ("reachable", "unsealed", "serving", "redundant")
     results = ansible.run(
         [
-            *four_runs("vault_cluster_info"),
+            *check_and_apply_twice("vault_cluster_info"),
             *(task("vault_cluster_info", token=cluster.root_token, wait_for=goal) for goal in goals),
             task("vault_cluster_info", **_as_recovery(cluster, seeded), wait_for="redundant"),
         ],
@@ -207,7 +207,7 @@ def test_init_writes_the_keys_to_a_file(ansible: Ansible, fresh: VaultCluster, t
 @pytest.mark.both_products
 def test_init_returns_the_keys_with_no_log_and_they_unseal(ansible: Ansible, fresh: VaultCluster) -> None:
     connection = _connection_options(fresh)
-    runs = four_runs("vault_operator_init", no_log=True, key_threshold=2, **connection)
+    runs = check_and_apply_twice("vault_operator_init", no_log=True, key_threshold=2, **connection)
     created, rerun = ansible.run_by_playbook(runs)[1:4:2]
     assert (created["changed"], rerun["changed"]) == (True, False)
     assert "init" not in rerun
@@ -221,7 +221,7 @@ def test_init_returns_the_keys_with_no_log_and_they_unseal(ansible: Ansible, fre
             task("vault_unseal", key_shares=[wrong_share]),
             task("vault_unseal", key_shares=keys[:1]),
             task("vault_unseal", key_shares=keys[1:2], reset=True),
-            *four_runs("vault_unseal", key_shares=keys[:2]),
+            *check_and_apply_twice("vault_unseal", key_shares=keys[:2]),
         ],
         **connection,
     )
@@ -245,11 +245,11 @@ def test_takes_snapshots_to_a_file_and_to_a_directory(
     directory.mkdir()
     results = ansible.run(
         [
-            *four_runs("vault_raft_snapshot", dest=str(file), max_age=3600),
-            *four_runs("vault_raft_snapshot", dest=str(directory), max_age=3600),
+            *check_and_apply_twice("vault_raft_snapshot", dest=str(file), max_age=3600),
+            *check_and_apply_twice("vault_raft_snapshot", dest=str(directory), max_age=3600),
             task("vault_raft_snapshot", dest=str(file)),
-            *four_runs("vault_raft_snapshot_info", path=str(file)),
-            *four_runs("vault_raft_snapshot_find", path=str(directory)),
+            *check_and_apply_twice("vault_raft_snapshot_info", path=str(file)),
+            *check_and_apply_twice("vault_raft_snapshot_find", path=str(directory)),
         ],
         **_connection_options(cluster, standby),
         auth_method="approle",
@@ -283,7 +283,7 @@ def test_generates_and_revokes_root_tokens(ansible: Ansible, cluster: VaultClust
             task("vault_generate_root", key_shares=keys),
             task("vault_generate_root", no_log=True, key_shares=keys[:1]),
             task("vault_generate_root", no_log=True, key_shares=["ab" * 33, "cd" * 33]),
-            *four_runs("vault_generate_root", no_log=True, key_shares=keys),
+            *check_and_apply_twice("vault_generate_root", no_log=True, key_shares=keys),
         ],
         **connection,
     )
@@ -299,7 +299,8 @@ def test_generates_and_revokes_root_tokens(ansible: Ansible, cluster: VaultClust
         looked_up = cluster.leader().request("GET", "auth/token/lookup-self", token=token).json()
         assert looked_up["data"]["policies"] == ["root"]
     revoked = ansible.run(
-        [*four_runs("vault_token_revoke", token=tokens[0]), task("vault_token_revoke", token=tokens[1])], **connection
+        [*check_and_apply_twice("vault_token_revoke", token=tokens[0]), task("vault_token_revoke", token=tokens[1])],
+        **connection,
     )
     assert _changed(revoked) == [True, True, False, False, True]
     for token in tokens:

@@ -260,7 +260,8 @@ def _install_programs() -> None:
 def _bootstrap(archive: Path) -> None:
     """Install Debian into a directory and create an archive of it."""
     unfinished = archive.with_suffix(".unfinished")
-    with tempfile.TemporaryDirectory(prefix="custodes-host-") as name:
+    # debootstrap refuses a file system with the option nodev, which TMPDIR often has.
+    with tempfile.TemporaryDirectory(prefix="custodes-host-", dir="/var/tmp") as name:
         root = Path(name, "root")
         try:
             _run("debootstrap", "--variant=minbase", f"--include={_INCLUDE}", _SUITE, str(root), root=True)

@@ -24,6 +24,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.arch
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.download import read_origin
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
 
+from .fork_server import ForkedProcess
 from .lab import Lab
 from .pki import write_private
 from .processes import LabError, spawn, wait_for
@@ -37,15 +38,14 @@ FEWER_FORKS = {
     "ANSIBLE_CALLBACKS_ENABLED": "forks",
     "ANSIBLE_PIPELINING": "true",
 }
-"""Environment that reduces the CPU time of ansible-playbook itself. See callback_plugins/forks.py."""
+"""Environment that reduces the CPU time of ansible-playbook itself: see fork_server.py and callback_plugins/."""
 FORKED_MODULES = {
     **FEWER_FORKS,
     "ANSIBLE_CONNECTION_PLUGINS": str(ROOT / "tests" / "lab" / "connection_plugins"),
     "LAB_LOCAL_MODULES": "true",
 }
 """Environment that also reduces the CPU time of modules, if all hosts are `local`. See connection_plugins/local.py."""
-FORKED_VAULT_MODULES = {**FORKED_MODULES, "LAB_IMPORTS": "hvac"}
-"""The same environment for playbooks that mostly use Vault modules, which all import the same packages."""
+_INHERITED_VARIABLES = ("PYTHONPATH", "LAB_PLAIN_PYTHON", "TMPDIR")
 RESTART = "Restart every node: a node missed the key change"
 RESTART_STANDBYS = "Restart every node: standbys answer reads"
 """Names of the restart steps in a recovery record."""
@@ -82,7 +82,7 @@ class Finished:
 class Run:
     """A running ansible-playbook in its own session. It ends when this process ends."""
 
-    def __init__(self, process: subprocess.Popen[bytes], log_file: Path, directory: Path) -> None:
+    def __init__(self, process: subprocess.Popen[bytes] | ForkedProcess, log_file: Path, directory: Path) -> None:
         self.log_file = log_file
         self.directory = directory
         self._process = process
@@ -178,9 +178,11 @@ class Playbook:
         command = [*ansible_playbook(), "-e", f"@{variables_file}"]
         if self.inventory is not None:
             command += ["-i", str(self.inventory)]
+        command += [*arguments, self.name]
+        if FEWER_FORKS.items() <= self.env.items():
+            return Run(ForkedProcess(command, log_file, self.environment, ROOT), log_file, self.directory)
         with log_file.open("wb") as log:
-            process = spawn([*command, *arguments, self.name], log, env=self.environment, cwd=ROOT)
-        return Run(process, log_file, self.directory)
+            return Run(spawn(command, log, env=self.environment, cwd=ROOT), log_file, self.directory)
 
     @cached_property
     def _home(self) -> Path:
@@ -192,7 +194,7 @@ class Playbook:
     @property
     def environment(self) -> dict[str, str]:
         """Environment of ansible-playbook, without variables of the caller (VAULT_*, ANSIBLE_*, proxies)."""
-        inherited_env = {name: os.environ[name] for name in ("PYTHONPATH", "LAB_PLAIN_PYTHON") if name in os.environ}
+        inherited_env = {name: os.environ[name] for name in _INHERITED_VARIABLES if name in os.environ}
         return {
             "PATH": os.pathsep.join([str(Path(sys.executable).parent), os.environ.get("PATH", os.defpath)]),
             "HOME": str(self._home),

@@ -18,9 +18,9 @@ from pathlib import Path
 from typing import BinaryIO, ClassVar
 
 # These ports are below the ephemeral range, so no outgoing connection takes a port while its server is down. Each
-# pytest-xdist worker (gw0, gw1, ...) has its own range, so that two workers never pick the same port. Processes outside
-# pytest-xdist use the last range.
-_FIRST_PORT = 20000 + 2000 * (int(os.environ.get("PYTEST_XDIST_WORKER", "gw5")[2:]) % 6)
+# layer of `make test` and each of its pytest-xdist workers (gw0, gw1, ...) has its own range of ports.
+_PORT_RANGE = int(os.environ.get("LAB_PORT_RANGE", "5")) + int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:])
+_FIRST_PORT = 10000 + 2000 * (_PORT_RANGE % 11)
 _PORTS = range(_FIRST_PORT, _FIRST_PORT + 2000)
 _PR_SET_PDEATHSIG = 1
 _POLL_SECONDS, _MAX_POLL_SECONDS = 0.05, 0.3
@@ -70,33 +70,36 @@ def tail(file: Path, lines: int = 20) -> str:
     return "\n".join(text.splitlines()[-lines:]) or "(nothing was logged)"
 
 
+def die_with_parent(parent: int, death_signal: signal.Signals = signal.SIGKILL) -> None:
+    """Make the kernel send this process `death_signal` when its parent, which has this process ID, ends."""
+    _libc.prctl(_PR_SET_PDEATHSIG, int(death_signal))
+    if os.getppid() != parent:
+        os._exit(1)
+
+
 def spawn(
     command: Sequence[str],
     output: BinaryIO,
     *,
     env: Mapping[str, str],
     cwd: Path,
+    stdin: int = subprocess.DEVNULL,
     death_signal: signal.Signals = signal.SIGKILL,
 ) -> subprocess.Popen[bytes]:
     """Start a program in a new session. The kernel sends it `death_signal` when this process ends."""
     parent = os.getpid()
 
-    def die_with_parent() -> None:
-        _libc.prctl(_PR_SET_PDEATHSIG, int(death_signal))
-        if os.getppid() != parent:
-            os._exit(1)
-
     def popen() -> subprocess.Popen[bytes]:
         return subprocess.Popen(
             list(command),
-            stdin=subprocess.DEVNULL,
+            stdin=stdin,
             stdout=output,
             stderr=subprocess.STDOUT,
             env=dict(env),
             cwd=cwd,
             start_new_session=True,
             # Safe with threads, because it only calls functions that were loaded before the fork.
-            preexec_fn=die_with_parent,  # noqa: PLW1509
+            preexec_fn=lambda: die_with_parent(parent, death_signal),  # noqa: PLW1509
         )
 
     return _spawner.submit(popen).result()
