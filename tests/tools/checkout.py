@@ -11,6 +11,11 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 
 
+def collect_garbage_rarely(site_packages: Path) -> None:
+    """Speed up the tools of a virtual environment that build large trees of objects, such as Sphinx and pylint."""
+    (site_packages / "custodes_gc.pth").write_text("import gc; gc.set_threshold(200_000)\n", encoding="utf-8")
+
+
 def files() -> list[Path]:
     """Return the existing files that git tracks or would add, relative to the root of the checkout.
 

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import os
 import shutil
 import subprocess
@@ -12,7 +13,8 @@ import sys
 import tempfile
 from pathlib import Path
 
-from tools.checkout import ROOT
+from lab.cache import cache_directory, locked
+from tools.checkout import ROOT, collect_garbage_rarely
 
 COLLECTION = "custodes.security_dr"
 OUTPUT = ROOT / "build" / "docs"
@@ -43,6 +45,7 @@ def install() -> None:
     ).returncode:
         # As in setup.sh: pip may reach a package index that uv cannot reach.
         subprocess.run([sys.executable, "-m", "pip", "--python", python, "install", *install_options], check=True)
+    collect_garbage_rarely(next(VENV.glob("lib/*/site-packages")))
     shutil.copyfile(LOCK, stamp)
 
 
@@ -55,6 +58,21 @@ def environment(collections: Path) -> dict[str, str]:
         "ANSIBLE_HOME": str(ROOT / ".venv" / "ansible-home"),
         "LC_ALL": "C.UTF-8",
     }
+
+
+def _build_site(command: list[str], pages: Path, env: dict[str, str]) -> None:
+    """Put the site into OUTPUT. Sphinx takes half a minute, so the cache keeps the site of the last pages."""
+    sources = [(str(file.relative_to(pages)), file.read_bytes()) for file in sorted(pages.rglob("*")) if file.is_file()]
+    digest = hashlib.sha256(repr((command, sources, LOCK.read_bytes())).encode()).hexdigest()[:16]
+    site = cache_directory() / "docs" / digest
+    with locked("docs"):
+        if not site.exists():
+            unfinished = site.with_name("unfinished")
+            shutil.rmtree(site.parent, ignore_errors=True)
+            subprocess.run([*command, str(pages), str(unfinished)], cwd=pages.parent, env=env, check=True)
+            unfinished.rename(site)
+        shutil.rmtree(OUTPUT, ignore_errors=True)
+        shutil.copytree(site, OUTPUT)
 
 
 def main() -> None:
@@ -73,7 +91,6 @@ def main() -> None:
         ]
         title = "Ansible's own documentation"
         Path(pages, "ansible.rst").write_text("\n".join([":orphan:", "", title, "=" * len(title), "", *links]))
-        shutil.rmtree(OUTPUT, ignore_errors=True)
         # Do not use the conf.py from antsibull-docs, because it downloads link inventories from other sites.
         settings = {
             "extensions": "sphinx_antsibull_ext",
@@ -82,8 +99,7 @@ def main() -> None:
             "html_title": COLLECTION,
         }
         options = [f"-D{name}={value}" for name, value in settings.items()]
-        build = ["sphinx-build", "-C", "-q", "-W", "--keep-going", *options, str(pages), str(OUTPUT)]
-        subprocess.run(build, cwd=directory, env=env, check=True)
+        _build_site(["sphinx-build", "-C", "-q", "-W", "--keep-going", *options], pages, env)
     print(f"docs: open {(OUTPUT / 'index.html').relative_to(ROOT)} in a browser")
 
 

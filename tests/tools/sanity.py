@@ -21,7 +21,7 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from lab.cache import cache_directory, locked
-from tools.checkout import ROOT, files
+from tools.checkout import ROOT, collect_garbage_rarely, files
 
 GET_PIP = '''"""Replacement of get-pip.py that installs pip with ensurepip, and then the requested packages."""
 import ensurepip
@@ -93,6 +93,8 @@ def prepare_home(home: Path) -> None:
     bootstrap = home / ".ansible" / "test" / "cache" / bootstrap_name()
     bootstrap.parent.mkdir(parents=True, exist_ok=True)
     bootstrap.write_text(GET_PIP, encoding="utf-8")
+    for site_packages in home.glob(".ansible/test/venv/sanity.pylint/*/*/lib/*/site-packages"):
+        collect_garbage_rarely(site_packages)
 
 
 def main(arguments: list[str]) -> int:
