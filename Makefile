@@ -25,6 +25,9 @@ test: setup ## unit, lint, sanity, integration and molecule, side by side, with 
 unit: setup ## the quick loop: no network, no servers, seconds
 	@$(LAYERS) unit
 
+unit-all: setup ## also the slow unit tests: Hypothesis, real timeouts, and those that try every kill point, race or byte
+	@$(LAYERS) unit-all
+
 lint: setup ## ruff, mypy --strict, ansible-lint (production), changelog fragments, generated tables, the artefact as Galaxy checks it
 	@$(LAYERS) lint
 
@@ -35,7 +38,7 @@ integration: setup ## real servers on loopback (the first run builds Loki, step-
 	@$(LAYERS) openbao loki step-ca integration drills vault integration-vault
 
 molecule: setup ## roles and playbooks on hosts with systemd: containers of this machine, which takes root or sudo
-	@$(LAYERS) loki molecule vault molecule-vault
+	@$(LAYERS) loki molecule molecule-alerts vault molecule-vault
 
 compat: setup ## backup, recovery and upgrades on four versions of Vault and OpenBao, and on VAULT_BIN (ONLY="NAME ...": some rows)
 	@$(PYTHON) -m compat $(ONLY)
@@ -64,4 +67,4 @@ clean: ## remove .venv and every output in this directory (the cache of built se
 	rm -rf .venv .venv.lock .ansible .mypy_cache .pytest_cache .ruff_cache .hypothesis build tests/output
 	find . -name __pycache__ -type d -not -path './.git/*' -prune -exec rm -rf {} +
 
-.PHONY: help demo drill test unit lint sanity integration molecule compat bench docs format setup lock clean
+.PHONY: help demo drill test unit unit-all lint sanity integration molecule compat bench docs format setup lock clean

@@ -16,6 +16,7 @@ from pathlib import Path
 
 import botocore.session
 import pytest
+import yaml
 from hypothesis import settings
 
 TESTS = Path(__file__).resolve().parent
@@ -61,6 +62,8 @@ settings.load_profile("custodes")
 
 # Otherwise, each S3 client parses the description of the API again, which takes 0.1 s of CPU time.
 botocore.session.create_loader = functools.cache(botocore.session.create_loader)
+# The C parser is ten times as fast.
+yaml.SafeLoader = yaml.CSafeLoader  # type: ignore[assignment,misc]
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

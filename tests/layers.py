@@ -24,10 +24,13 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from lab.cache import cache_directory
+
 TESTS = Path(__file__).resolve().parent
 ROOT = TESTS.parent
 BIN = ROOT / ".venv" / "bin"
 PYTHON = str(BIN / "python")
+PYTEST = [PYTHON, "-m", "pytest"]
 
 Command = list[str]
 """A program and its arguments, run at the root of the checkout."""
@@ -39,6 +42,11 @@ CPU_TIME = str(TESTS / "tools" / "cpu_time.py")
 
 DRILLS = "tests/integration/test_dr_drill.py"
 """A layer of its own, because it takes minutes and mostly waits."""
+
+SCENARIO_LAYERS = {"default": "molecule-vault", "monitoring": "molecule-alerts"}
+"""The longest Molecule scenarios have their own layers, so that they run beside the others."""
+
+MEMORY_DIRECTORY, MIN_FREE_BYTES = "/dev/shm", 8 << 30
 
 STOP_GRACE = 20.0
 """Seconds between the signals SIGINT, SIGTERM and SIGKILL to a layer that has to stop."""
@@ -69,31 +77,37 @@ def _program(name: str) -> list[Command]:
     return [[PYTHON, "-m", "lab.binaries", name]]
 
 
-def _integration(marked: str) -> list[Command]:
-    # Three workers, because the tests mostly wait for servers. One worker runs a whole file, because of its fixtures.
-    pytest = [PYTHON, "-m", "pytest", "--verbose", "--numprocesses=3", "--dist=loadfile", "--no-loadscope-reorder"]
-    return [[*pytest, "tests/integration", f"--ignore={DRILLS}", "-m", marked]]
+def _integration(marked: str, workers: int) -> list[Command]:
+    # The tests mostly wait for servers. One worker runs a whole file, because of its fixtures.
+    xdist = [f"--numprocesses={workers}", "--dist=loadfile", "--no-loadscope-reorder"]
+    return [[*PYTEST, "--verbose", *xdist, "tests/integration", f"--ignore={DRILLS}", "-m", marked]]
 
 
-def _molecule(*, vault: bool) -> list[Command]:
+def _molecule(layer: str) -> list[Command]:
     scenarios = sorted(path.parent.name for path in (ROOT / "molecule").glob("*/molecule.yml"))
-    return [[PYTHON, "-m", "lab.molecule", "test", name] for name in scenarios if (name == "default") is vault]
+    selected = [name for name in scenarios if SCENARIO_LAYERS.get(name, "molecule") == layer]
+    return [[PYTHON, "-m", "lab.molecule", "test", name] for name in selected]
 
 
 LAYERS: dict[str, Callable[[], list[Command]]] = {
-    # Three workers on two cores, because some tests wait.
-    "unit": lambda: [[PYTHON, "-m", "pytest", "--numprocesses=3", "--dist=worksteal", "tests/unit"]],
+    "unit": lambda: [[*PYTEST, "--numprocesses=2", "--dist=worksteal", "tests/unit", "-m", "not (slow or hypothesis)"]],
+    "unit-all": lambda: [[*PYTEST, "tests/unit"]],
     "lint": _lint,
-    "sanity": lambda: [[PYTHON, "-m", "tools.sanity"]],
+    "sanity": lambda: [
+        [PYTHON, "-m", "tools.sanity", "--skip-test=pylint", "--skip-test=pep8"],
+        # These two take more than a minute for tests/, which is not shipped and which ruff checks.
+        [PYTHON, "-m", "tools.sanity", "--test=pylint", "--test=pep8", "--exclude=tests/"],
+    ],
     "openbao": lambda: _program("openbao"),
     "loki": lambda: _program("loki"),
     "step-ca": lambda: _program("step-ca"),
     "vault": lambda: _program("vault"),
-    "integration": lambda: _integration("not vault"),
-    "integration-vault": lambda: _integration("vault or both_products"),
-    "drills": lambda: [[PYTHON, "-m", "pytest", "--verbose", DRILLS]],
-    "molecule": lambda: _molecule(vault=False),
-    "molecule-vault": lambda: _molecule(vault=True),
+    "integration": lambda: _integration("not vault", 4),
+    "integration-vault": lambda: _integration("vault or both_products", 2),
+    "drills": lambda: [[*PYTEST, "--verbose", DRILLS]],
+    "molecule": lambda: _molecule("molecule"),
+    "molecule-alerts": lambda: _molecule("molecule-alerts"),
+    "molecule-vault": lambda: _molecule("molecule-vault"),
     "bench": lambda: [[PYTHON, "-m", "benchmarks"]],
 }
 
@@ -114,17 +128,31 @@ SERVERS = {
 }
 """Server that each layer uses, see `lab.binaries.server`."""
 
+PORT_RANGES = {
+    "integration": 0,
+    "integration-vault": 4,
+    "drills": 6,
+    "molecule": 7,
+    "molecule-alerts": 8,
+    "molecule-vault": 9,
+}
+"""Number of the first port range of each layer, see `lab.processes`. The other layers use range 10."""
+
 # There are more lanes than cores, because a lane mostly waits for servers and hosts. Layers that need only CPU time run
-# with nice, see `LOW_PRIORITY`. With empty caches, the last lane builds the servers. Benchmarks are not included:
+# with nice, see `LOW_PRIORITY`. With empty caches, the last lane builds two servers. Benchmarks are not included:
 # `make bench` needs an idle machine.
 LANES: list[list[str]] = [
     ["openbao", "integration"],
     ["drills"],
     ["molecule"],
-    ["unit", "lint", "sanity"],
-    ["loki", "step-ca", "vault", "molecule-vault", "integration-vault"],
+    ["molecule-alerts"],
+    ["molecule-vault"],
+    ["vault", "integration-vault"],
+    ["lint", "sanity", "unit-all"],
+    ["loki", "step-ca"],
 ]
-LOW_PRIORITY = {"unit", "lint", "sanity", "loki", "step-ca", "vault"}
+LOW_PRIORITY = {"unit-all", "lint", "sanity", "loki", "step-ca", "vault"}
+PYTEST_LAYERS = {"unit", "unit-all", "integration", "integration-vault", "drills"}
 
 
 @dataclass
@@ -242,6 +270,15 @@ class Runner:
             sys.stdout.flush()
 
 
+def _memory_tmpdir() -> dict[str, str]:
+    """Return TMPDIR for a file system in memory, where fsync is free. Return nothing if there is no usable one."""
+    if "TMPDIR" in os.environ or not os.access(MEMORY_DIRECTORY, os.W_OK):
+        return {}
+    status = os.statvfs(MEMORY_DIRECTORY)
+    is_usable = status.f_bavail * status.f_frsize >= MIN_FREE_BYTES and not status.f_flag & os.ST_NOEXEC
+    return {"TMPDIR": MEMORY_DIRECTORY} if is_usable else {}
+
+
 def _start(layer: str, command: Command, *, marked: bool, polite: bool) -> tuple[subprocess.Popen[str], int]:
     """Start a command. Return the process, and a descriptor that gives its CPU seconds after its end."""
     environment = {
@@ -252,8 +289,12 @@ def _start(layer: str, command: Command, *, marked: bool, polite: bool) -> tuple
         # Ansible does not start under a locale that this system lacks.
         "LC_ALL": "C.UTF-8",
         "MYPYPATH": f"{ROOT / '.venv' / 'collections'}{os.pathsep}{TESTS}",
+        # mypy compares the content of each file with its cache, so all checkouts can share one.
+        "MYPY_CACHE_DIR": str(cache_directory() / "mypy"),
         # Keeps the files of the tools out of the developer's ~/.ansible.
         "ANSIBLE_HOME": str(ROOT / ".venv" / "ansible-home"),
+        "LAB_PORT_RANGE": str(PORT_RANGES.get(layer, 10)),
+        **(_memory_tmpdir() if layer in PYTEST_LAYERS else {}),
         **({"LAB_SERVER": SERVERS[layer]} if layer in SERVERS else {}),
     }
     nice = ["nice", "-n", "10"] if polite else []

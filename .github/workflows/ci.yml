@@ -51,4 +51,4 @@ jobs:
           python-version: "3.13"
       - run: make setup PYTHON_BIN=python3.13
       - run: .venv/bin/uv pip install --no-config --python .venv/bin/python "ansible-core==2.21.*"
-      - run: make unit
+      - run: make unit-all

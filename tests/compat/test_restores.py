@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 from lab import Lab
 from lab.binaries import OPENBAO, OPENBAO_2_7, VAULT, VAULT_1_14, Program, binary
-from lab.playbook import FORKED_VAULT_MODULES, Finished, Origin, make_origin, take_snapshot
+from lab.playbook import FORKED_MODULES, Finished, Origin, make_origin, take_snapshot
 from lab.processes import wait_for
 
 ROUNDS = 20
@@ -34,7 +34,7 @@ def switch_server(origin: Origin, program: Program) -> None:
 def recover(origin: Origin, directory: Path) -> Finished:
     origin.cluster.wipe_and_start()
     playbook = origin.playbook(directory, login=origin.seed.recovery, vault_recovery_redundancy_timeout=0)
-    return replace(playbook, env=FORKED_VAULT_MODULES).run()
+    return replace(playbook, env=FORKED_MODULES).run()
 
 
 @pytest.mark.parametrize("target", [VAULT, OPENBAO], ids=lambda program: program.name)

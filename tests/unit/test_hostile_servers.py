@@ -103,6 +103,7 @@ def test_negative_chunk_size_does_not_bypass_the_size_limit() -> None:
         assert transport.fetch(url, None, 10) == transport.Response(200)
 
 
+@pytest.mark.slow
 def test_small_chunks_do_not_multiply_the_memory() -> None:
     response = CHUNKED % 200 + b"1\r\nx\r\n" * 50_000 + b"0\r\n\r\n"
     with serve(lambda peer: peer.sendall(response)) as url, limit_memory(3 * MIB):
@@ -126,6 +127,7 @@ def test_invalid_redirect_is_reported(name: str, location: bytes) -> None:
     ],
     ids=["prometheus", "loki", "step_ca"],
 )
+@pytest.mark.slow
 def test_endless_response_times_out(query: Callable[[str], object]) -> None:
     done = threading.Event()
 

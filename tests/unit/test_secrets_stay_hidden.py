@@ -107,6 +107,7 @@ def test_unexpected_exception_propagates(monkeypatch: pytest.MonkeyPatch) -> Non
         glue.SecurityDrModule({}).run(raise_key_error)
 
 
+@pytest.mark.slow
 def test_no_planted_secret_reaches_syslog_or_a_result(clean: Path) -> None:
     isolated = ["unshare", "--map-root-user", "--mount", "--net"]
     if subprocess.run([*isolated, "true"], check=False).returncode:

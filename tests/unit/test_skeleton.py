@@ -40,12 +40,6 @@ MODULE_UTILS = python_files("plugins/module_utils")
 PLAYBOOKS = sorted((ROOT / "playbooks").glob("*.yml"))
 
 each_module = pytest.mark.parametrize("module", MODULES, ids=lambda path: path.stem)
-each_module_util = pytest.mark.parametrize(
-    "core", MODULE_UTILS, ids=lambda path: str(path.relative_to(PLUGINS / "module_utils"))
-)
-each_plugin = pytest.mark.parametrize(
-    "plugin", python_files("plugins"), ids=lambda path: str(path.relative_to(PLUGINS))
-)
 
 
 @cache
@@ -65,6 +59,7 @@ def load_yaml_constant(path: Path, name: str) -> Any:
     pytest.fail(f"{path.relative_to(ROOT)} has no {name}")
 
 
+@cache
 def imports(path: Path) -> set[str]:
     """Return the absolute imports of a file."""
     imported_names: set[str] = set()
@@ -206,25 +201,22 @@ def test_module_is_within_the_size_limits(module: Path) -> None:
     assert main.end_lineno - main.lineno + 1 <= MAX_MAIN_LINES
 
 
-@each_module_util
-def test_module_util_is_within_the_size_limit(core: Path) -> None:
-    assert len(core.read_text(encoding="utf-8").splitlines()) <= MAX_MODULE_UTIL_LINES
+def test_module_utils_are_within_the_size_limit() -> None:
+    assert [path for path in MODULE_UTILS if path.read_bytes().count(b"\n") > MAX_MODULE_UTIL_LINES] == []
 
 
-@each_module_util
-def test_module_util_does_not_import_ansible(core: Path) -> None:
-    imported_names = get_top_level_packages(imports(core))
-    assert "ansible_collections" not in imported_names, (
-        "use relative imports: the agent loads the package under another name"
-    )
-    if core != PLUGINS / "module_utils" / "module.py":
-        assert "ansible" not in imported_names
+def test_module_utils_do_not_import_ansible() -> None:
+    """They use relative imports, because the agent loads the package under another name and without Ansible."""
+    found = {path: get_top_level_packages(imports(path)) & {"ansible", "ansible_collections"} for path in MODULE_UTILS}
+    assert {path: names for path, names in found.items() if names} == {PLUGINS / "module_utils/module.py": {"ansible"}}
 
 
-@each_plugin
-def test_a_plugin_runs_on_python_3_9(plugin: Path) -> None:
-    statements = [node for node in parse(plugin).body if isinstance(node, ast.ImportFrom)]
-    assert any(node.module == "__future__" and node.names[0].name == "annotations" for node in statements)
+def test_plugins_run_on_python_3_9() -> None:
+    def postpones_annotations(plugin: Path) -> bool:
+        statements = [node for node in parse(plugin).body if isinstance(node, ast.ImportFrom)]
+        return any(node.module == "__future__" and node.names[0].name == "annotations" for node in statements)
+
+    assert [plugin for plugin in python_files("plugins") if not postpones_annotations(plugin)] == []
 
 
 def test_execution_environment_provides_all_plugin_imports() -> None:
@@ -246,10 +238,9 @@ def test_ansible_test_ignores_nothing() -> None:
     assert not list((ROOT / "tests" / "sanity").glob("ignore*"))
 
 
-@pytest.mark.parametrize("path", python_files("plugins", "tests"), ids=lambda path: str(path.relative_to(ROOT)))
-def test_file_has_a_license_header(path: Path) -> None:
-    head = path.read_text(encoding="utf-8").splitlines()[:5]
-    assert "# SPDX-License-Identifier: GPL-3.0-or-later" in head
+def test_files_have_a_license_header() -> None:
+    line = b"# SPDX-License-Identifier: GPL-3.0-or-later"
+    assert [path for path in python_files("plugins", "tests") if line not in path.read_bytes().splitlines()[:5]] == []
 
 
 @pytest.mark.parametrize("role", sorted(path.name for path in (ROOT / "roles").iterdir()))

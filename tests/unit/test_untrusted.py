@@ -91,6 +91,7 @@ def hostile(valid: Any) -> list[bytes]:
     return [*INVALID, *(json.dumps(value).encode() for value in mutate(valid))]
 
 
+@pytest.mark.slow
 def test_only_the_reader_parses_json() -> None:
     found = []
     for path in PLUGINS.rglob("*.py"):
@@ -214,6 +215,7 @@ VAULT_RESPONSES = {
 
 
 @pytest.mark.parametrize("path", VAULT_RESPONSES)
+@pytest.mark.slow
 def test_hostile_vault_node_does_not_hide_the_others(vault: FakeVault, path: str) -> None:
     node(vault, OTHER, 429)
     for name, valid in VAULT_RESPONSES.items():

@@ -380,6 +380,7 @@ class Killer:
         return True
 
 
+@pytest.mark.slow
 def test_run_after_a_kill_at_any_point_completes_the_installation(
     host: FakeHost, tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:

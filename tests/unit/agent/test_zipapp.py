@@ -38,6 +38,7 @@ def list_archive(content: bytes) -> list[str]:
         return archive.namelist()
 
 
+@pytest.mark.slow
 def test_build_is_reproducible(content: bytes) -> None:
     assert zipapp.build(sys.executable) == content
     with zipfile.ZipFile(io.BytesIO(content)) as archive:
@@ -82,6 +83,7 @@ def test_bytecode_is_used_and_other_python_versions_fall_back_to_source(content:
     assert outputs["same"] == outputs["other"] != ""
 
 
+@pytest.mark.slow
 def test_contains_only_sources_if_the_interpreter_is_missing() -> None:
     members = list_archive(zipapp.build("/nonexistent/python3"))
     assert "custodes/agent/cli.py" in members
@@ -120,6 +122,7 @@ def test_imports_in_functions_are_included_and_non_modules_are_ignored() -> None
     assert sources["deep/er/__init__.py"] == b"# real\n"
 
 
+@pytest.mark.slow
 def test_runs_isolated_from_an_empty_directory(content: bytes, tmp_path: Path) -> None:
     agent = tmp_path / "bin" / "custodes"
     agent.parent.mkdir()
@@ -159,10 +162,11 @@ class TestModule:
         monkeypatch.setattr(zipapp, "build", build_once)
         return Runner(capsys, "agent_install", path=str(tmp_path / "custodes"), interpreter=sys.executable)
 
+    @pytest.mark.slow
     def test_install_is_idempotent_and_supports_check_mode(
         self, install: Runner, content: bytes, tmp_path: Path
     ) -> None:
-        results = install.four_runs()
+        results = install.check_and_apply_twice()
         assert (tmp_path / "custodes").read_bytes() == content
         assert results[0]["diff"]["before"] == ""
         assert "custodes/agent/cli.py" in results[0]["diff"]["after"]
@@ -177,7 +181,7 @@ class TestModule:
             agent.write_bytes(b"#!/bin/sh\nexit 0\n")
         else:
             agent.chmod(0o777)
-        install.four_runs()
+        install.check_and_apply_twice()
         assert agent.stat().st_mode & 0o7777 == 0o755
 
     def test_missing_directory(self, install: Runner, tmp_path: Path) -> None:

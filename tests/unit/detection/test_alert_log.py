@@ -401,6 +401,7 @@ def check_killed(kills: list[int], max_bytes: int) -> None:
 
 
 @pytest.mark.parametrize("max_bytes", [LARGE_MAX_BYTES, 700])
+@pytest.mark.slow
 def test_every_event_is_logged_once_after_a_kill_at_any_point(max_bytes: int) -> None:
     steps: list[int] = []
     with tempfile.TemporaryDirectory() as name, killed_at(0) as operations:

@@ -74,6 +74,7 @@ def test_any_content_is_loaded_as_written(
     assert load(path) == Baseline(content, host, "2026-11-25T06:00:00Z")
 
 
+@pytest.mark.slow
 def test_any_changed_added_or_missing_byte_is_detected(path: Path) -> None:
     write(path, ITEMS, NOW, "web1")
     original = path.read_bytes()

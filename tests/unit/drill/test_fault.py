@@ -86,6 +86,7 @@ def test_roll_back_stops_the_timer(host: Host, tmp_path: Path) -> None:
     assert host.injector(tmp_path).roll_back(LOKI, 5) == {"changed": False, "fault": None}
 
 
+@pytest.mark.slow
 def test_rolled_back_by_the_timer(host: Host, tmp_path: Path) -> None:
     host.injector(tmp_path).inject(LOKI, 600, 5)
     host.active = True
@@ -224,6 +225,7 @@ class TestWithoutSystemd:
         file.touch()
         return faults.Fault("file", "rm healthy", ["rm", str(file)], ["touch", str(file)], ["test", "-e", str(file)])
 
+    @pytest.mark.slow
     def test_rolled_back_by_the_timer(self, fault: faults.Fault, tmp_path: Path) -> None:
         injector = FaultInjector(tmp_path / "state", systemd=False)
         injector.inject(fault, 3, 5)

@@ -158,6 +158,7 @@ def test_the_error_includes_the_log_if_vault_exits(tmp_path: Path) -> None:
     assert not (tmp_path / "node").exists()
 
 
+@pytest.mark.slow
 def test_a_vault_that_hangs_is_killed(tmp_path: Path) -> None:
     with make_ephemeral_node(tmp_path, "echo $$ > ../pid; exec sleep 60", 3.0) as ephemeral_node:
         with pytest.raises(EscrowError, match=r"did not respond within 3 s"):

@@ -136,6 +136,7 @@ def test_a_directory_prepared_in_tmp_is_refused(root: Path, operation: str) -> N
 
 
 @pytest.mark.parametrize("operation", IN_DIRECTORY)
+@pytest.mark.slow
 def test_a_directory_swapped_at_any_moment_redirects_nothing(root: Path, operation: str) -> None:
     """Pause before each system call in turn, and let Mallory replace a directory with a link during the pause."""
     before, calls, pause_at = describe(root / "victim"), 0, 0

@@ -59,6 +59,7 @@ def find_unexplained_changes(source: str) -> list[int]:
     return [call.lineno for call in calls if REASON not in lines[call.lineno - 1]]
 
 
+@pytest.mark.slow
 def test_plugins_change_files_only_through_host() -> None:
     files = [file for file in PLUGINS.rglob("*.py") if file.parent != PLUGINS / "module_utils" / "host"]
     assert len(files) > 100

@@ -107,6 +107,7 @@ class TestAcquire:
         release(tmp_path, this_run, "recovery")
 
     @pytest.mark.parametrize("environment", [{"TZ": "Asia/Tokyo"}, {"LC_ALL": "de_DE.UTF-8"}, {"PATH": "/nowhere"}])
+    @pytest.mark.slow
     def test_clock_locale_and_programs_do_not_matter(
         self, other: Run, tmp_path: Path, environment: dict[str, str]
     ) -> None:

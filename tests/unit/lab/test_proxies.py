@@ -45,6 +45,7 @@ class Server(BaseHTTPRequestHandler):
         ("no_proxy", "", "localhost,127.0.0.1"),
     ],
 )
+@pytest.mark.slow
 def test_requests_to_loopback_bypass_the_proxy(name: str, kept: str, direct: str) -> None:
     proxies = {
         key: UNREACHABLE for scheme in ("http", "https") for key in (f"{scheme}_proxy", f"{scheme}_PROXY".upper())

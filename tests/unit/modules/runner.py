@@ -48,7 +48,7 @@ class Runner:
         assert result.get("failed") is True, result
         return result
 
-    def four_runs(self, **options: Any) -> list[Result]:
+    def check_and_apply_twice(self, **options: Any) -> list[Result]:
         """Run in check mode and normally, then repeat both. Verify the check mode prediction and idempotence."""
         results = [self(check=check, **options) for check in (True, False, True, False)]
         assert [result.get("failed", False) for result in results] == [False] * 4, results

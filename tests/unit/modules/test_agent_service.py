@@ -40,7 +40,7 @@ def run(host: FakeHost, capsys: pytest.CaptureFixture[str]) -> Runner:
 
 
 def test_check_mode_predicts_the_installation(run: Runner) -> None:
-    predicted, applied, _again, last = run.four_runs()
+    predicted, applied, _again, last = run.check_and_apply_twice()
     assert predicted["diff"] == applied["diff"]
     assert predicted["changes"] == applied["changes"]
     assert (applied["ran"], last["ran"]) == (True, False)

@@ -58,23 +58,24 @@ def spire(tmp_path: Path) -> tuple[str, str, str]:
     return str(program), first, second
 
 
+@pytest.mark.slow
 def test_rotates_the_spire_authority(spire: tuple[str, str, str], capsys: Capture) -> None:
     program, first, second = spire
     run = Runner(capsys, "ca_issuer", provider="spire", spire_server=program)
     info = Runner(capsys, "ca_issuer_info", provider="spire", spire_server=program)
-    predicted, prepared, _again, after = run.four_runs(state="prepared")
+    predicted, prepared, _again, after = run.check_and_apply_twice(state="prepared")
     assert predicted["issuer"] is None
     assert (prepared["issuer"]["id"], prepared["issuer"]["state"], after["issuer"]) == (
         second,
         "standby",
         prepared["issuer"],
     )
-    *_rest, active = run.four_runs(state="active", name=second)
+    *_rest, active = run.check_and_apply_twice(state="active", name=second)
     assert (active["issuer"]["state"], active["issuer"]["subject"]) == ("active", "CN=second")
     assert "confirm: true" in run.fails(state="retired", name=first)["msg"]
     assert "the active authority" in run.fails(state="retired", name=second, confirm=True)["msg"]
     assert [issuer["state"] for issuer in info()["issuers"]] == ["active", "old"]
-    run.four_runs(state="retired", name=first, confirm=True)
+    run.check_and_apply_twice(state="retired", name=first, confirm=True)
     assert [(issuer["id"], issuer["certificate"] is None) for issuer in info()["issuers"]] == [
         (second, False),
         (first, True),

@@ -40,7 +40,7 @@ class TestOperatorInit:
 
     def test_writes_the_keys_to_a_file(self, run: Runner, fresh: FakeVault, tmp_path: Path) -> None:
         file = tmp_path / "init.json"
-        before, applied, _again, after = run.four_runs(output_file=str(file))
+        before, applied, _again, after = run.check_and_apply_twice(output_file=str(file))
         assert (before["initialized"], applied["initialized"], after["initialized"]) == (False, True, True)
         assert applied["output_file"] == str(file)
         assert json.loads(file.read_text())["unseal_keys_b64"] == INIT["keys_base64"]
@@ -93,7 +93,7 @@ class TestUnseal:
         sealed(vault)
         run = for_vault(capsys, "vault_unseal", key_shares=SHARES)
         vault.on("GET", "sys/init", {"initialized": True})
-        before, applied, _again, _after = run.four_runs()
+        before, applied, _again, _after = run.check_and_apply_twice()
         assert (before["sealed"], applied["sealed"], applied["progress"], applied["threshold"]) == (True, False, 0, 2)
         assert len(vault.sent("PUT", "sys/unseal")) == 2
         assert not any(share in run.output for share in SHARES)
@@ -165,7 +165,7 @@ class TestTokenRevoke:
 
         vault.on("GET", "auth/token/lookup-self", call=respond).on("POST", "auth/token/revoke-self", call=respond)
         run = for_vault(capsys, "vault_token_revoke", token="hvs.theToken")
-        assert [result["revoked"] for result in run.four_runs()] == [True, True, False, False]
+        assert [result["revoked"] for result in run.check_and_apply_twice()] == [True, True, False, False]
         assert vault.tokens_at(URL) == {"hvs.theToken"}
         assert "hvs.theToken" not in run.output
 
@@ -187,7 +187,7 @@ class TestStepDown:
 
         vault.on("PUT", "sys/step-down", call=hand_over)
         run = for_vault(capsys, "vault_step_down", token="hvs.theToken")
-        before, applied, _again, after = run.four_runs()
+        before, applied, _again, after = run.check_and_apply_twice()
         assert (before["leader_address"], applied["leader_address"], after["leader_address"]) == (None, OTHER, None)
         assert (applied["was_leader"], after["was_leader"]) == (True, False)
         assert len(vault.sent("PUT", "sys/step-down")) == 1
@@ -210,7 +210,7 @@ class TestAuditFile:
         vault.on("GET", "sys/audit", call=lambda _request: Answer(200, {"data": dict(devices)}))
         vault.on("PUT", "sys/audit/file", call=enable)
         run = for_vault(capsys, "vault_audit_file", token="hvs.theToken", file_path="/var/log/vault/audit.log")
-        assert {result["file_path"] for result in run.four_runs()} == {"/var/log/vault/audit.log"}
+        assert {result["file_path"] for result in run.check_and_apply_twice()} == {"/var/log/vault/audit.log"}
         assert devices["file/"] == {"type": "file", "options": {"file_path": "/var/log/vault/audit.log"}}
 
     @pytest.mark.parametrize(

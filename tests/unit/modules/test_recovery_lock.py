@@ -25,7 +25,7 @@ def test_locks_a_node_for_one_holder(run: Runner, tmp_path: Path, monkeypatch: p
     monkeypatch.setattr(node_lock, "RACE_GRACE_PERIOD", 0)
     assert run(check=True)["locked"] is True
     assert not list(tmp_path.iterdir())
-    results = run.four_runs()
+    results = run.check_and_apply_twice()
     assert all(result["locked"] and result["free_bytes"] > 0 for result in results)
     for check in (True, False):
         refusal = run(check=check, holder=BOB)

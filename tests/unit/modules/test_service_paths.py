@@ -45,15 +45,15 @@ def read_permissions(path: Path) -> tuple[int, int]:
 
 def test_only_the_last_directory_belongs_to_the_service(attacker: Attacker, directory: Runner) -> None:
     path = attacker.directory / "shared/state"
-    directory.four_runs(path=str(path), owner="nobody")
+    directory.check_and_apply_twice(path=str(path), owner="nobody")
     assert [read_permissions(path.parent), read_permissions(path)] == [(0, 0o755), (UID, 0o770)]
-    directory.four_runs(path=str(path), mode="0700")
+    directory.check_and_apply_twice(path=str(path), mode="0700")
     assert read_permissions(path) == (UID, 0o700)
 
 
 def test_own_link_is_followed(directory: Runner, tmp_path: Path) -> None:
     (tmp_path / "link").symlink_to("disk")
-    assert directory.four_runs(path=f"{tmp_path}/link/")[1]["path"] == str(tmp_path / "disk")
+    assert directory.check_and_apply_twice(path=f"{tmp_path}/link/")[1]["path"] == str(tmp_path / "disk")
 
 
 @pytest.mark.parametrize("path", ["link", "link/", "link/new", "link/new/newer"])
@@ -114,6 +114,7 @@ OPERATIONS: dict[str, Callable[[str], object]] = {
     ],
     ids=["directory", "file"],
 )
+@pytest.mark.slow
 def test_attacker_who_wins_every_race_gains_nothing(
     attacker: Attacker, monkeypatch: pytest.MonkeyPatch, operation: str, attack: str
 ) -> None:
@@ -151,12 +152,12 @@ def file(capsys: pytest.CaptureFixture[str]) -> Runner:
 def test_file_keeps_its_owner_and_can_be_emptied_and_removed(attacker: Attacker, file: Runner) -> None:
     attacker.run("echo old > file")
     path = attacker.home / "file"
-    results = file.four_runs(path=str(path), mode="0640", _ansible_diff=True)
+    results = file.check_and_apply_twice(path=str(path), mode="0640", _ansible_diff=True)
     assert [results[0]["diff"][side] for side in ("before", "after")] == ["old\n", "new text\n"]
     assert (path.read_text(), read_permissions(path)) == ("new text\n", (UID, 0o640))
-    assert "diff" not in file.four_runs(path=str(path), content="", uid=0)[0]
+    assert "diff" not in file.check_and_apply_twice(path=str(path), content="", uid=0)[0]
     assert (path.read_text(), read_permissions(path)) == ("", (0, 0o644))
-    file.four_runs(path=str(path), state="absent")
+    file.check_and_apply_twice(path=str(path), state="absent")
     assert not path.exists()
 
 

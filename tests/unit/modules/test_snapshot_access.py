@@ -53,7 +53,7 @@ def access(capsys: pytest.CaptureFixture[str], server: Server) -> Runner:
 
 
 def test_creates_policy_and_role(access: Runner, server: Server) -> None:
-    results = access.four_runs()
+    results = access.check_and_apply_twice()
     assert [result["role_id"] for result in results] == [None, "the-role-id", "the-role-id", "the-role-id"]
     assert server.storage[ROLE]["token_policies"] == ["vault-snapshot"]
     assert server.storage[ROLE]["token_no_default_policy"] is True
@@ -73,7 +73,7 @@ def test_corrects_drift(access: Runner, server: Server, path: str, drift: dict[s
     access()
     original = dict(server.storage[path])
     server.storage[path].update(drift)
-    access.four_runs()
+    access.check_and_apply_twice()
     assert server.storage[path] == original
 
 
@@ -97,7 +97,7 @@ def test_hosts_can_enable_the_mount_simultaneously(access: Runner, server: Serve
 
 def test_writes_only_the_policy_without_a_role(access: Runner, server: Server) -> None:
     access.options.pop("role")
-    access.four_runs()
+    access.check_and_apply_twice()
     assert ROLE not in server.storage
     assert "approle/" not in server.storage["sys/auth"]
 

@@ -44,7 +44,7 @@ class TestTake:
     def test_keeps_a_snapshot_that_is_younger_than_max_age(
         self, run: Runner, cluster: FakeVault, tmp_path: Path
     ) -> None:
-        before, applied, _again, after = run.four_runs(max_age=3600)
+        before, applied, _again, after = run.check_and_apply_twice(max_age=3600)
         assert before["path"] == str(tmp_path)
         assert Path(applied["path"]).read_bytes() == VALID_ARCHIVE
         assert after["path"] == applied["path"]

@@ -42,7 +42,7 @@ def test_option_spec_matches_the_options_of_all_stores() -> None:
 
 class TestBackup:
     def test_stores_a_snapshot_once_per_interval(self, backup: Runner, tmp_path: Path) -> None:
-        before, applied, _again, after = backup.four_runs(min_interval=3600)
+        before, applied, _again, after = backup.check_and_apply_twice(min_interval=3600)
         assert [before["result"], applied["result"], after["result"]] == ["success", "success", "skipped"]
         assert "valid snapshot" in after["skip_reason"]
         name = applied["snapshot"]["name"]
@@ -76,7 +76,7 @@ class TestStores:
         assert (listing["changed"], listing["latest"]["name"]) == (False, name)
         assert len(listing["snapshots"]) == 2
         fetch = Runner(capsys, "vault_snapshot_fetch", stores=stores, dest=str(tmp_path / "x.snap"))
-        before, applied, _again, after = fetch.four_runs()
+        before, applied, _again, after = fetch.check_and_apply_twice()
         assert [before["verified"], applied["verified"], after["verified"]] == [False, True, True]
         assert after["sha256"] == applied["sha256"]
         (tmp_path / "a" / name).write_bytes(VALID_ARCHIVE[:-1])

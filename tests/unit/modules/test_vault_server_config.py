@@ -57,7 +57,7 @@ def run(
 
 
 def test_check_mode_predicts_the_changes(run: Runner, tmp_path: Path) -> None:
-    predicted, applied, _again, last = run.four_runs()
+    predicted, applied, _again, last = run.check_and_apply_twice()
     assert predicted["changed_paths"] == applied["changed_paths"]
     assert predicted["diff"] == applied["diff"]
     assert last["changed_paths"] == []

@@ -187,6 +187,7 @@ def make_trickle_handler(piece: bytes, head: bytes = b"") -> object:
     ],
 )
 @GET_AND_POST
+@pytest.mark.slow
 def test_unresponsive_server_does_not_block_beyond_the_deadline(treatment: Any, send_request: Any) -> None:
     with serving(treatment) as server:
         assert expect_http_error(make_url(server), timeout=SHORT_TIMEOUT, send_request=send_request).kind in (
@@ -229,6 +230,7 @@ def test_server_that_does_not_read_the_request_does_not_block() -> None:
     ],
 )
 @GET_AND_POST
+@pytest.mark.slow
 def test_response_with_an_endless_body_is_valid(head: bytes, send_request: Any) -> None:
     def handle(sock: socket.socket) -> None:
         read_request(sock)

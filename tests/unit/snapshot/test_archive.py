@@ -432,6 +432,7 @@ for field in ("Index", "Term", "Size"):
 class TestDamaged:
     @pytest.mark.parametrize("chunk", [1, 2**20])
     @pytest.mark.parametrize("case", DAMAGED_ARCHIVES)
+    @pytest.mark.slow
     def test_error_names_the_damage(self, case: str, chunk: int) -> None:
         build, message = DAMAGED_ARCHIVES[case]
         error = get_error(build(), chunk)
@@ -452,6 +453,7 @@ class TestDamaged:
         state = encode_entry("core/a", secret) + uvarint(30) + b"\x0a\x03abc" + secret
         assert secret.decode() not in get_error(with_state(state))
 
+    @pytest.mark.slow
     def test_detects_every_changed_byte(self) -> None:
         rng = random.Random(20261124)  # noqa: S311
         accepted = []
@@ -553,6 +555,7 @@ class TestMemory:
     MEMORY_LIMIT = 2 * archive.INFLATE_SIZE + 2 * archive.READ_SIZE + 2**19
 
     @pytest.mark.parametrize("place", BOMBS)
+    @pytest.mark.slow
     def test_stops_early_at_a_gzip_bomb(self, place: str) -> None:
         head, message = BOMBS[place]
         data = make_gzip_bomb(head())
@@ -566,6 +569,7 @@ class TestMemory:
         # The reader stopped the decompression at the error, not at the end of the data.
         assert len(reader._gzip.unconsumed_tail) > len(data) // 2
 
+    @pytest.mark.slow
     def test_accepts_a_highly_compressible_value_in_bounded_memory(self) -> None:
         size = 64 * 2**20
         prefix = b"\x0a\x06core/a\x12" + uvarint(size)
@@ -584,6 +588,7 @@ class TestMemory:
             reader.finish()
 
     @pytest.mark.parametrize("mebibytes", [4, 64])
+    @pytest.mark.slow
     def test_memory_does_not_depend_on_the_size_of_the_snapshot(self, tmp_path: Path, mebibytes: int) -> None:
         path = tmp_path / "vault.snap"
         archives.write_archive(path, archives.Entries(mebibytes * 2**20, 2**16, 2**19), level=0)

@@ -114,6 +114,7 @@ def test_many_damaged_manifests_hide_nothing(directory: Path, tmp_path: Path) ->
     assert (upload.problem, upload.prune_problem, upload.pruned, len(upload.warnings)) == (None, None, [OLD], 4)
 
 
+@pytest.mark.slow
 def test_wrong_value_in_each_manifest_field(directory: Path, tmp_path: Path) -> None:
     copy_old(directory, NEW)
     store, path = FilesystemStore(str(directory)), directory / f"{NEW}.json"

@@ -589,7 +589,7 @@ class TestModule:
 
     def test_check_mode_and_idempotence(self, module: Runner, host: Host, tmp_path: Path) -> None:
         bundles = [{"path": str(tmp_path / "app.pem"), "mode": "0600"}]
-        _check, applied, _again, _last = module.four_runs(roots=[make_root("old", OLD)], bundles=bundles)
+        _check, applied, _again, _last = module.check_and_apply_twice(roots=[make_root("old", OLD)], bundles=bundles)
         assert applied["changed_files"] == [str(host.anchors / "old.crt"), str(tmp_path / "app.pem")]
         assert applied["roots"][0]["fingerprint_sha256"] == fingerprint(OLD)
         assert (applied["diff"][0]["before"], applied["diff"][0]["after"]) == ("", OLD.pem.decode())
@@ -623,7 +623,7 @@ class TestModule:
         assert "without an endpoint scan" in result["msg"]
         now = dt.datetime.now(dt.timezone.utc).isoformat()
         scan_result = {"name": "www:443", "anchor": {"fingerprint_sha256": fingerprint(NEW)}, "checked_at": now}
-        module.four_runs(roots=[make_root("old", OLD, "absent")], endpoint_scan=[scan_result])
+        module.check_and_apply_twice(roots=[make_root("old", OLD, "absent")], endpoint_scan=[scan_result])
         # The root is already removed, so no scan is required.
         assert not module(roots=[make_root("old", OLD, "absent")])["changed"]
         assert not list(host.anchors.iterdir())

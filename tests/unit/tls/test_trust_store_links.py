@@ -82,7 +82,7 @@ def test_links_of_the_distribution_are_followed(attacker: Attacker, module: Runn
     (attacker.directory / "lib").mkdir()
     (attacker.directory / "lib/cacerts").symlink_to("../app/ca.pem")
     (attacker.directory / "default").symlink_to(attacker.directory / "lib")
-    module.four_runs(bundles=[{"path": str(attacker.directory / "default/cacerts")}])
+    module.check_and_apply_twice(bundles=[{"path": str(attacker.directory / "default/cacerts")}])
     assert (attacker.directory / "lib/cacerts").is_symlink()
     assert NEW.pem in (attacker.home / "ca.pem").read_bytes()
     assert (attacker.home / "ca.pem").stat().st_uid == UID
@@ -103,6 +103,7 @@ def test_planted_keystore_or_password_is_refused(attacker: Attacker, name: str) 
 
 
 @pytest.mark.parametrize("name", ["trust.p12", "password"])
+@pytest.mark.slow
 def test_keytool_never_opens_a_file_of_the_application(attacker: Attacker, name: str) -> None:
     """The attacker creates the link each time that keytool starts, and removes the link afterwards."""
     attacker.run("echo changeit > password; touch trust.p12")

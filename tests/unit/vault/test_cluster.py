@@ -236,6 +236,7 @@ class TestWait:
         assert sum(clock.slept) == 60
 
     @pytest.mark.parametrize("status", [501, 503, None])
+    @pytest.mark.slow
     def test_waits_for_a_node_that_is_not_running_yet(self, vault: FakeVault, clock: Clock, status: int | None) -> None:
         node(vault, URL, 200)
         down(vault, OTHER) if status is None else node(vault, OTHER, status, cluster_id=None)

@@ -267,6 +267,7 @@ def test_invalid_configuration_is_rejected(config: dict[str, Any], message: str)
         Options.from_config(config)
 
 
+@pytest.mark.slow
 def test_scan_in_a_child_process_has_the_same_result(authority: Authority) -> None:
     expiring_cert, _key = authority.issue("soon2", days=3)
     with serving(b"HTTP/1.1 503 No\r\nContent-Length: 0\r\n\r\n") as server:

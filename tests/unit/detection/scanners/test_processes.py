@@ -441,7 +441,7 @@ def test_real_miner_by_its_file_name(start: Callable[..., int], tmp_path: Path) 
     pid = start([copy_sleep_binary(tmp_path / "xmrig"), "60"])
     rules = scan_process(pid)
     assert rules["process.miner_name"].subject == str(tmp_path / "xmrig")
-    assert ("process.temporary_executable" in rules) == str(tmp_path).startswith("/tmp/")
+    assert ("process.temporary_executable" in rules) == str(tmp_path).startswith(("/tmp/", "/dev/shm/"))
 
 
 def test_real_miner_by_its_first_argument(start: Callable[..., int]) -> None:
@@ -476,6 +476,7 @@ def test_real_program_with_the_name_of_a_kernel_thread(start: Callable[..., int]
     assert set(scan_process(pid)) == {"process.kernel_thread_imitation"}
 
 
+@pytest.mark.slow
 def test_real_process_after_its_main_thread_exits(start: Callable[..., int]) -> None:
     code = (
         "import ctypes, threading, time; "
