@@ -136,7 +136,7 @@
                 tasks_from: finish
                 rolespec_validate: false
 
-        - name: Discard the journal if the cluster is already recovered
+        - name: Delete the progress file journal.json if the cluster is already recovered
           custodes.security_dr.vault_recovery_record:
             state: discarded
             directory: "{{ __vault_recovery_run.holder.directory }}"

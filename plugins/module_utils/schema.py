@@ -12,7 +12,7 @@ from typing import Any
 MAX_ITEMS = 256
 MAX_TEXT_LENGTH = 512
 MAX_NUMBER = 2**37
-"""Upper limit of numbers. Every smaller number is also a valid Unix time."""
+"""Upper limit for numeric values, chosen so that each value can be converted to a date."""
 
 
 def sanitize(value: object, schema: Any) -> Any:

@@ -138,7 +138,7 @@ def _sign_or_verify(module: SecurityDrModule, signer: Any) -> dict[str, Any]:
     if options["state"] == "signed":
         if path.is_dir():
             raise DrillError(
-                f"Cannot sign {path}: it is a directory. Set path to one record, after you have checked that record."
+                f"Cannot sign {path}: it is a directory. Set the path option to one record, after you have checked that record."
             )
         return {"changed": signature.sign(path, signer, check_mode=module.check_mode)}
     records = chain.read_records(path)

@@ -32,7 +32,7 @@ options:
     elements: str
     required: true
   role:
-    description: Path of an AppRole that gets a new secret ID. If the role is locked out, the module unlocks it.
+    description: Path of an AppRole. The module creates a new secret ID for the role, and unlocks the role if needed.
     type: str
   policies:
     description: Policies of a new token, which expires after one hour. An alternative to O(role).

@@ -64,7 +64,7 @@ def test_results_before_a_failure_are_kept(
     monkeypatch.setenv(_measure.RESULTS, str(tmp_path / "results"))
     assert _measure.main(measure) == 1
     assert "FAILED: the script ended with exit status 3" in capsys.readouterr().err
-    result = runner.read("it", tmp_path / "results")
+    result = runner.read("example", tmp_path / "results")
     assert (result.rows, result.failure) == ([FAST], "the script ended with exit status 3")
 
 

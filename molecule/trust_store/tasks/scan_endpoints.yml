@@ -8,7 +8,7 @@
   become: false
   run_once: true
 
-- name: Find the root of every endpoint
+- name: Find the root CA of every endpoint
   custodes.security_dr.tls_endpoint_info:
     endpoints:
       - {host: "{{ hostvars['app-1'].ansible_host }}", port: 8443}

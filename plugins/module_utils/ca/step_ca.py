@@ -58,7 +58,7 @@ class StepCa:
     ) -> None:
         self.url = url.rstrip("/")
         if not self.url.startswith("https://"):
-            raise CaError(f"'{url}' is not a valid step-ca URL. Set url to https://HOST:PORT.")
+            raise CaError(f"'{url}' is not a valid step-ca URL. Set the url option to https://HOST:PORT.")
         if session is None and REQUESTS_IMPORT_ERROR is not None:
             raise CaError(
                 f"Cannot import the Python library requests, which step-ca needs: {REQUESTS_IMPORT_ERROR}. Install it."
@@ -134,7 +134,7 @@ class StepCa:
         response = self._call("POST", "1.0/sign", body)
         chain = response.get("certChain") or [pem for pem in (response.get("crt"), response.get("ca")) if pem]
         if not chain or not isinstance(chain, list) or not all(isinstance(pem, str) for pem in chain):
-            raise CaError(f"{self.url}/1.0/sign returned no certificate. Check that url is the address of step-ca.")
+            raise CaError(f"{self.url}/1.0/sign returned no certificate. Check that the url option is the address of step-ca.")
         return list(chain)
 
     def _fetch_private_jwk(self, provisioner: str, password: str) -> dict[str, Any]:
@@ -150,7 +150,7 @@ class StepCa:
         encrypted = matches[0].get("encryptedKey")
         if not encrypted:
             raise CaError(
-                f"The provisioner '{provisioner}' of {self.url} does not publish its encrypted key. Set provisioner to "
+                f"The provisioner '{provisioner}' of {self.url} does not publish its encrypted key. Set the provisioner option to "
                 "a JWK provisioner that publishes its key."
             )
         key = matches[0].get("key")
@@ -173,7 +173,7 @@ class StepCa:
     def _fetch_certificates(self, path: str) -> list[str]:
         pems = self._call("GET", path).get("crts")
         if not isinstance(pems, list) or not all(isinstance(pem, str) for pem in pems):
-            raise CaError(f"{self.url}/{path} returned no certificates. Check that url is the address of step-ca.")
+            raise CaError(f"{self.url}/{path} returned no certificates. Check that the url option is the address of step-ca.")
         return pems
 
     def _call(self, method: str, path: str, body: Any = None) -> Mapping[str, Any]:
@@ -192,7 +192,7 @@ class StepCa:
             response = finish_in_time(send, self._timeout)
         except DataError as error:
             raise CaError(
-                f"{method} {request_url} returned an invalid response: {error}. Check that url is the address of "
+                f"{method} {request_url} returned an invalid response: {error}. Check that the url option is the address of "
                 "step-ca."
             ) from error
         except (requests.RequestException, OSError) as error:
@@ -210,7 +210,7 @@ class StepCa:
             data = None
         if response.status_code == 404:
             raise CaNotFoundError(
-                f"{method} {request_url} returned HTTP 404. Check that url is the address of step-ca."
+                f"{method} {request_url} returned HTTP 404. Check that the url option is the address of step-ca."
             )
         if not 200 <= response.status_code < 300:
             reason = data.get("message") if isinstance(data, dict) else None
@@ -220,7 +220,7 @@ class StepCa:
             )
         if not isinstance(data, dict):
             raise CaError(
-                f"{method} {request_url} returned a response that is not JSON. Check that url is the address of "
+                f"{method} {request_url} returned a response that is not JSON. Check that the url option is the address of "
                 "step-ca."
             )
         return data

@@ -212,7 +212,7 @@ RULES = {
     "package.changed": Rule(
         severity="info",
         technique="",
-        detects="a file covered by a `schedule` or `persistence` rule changed, but matches its Debian package",
+        detects="a changed file that matches its Debian package (for `schedule` and `persistence` rules)",
         false_positives="",
         advice="No action is needed. The file matches the checksum in its package.",
     ),

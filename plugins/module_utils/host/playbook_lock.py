@@ -52,7 +52,7 @@ while os.fstat(lock).st_size and is_running():
 """Keeper script. It exits and releases the lock when ansible-playbook exits or the lock file is emptied."""
 
 _SETTLE_SECONDS = 2.0
-"""Seconds to wait if a locked file names no holder. Either the keeper is about to exit, or another run is starting."""
+"""Seconds to wait if the file is locked but empty. Either the lock is being released, or another run is starting."""
 
 
 class LockHeldError(FileError):

@@ -200,7 +200,7 @@ def _search_loki(backend: Backend, marker: str, since: float) -> bool:
     with suppress(KeyError, TypeError):
         if isinstance(response["data"]["result"], list):
             return any(isinstance(stream, dict) for stream in response["data"]["result"])
-    raise LogsError(f"{_describe_backend(backend)} does not respond like Loki. Check url.")
+    raise LogsError(f"{_describe_backend(backend)} does not respond like Loki. Check the url option.")
 
 
 def _search_elasticsearch(backend: Backend, marker: str, _since: float) -> bool:
@@ -212,7 +212,7 @@ def _search_elasticsearch(backend: Backend, marker: str, _since: float) -> bool:
         count = total["value"] if isinstance(total, dict) else total
         check_types(count, int)
         return bool(count > 0)
-    raise LogsError(f"{_describe_backend(backend)} does not respond like Elasticsearch or OpenSearch. Check url.")
+    raise LogsError(f"{_describe_backend(backend)} does not respond like Elasticsearch or OpenSearch. Check the url option.")
 
 
 def _search_http(backend: Backend, marker: str, since: float) -> bool:
@@ -281,7 +281,7 @@ def _fetch_json(backend: Backend, address: str, body: Any = None) -> Any:
     try:
         return load_json(_fetch(backend, address, body))
     except ValueError as error:
-        raise LogsError(f"{_describe_backend(backend)} did not return JSON. Check url.") from error
+        raise LogsError(f"{_describe_backend(backend)} did not return JSON. Check the url option.") from error
 
 
 def _fetch(backend: Backend, address: str, body: Any = None) -> bytes:
@@ -306,7 +306,7 @@ def _fetch(backend: Backend, address: str, body: Any = None) -> bytes:
     try:
         return finish_in_time(send, backend.timeout)
     except urllib.error.HTTPError as error:
-        hint = "Check its credentials." if error.code in (401, 403) else "Check url."
+        hint = "Check its credentials." if error.code in (401, 403) else "Check the url option."
         if error.code == 429 or error.code >= 500:
             hint = "It is reachable, but temporarily unavailable."
         raise LogsError(f"{_describe_backend(backend)} returned HTTP {error.code}. {hint}") from error

@@ -106,7 +106,7 @@ class Journal:
 
     def close(self) -> None:
         """Remove the journal and the temporary cluster's keys. Raises FileError."""
-        # Keep any keys that this recovery did not create.
+        # Delete the key file only if this recovery created it.
         for name in (JOURNAL_FILE, INIT_FILE) if self.data.get("initializing") else (JOURNAL_FILE,):
             path = self.directory / name
             try:

@@ -72,7 +72,7 @@ def read_cluster(clients: Sequence[VaultClient], goal: Optional[str] = None) -> 
     Raises VaultConfigError if there is no node, or if an address or the CA certificate is invalid.
     """
     if not clients:
-        raise VaultConfigError("The list of nodes is empty. Set nodes to the addresses of all nodes of the cluster.")
+        raise VaultConfigError("The list of nodes is empty. Set the nodes option to the addresses of all nodes of the cluster.")
     with ThreadPoolExecutor(max_workers=min(16, len(clients))) as pool:
         nodes = list(pool.map(read_health, clients))
     state = ClusterState(nodes)

@@ -99,7 +99,7 @@ def from_exception(
                 f"{label}: the proxy cannot be used{socks or ''}. Set its address to http://HOST:PORT, or set proxies "
                 "to {} to connect without a proxy."
             ), True
-        return VaultConfigError(f"{label}: the address is not valid. Set url to https://HOST:PORT."), True
+        return VaultConfigError(f"{label}: the address is not valid. Set the url option to https://HOST:PORT."), True
     if proxied and (problem := _describe_proxy_problem(causes, connect)):
         return VaultUnreachableError(
             f"{label}: {problem}. Nothing was sent to Vault. Correct the address of the proxy, or connect without it: "

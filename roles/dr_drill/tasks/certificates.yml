@@ -1,5 +1,5 @@
 ---
-- name: Stop the CA (dry run in a rehearsal)
+- name: Stop the CA (a rehearsal only checks the commands)
   ansible.builtin.include_tasks: fault.yml
   vars:
     __dr_drill_state: injected

@@ -22,7 +22,7 @@
   delay: 1
   failed_when: false
 
-- name: Check whether the DR cluster accepts the root token of the drill's temporary cluster
+- name: Check whether the DR cluster accepts the drill's temporary root token
   custodes.security_dr.vault_cluster_info:
     nodes: "{{ __dr_drill_vault_nodes[:1] }}"
     token: "{{ (__dr_drill_init | default('{}', true) | from_json).root_token | default('none') }}"
@@ -32,7 +32,7 @@
   no_log: true
   failed_when: false
 
-- name: Delete the drill cluster's data
+- name: Delete the drill's data from the DR cluster
   when: __dr_drill_owns_data
   vars:
     __dr_drill_open_db_hosts: "{{ __dr_drill_raft_info.results | selectattr('in_use', 'defined') | selectattr('in_use') | map(attribute='item') | list }}"

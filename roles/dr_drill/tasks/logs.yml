@@ -1,5 +1,5 @@
 ---
-- name: Stop the primary log backend (dry run in a rehearsal)
+- name: Stop the primary log backend (a rehearsal only checks the commands)
   ansible.builtin.include_tasks: fault.yml
   vars:
     __dr_drill_state: injected

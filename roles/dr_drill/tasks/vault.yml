@@ -157,7 +157,7 @@
           leaves them empty. Find out which cluster the data on these nodes belongs to.
       when: __vault_recovery_plan.action != 'initialize'
 
-    - name: Mark the DR cluster as used, in case this drill is killed
+    - name: Record that the DR cluster holds drill data, so that the next drill can delete it
       ansible.builtin.copy:
         content: "{{ __dr_drill_initial_state | to_json }}\n"
         dest: "{{ __dr_drill_state_file }}"

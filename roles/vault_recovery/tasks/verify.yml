@@ -56,7 +56,7 @@
           vault_recovery_auth and run the playbook again: it continues with the canaries.
       when: __vault_recovery_canaries.error_type | default('') == 'VaultAuthError'
 
-    - name: Check whether a failed canary read requires a restart
+    - name: Check whether Vault must restart because a canary could not be read
       ansible.builtin.include_tasks: restart.yml
       when: __vault_recovery_read_failed
 
@@ -89,7 +89,7 @@
           secrets: "{{ __vault_recovery_secrets }}"
       register: __vault_recovery_canary_step
 
-    - name: Issue credentials from every dynamic canary
+    - name: Request test credentials from every dynamic canary path
       custodes.security_dr.vault_secret_info:
         url: "{{ __vault_recovery_nodes | first }}"
         path: "{{ vault_recovery_dynamic_canaries }}"

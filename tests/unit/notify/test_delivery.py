@@ -55,7 +55,7 @@ def test_always_mode_keeps_events_until_a_webhook_accepts_them() -> None:
         assert world.run(store="ready")["waiting"] == 1
 
 
-def test_event_is_kept_until_the_log_store_had_time_to_store_it(world: World) -> None:
+def test_event_is_kept_until_the_hold_time_ends(world: World) -> None:
     world.run(world.event(), store="ready")
     assert world.run(store="ready", advance_seconds=299)["waiting"] == 1
     assert world.run(store="ready")["waiting"] == 1

@@ -18,7 +18,7 @@ from . import accounts
 
 TIMER, UNIT = "schedule.timer", "persistence.unit"
 
-SYSTEM = (
+SYSTEM_DIRECTORIES = (
     "/etc/systemd/system.control",
     "/run/systemd/system.control",
     "/run/systemd/transient",
@@ -30,7 +30,7 @@ SYSTEM = (
     "/usr/lib/systemd/system",
     "/lib/systemd/system",
 )
-USER = (
+USER_DIRECTORIES = (
     "/etc/systemd/user",
     "/etc/xdg/systemd/user",
     "/run/systemd/user",
@@ -91,7 +91,7 @@ def scan(reader: Reader) -> Inventory:
 def _list_unit_directories(reader: Reader) -> list[str]:
     homes = reader.run_once(accounts.read).homes
     sessions = [f"{path}/{name}" for path in _list_sessions(reader) for name in SESSION_DIRECTORIES]
-    return [*SYSTEM, *USER, *(f"{home.rstrip('/')}/{name}" for home in homes for name in HOME_DIRECTORIES), *sessions]
+    return [*SYSTEM_DIRECTORIES, *USER_DIRECTORIES, *(f"{home.rstrip('/')}/{name}" for home in homes for name in HOME_DIRECTORIES), *sessions]
 
 
 def _list_sessions(reader: Reader) -> list[str]:

@@ -72,8 +72,8 @@ def write_timer(tree: Tree, directory: str, name: str, text: str = "[Timer]\nOnC
 
 
 TIMER_DIRECTORIES = [
-    *(directory for directory in units.SYSTEM if directory != "/lib/systemd/system"),
-    *units.USER,
+    *(directory for directory in units.SYSTEM_DIRECTORIES if directory != "/lib/systemd/system"),
+    *units.USER_DIRECTORIES,
     "/root/.config/systemd/user",
     "/root/.config/systemd/user.control",
     "/home/ada/.config/systemd/user",
