@@ -148,10 +148,14 @@ LANES: list[list[str]] = [
     ["molecule-alerts"],
     ["molecule-vault"],
     ["vault", "integration-vault"],
-    ["lint", "sanity", "unit-all"],
+    ["unit-all"],
+    ["lint"],
+    ["sanity"],
     ["loki", "step-ca"],
 ]
-LOW_PRIORITY = {"unit-all", "lint", "sanity", "loki", "step-ca", "vault"}
+LOW_PRIORITY = {"lint", "sanity"}
+# Linux divides CPU time between sessions first ("autogroup"), so nice alone has no effect on the other layers.
+NICE = ["sh", "-c", '(echo 10 >/proc/self/autogroup) 2>/dev/null; exec nice -n 10 "$@"', "sh"]
 PYTEST_LAYERS = {"unit", "unit-all", "integration", "integration-vault", "drills"}
 
 
@@ -297,7 +301,7 @@ def _start(layer: str, command: Command, *, marked: bool, polite: bool) -> tuple
         **(_memory_tmpdir() if layer in PYTEST_LAYERS else {}),
         **({"LAB_SERVER": SERVERS[layer]} if layer in SERVERS else {}),
     }
-    nice = ["nice", "-n", "10"] if polite else []
+    nice = NICE if polite else []
     read, write = os.pipe()
     process = subprocess.Popen(
         [PYTHON, "-I", CPU_TIME, str(write), *nice, *command],
