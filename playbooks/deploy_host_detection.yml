@@ -6,7 +6,7 @@
 # The first batch is a single host. If too many hosts fail, the playbook prints the batch summary and stops. To continue
 # with the remaining hosts, add: --limit @host-detection-rollout/unfinished
 #
-# Set these variables with -e or -e @FILE. They have no effect in the inventory.
+# Set these variables with -e or -e @FILE. Except for host_detection_hosts, they have no effect in the inventory.
 #
 # host_detection_hosts  Host pattern. Default: all.
 # host_detection_batches  Sizes of the batches. The last size is repeated. Default: [1, "10%", "25%"].
@@ -39,7 +39,7 @@
   max_fail_percentage: "{{ host_detection_max_fail_percentage | default(10) }}"
   gather_facts: false
   become: true
-  # Failed and unreachable hosts are reported to Ansible at the end of the batch, after the summary is printed.
+  # The last task marks failed and unreachable hosts as failed, so that the batch summary is printed first.
   ignore_unreachable: true
   tasks:
     - name: Install host detection, and save the error if it fails

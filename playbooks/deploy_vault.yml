@@ -28,7 +28,7 @@
   strategy: ansible.builtin.linear
   become: true
   gather_facts: false
-  # If a node is unreachable, no node is upgraded. Otherwise the unreachable node would keep the old version.
+  # If a node is unreachable, the play upgrades no node, so that the nodes do not end up with different versions.
   any_errors_fatal: true
   tasks:
     - name: Install and configure Vault, and restart it node by node

@@ -36,7 +36,7 @@
         that: log_pipeline_backends | default([]) | length >= 2
         fail_msg: >-
           Set log_pipeline_backends to a list of at least two backends, in the format of the log_marker_info module.
-          Every log line must reach both backends.
+          Every log line must reach every backend.
         quiet: true
 
     - name: Log a marker line

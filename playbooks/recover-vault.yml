@@ -1,4 +1,4 @@
 ---
-# This is an alias for on-call engineers. Collection playbook names must use underscores.
+# This file is an alias of recover_vault.yml for on-call engineers. The main file has an underscore, because collection playbook names require it.
 - name: Recover Vault
   ansible.builtin.import_playbook: recover_vault.yml

@@ -8,7 +8,7 @@
 #
 # Before you start, Vault must be running on every node, with an empty data directory. To replace a cluster that holds data, name
 # that cluster in vault_recovery_confirm. The nodes need nothing but Vault: the playbook uses Vault's API from the
-# controller. If the nodes are in the inventory, the playbook also connects to them. There it locks the cluster against
+# controller. If the nodes are in the inventory, the playbook also connects to them. On the nodes, it locks the cluster against
 # a recovery from another controller, reads the free disk space, checks whether the source cluster still runs, and
 # restarts Vault if the restore requires it.
 #

@@ -63,5 +63,5 @@
         msg: >-
           {{ __vault_login.path }} contains
           {{ 'a new secret ID' if vault_login_role is defined else 'a token that is valid for one hour, with the policies ' ~ vault_login_policies }}.
-          The temporary token that created it is revoked. Run recover_vault again, with -e @{{ __vault_login.path }} as its last option.
+          The temporary root token that created this credential is revoked. Run recover_vault again, with -e @{{ __vault_login.path }} as its last option.
       when: not ansible_check_mode

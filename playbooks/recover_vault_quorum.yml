@@ -135,7 +135,7 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   any_errors_fatal: true
-  # Start one node at a time. A node that starts with its old data is stopped before it can form a quorum with another stale node.
+  # Start one node at a time. If a node starts with its old data, the playbook stops it before it can form a quorum with another stale node.
   serial: 1
   tasks:
     - name: Start Vault on the lost node, and check that it uses the empty directory

@@ -138,9 +138,8 @@ options:
         choices: ["aws:kms", AES256, none]
       kms_key_id:
         description:
-          - ID of the KMS key for V(aws:kms) encryption. If not set, the AWS managed key for S3 is used, not the default
-            key of the
-            bucket. To use the default key of the bucket, set O(stores[].server_side_encryption=none).
+          - ID of the KMS key for V(aws:kms) encryption. If not set, S3 uses the AWS managed key instead of the bucket's
+            default key. To use the default key of the bucket, set O(stores[].server_side_encryption=none).
         type: str
       storage_class:
         description:

@@ -88,7 +88,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
     def __init__(self, argument_spec: Mapping[str, Any], login: bool = True, vault: bool = True, **kwargs: Any) -> None:
         shared_spec = {**(CONNECTION_SPEC if vault else {}), **(AUTH_SPEC if login and vault else {})}
         super().__init__(argument_spec={**shared_spec, **argument_spec}, supports_check_mode=True, **kwargs)
-        # Ansible must also recognize a secret in a message that was escaped.
+        # Escaping changes a secret that has control characters. Ansible must mask the escaped form too.
         self.no_log_values.update([escape_message(value) for value in self.no_log_values])
         if message := self._empty or empty_items(self.argument_spec, self.params):
             self.fail_json(msg=message, error_type="OptionError")
@@ -125,7 +125,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         super().warn(escape_message(Redactor(getattr(self, "params", {})).text(warning)), **kwargs)
 
     def need_hvac(self) -> None:
-        """Fail if hvac is missing. Modules that connect to Vault only with certain options call this."""
+        """Fail if hvac is missing. A module calls this method if only some of its options need Vault."""
         from .vault.client import HVAC_IMPORT_ERROR  # noqa: PLC0415
 
         if HVAC_IMPORT_ERROR is not None:

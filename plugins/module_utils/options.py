@@ -32,7 +32,7 @@ def empty_options(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str, An
 
 
 def empty_items(spec: Mapping[str, Mapping[str, Any]], values: Mapping[str, Any]) -> str | None:
-    """Return an error message if a list has an empty item after type conversion, as with the string ``a,``.
+    """Return an error message if a list has an empty item after Ansible converts a string, such as ``a,``, to a list.
 
     Return None otherwise.
     """

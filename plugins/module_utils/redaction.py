@@ -5,7 +5,7 @@
 
 ``no_log`` does not suit these options, because Ansible then masks each of their values in the whole result, including
 host names and ``true``. Instead, the invocation shows only the values that are known to be harmless
-(`describe_options`), and messages and diffs lose only the parts that are recognized as secrets (`Redactor`).
+(`describe_options`), and `Redactor` removes only the recognized secrets from messages and diffs.
 """
 
 from __future__ import annotations
@@ -111,7 +111,7 @@ def describe_options(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str,
     """
     rules = {alias: rule for name, rule in spec.items() for alias in (name, *rule.get("aliases", ()))}
     return {
-        name: _describe(name, rules[name], value) if name in rules else HIDDEN  # A misspelled option has no no_log.
+        name: _describe(name, rules[name], value) if name in rules else HIDDEN  # A misspelled option may be a secret.
         for name, value in params.items()
     }
 
@@ -155,9 +155,9 @@ class Redactor:
             self._in_data[url.user_info + url.host] = f"{HIDDEN}@{url.host}"
         if len(url.query) > 1:
             self._in_data[url.query] = f"{url.query[0]}{HIDDEN}"
-        # Roles use the addresses that modules return, so a path is hidden only in text.
+        # Roles need the complete paths of the URLs that modules return, so a path is hidden only in messages and diffs.
         segments = [segment for segment in url.path.split("/") if not re.fullmatch(_ORDINARY_SEGMENT, segment)]
-        # A message may shorten a URL, so the beginning of its secret part must be enough to find it.
+        # A message may shorten a URL, so search for the URL only up to the beginning of its secret part.
         if url.host and (segments or url.query):
             start = url.path.index(segments[0]) if segments else len(url.path)
             shown = "/" if segments else url.path + url.query[0]
@@ -174,8 +174,8 @@ class Redactor:
     def result(self, value: Any, key: str = "") -> Any:
         """Return a copy of a module's result, or of its value named `key`, without the secrets.
 
-        Messages and diffs lose every recognized secret. Other values lose only the user info and the query of the
-        URLs in the options, because roles depend on these values.
+        In messages and diffs, every recognized secret is hidden. Roles depend on the other values, so in those values
+        only the user info and the query of the options' URLs are hidden.
         """
         if key == "values":
             return value  # These are the secrets that a task with no_log has asked vault_secret_info for.
@@ -196,7 +196,7 @@ class Redactor:
 def hide_in_file(content: str, *, is_message: bool = False) -> str:
     """Return the content of a configuration file without private keys, assigned secrets and credentials in URLs.
 
-    If `is_message` is true, the cause of an error stays, as in ``cannot create token: permission denied``.
+    If `is_message` is true, the cause of an error is not hidden, as in ``cannot create token: permission denied``.
     """
     content = re.sub(_PRIVATE_KEY, HIDDEN, content)
     spans = sorted(span for span, secret in _find_assignments(content, quotes_are_literal=True))

@@ -66,12 +66,13 @@ options:
   interpreter:
     description:
       - Python interpreter that runs the agent. Defaults to the installed agent's interpreter, because another agent
-        command may need its Python packages. On a first installation, the default is C(/usr/bin/python3).
+        command may need the Python packages of that interpreter. On a first installation, the default is
+        C(/usr/bin/python3).
     type: path
   verify:
     description:
-      - Whether to start the service as a test if the task changed something or if the last run of the service failed.
-        If the test run fails, the task fails.
+      - Whether to run the service once as a test. The test runs only if the task changed something or if the last run
+        of the service failed. If the test run fails, the task fails.
     type: bool
     default: true
   state:

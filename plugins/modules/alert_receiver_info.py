@@ -53,7 +53,7 @@ options:
     type: float
   acknowledged:
     description:
-      - Whether the alert must also be acknowledged by an operator. V(webhook) does not support this.
+      - Whether the alert must also be acknowledged by an operator. V(webhook) does not report acknowledgements.
     type: bool
     default: false
   wait:
@@ -138,7 +138,7 @@ def _wait_for_alert(module: SecurityDrModule) -> dict[str, Any]:
     kind, url = options["type"], options["url"] or API.get(options["type"], "")
     if not url:
         raise AlertingError(
-            f"url is not set, and the type {kind} has no default. Set the url option to the receiver's API address."
+            f"The {kind} receiver type has no default URL. Set the url option to the receiver's API address."
         )
     if kind == "webhook" and options["acknowledged"]:
         raise AlertingError("The webhook type does not report acknowledgements. Remove the acknowledged option.")

@@ -107,7 +107,7 @@ def main() -> None:
 def _list_alerts(module: SecurityDrModule) -> dict[str, Any]:
     options = module.params
     if not options["urls"]:
-        raise AlertingError("urls is empty. Specify at least one Alertmanager.")
+        raise AlertingError("The urls option is empty. Specify at least one Alertmanager URL.")
     login = (options["url_username"] or "", options["url_password"] or "")
     alertmanagers = [
         Alertmanager(Http(url, options["ca_cert"] or "", *login, options["timeout"], "Alertmanager"), url)

@@ -33,7 +33,8 @@ attributes:
     support: full
 notes:
   - The module runs on the Alertmanager host. It reloads Alertmanager, but never restarts it.
-  - If the module did not write the existing configuration, it keeps a copy next to O(dest), with the suffix C(.orig).
+  - If O(dest) contains a configuration that this module did not write, the module keeps a copy of that file in the same
+    directory, with the suffix C(.orig).
 options:
   receivers:
     description:
@@ -77,8 +78,8 @@ options:
     description:
       - Secrets by name. Secrets that a receiver uses are written with mode 0640 to the
         C(alertmanager-secrets) directory next to O(dest).
-      - The C(url_secret) of a webhook is written directly to O(dest), because Alertmanager before 0.26 cannot read the
-        URL from a separate file.
+      - For a webhook, the URL that C(url_secret) names is written directly to O(dest), because Alertmanager before 0.26
+        cannot read the URL from a separate file.
     type: dict
     default: {}
   dest:
@@ -169,7 +170,9 @@ def _check_config(module: SecurityDrModule, path: str) -> tuple[int, str]:
     try:
         code, out, err = module.run_command([amtool, "check-config", path], handle_exceptions=False)
     except OSError as error:
-        raise AlertingError(f"Cannot run {amtool}: {error.strerror}. Install it, or specify its path.") from error
+        raise AlertingError(
+            f"Cannot run {amtool}: {error.strerror}. Install amtool, or set the amtool option to its path."
+        ) from error
     return code, err or out
 
 

@@ -42,8 +42,8 @@ options:
     description:
       - In Vault, V(active) makes the issuer the mount's default, and V(retired) revokes the issuer. Revocation fails if
         the C(issuer_ref) of a role still refers to the issuer. Roles that the token cannot read are not checked.
-      - In SPIRE, V(active) activates the prepared authority. V(retired) taints the old authority, so that every agent
-        gets new certificates immediately, and then revokes the old authority.
+      - In SPIRE, V(active) activates the prepared authority. V(retired) taints the old authority, so that every SPIRE
+        agent gets new certificates immediately, and then revokes the old authority.
     type: str
     choices: [prepared, active, retired]
     required: true
@@ -151,7 +151,7 @@ def _apply_state(module: SecurityDrModule) -> dict[str, Any]:
     options, dry_run = module.params, module.check_mode
     name, state = options["name"], options["state"]
     if not name and (options["provider"] == "vault_pki" or state != "prepared"):
-        raise CaError("The option name is missing. Set it to the Vault issuer name or the SPIRE authority ID.")
+        raise CaError("The name option is missing. Set it to the Vault issuer name or the SPIRE authority ID.")
     if state == "retired" and not options["confirm"]:
         raise CaError(f"Retiring {name} cannot be undone. Nothing was changed. Set confirm: true to retire it.")
     with open_authority(module) as ca:

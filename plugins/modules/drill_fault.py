@@ -101,8 +101,8 @@ options:
     default: 60.0
   directory:
     description:
-      - Directory for the state of the injected faults. The state holds the rollback command, so the module refuses a
-        directory that another user can write to or replace.
+      - Directory for the state of the injected faults. The module refuses a directory that another user can write to or
+        replace, because that user could change the rollback command that is saved there.
     type: path
     default: /run/custodes-drill
 """
@@ -198,7 +198,10 @@ def _from_options(options: dict[str, Any], state: Any) -> faults.Fault:
     if options["commands"]:
         commands = options["commands"]
         if not all(commands.values()):
-            raise DrillError("Cannot use commands: inject, rollback and check must not be empty. Nothing was changed.")
+            raise DrillError(
+                "Cannot use the commands option: its inject, rollback and check commands must not be empty. "
+                "Nothing was changed."
+            )
         # The description is saved, and appears in the drill record.
         description = Redactor(options).text(" ".join(commands["inject"]))
         return faults.Fault(name, description, commands["inject"], commands["rollback"], commands["check"])

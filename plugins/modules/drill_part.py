@@ -49,7 +49,7 @@ options:
     description:
       - End of the maintenance window, such as V(2026-11-27T22:00Z). A drill part that would start
         after this time is skipped.
-      - Omit this option if the drill does not affect production. The drill part then always runs.
+      - Omit this option if the drill does not affect production. Without this option, the drill part always runs.
     type: str
   firing:
     description: Result of M(custodes.security_dr.alertmanager_alert_info). The drill part is skipped if an alert

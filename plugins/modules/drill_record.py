@@ -107,8 +107,8 @@ options:
     type: str
   known_sha256:
     description:
-      - Hash of a record that you stored elsewhere. Used only if O(state=verified). If this option is not set, the
-        module cannot detect that the newest records were removed.
+      - Hash of a record, from a copy of RV(newest_sha256) that you stored elsewhere. Used only if O(state=verified). If
+        this option is not set, the module cannot detect that the newest records were removed.
     type: str
   metrics_file:
     description:

@@ -11,8 +11,8 @@ module: drill_signature
 short_description: Sign a drill record, or verify the signatures of all records
 version_added: 1.0.0
 description:
-  - Signs the SHA-256 of a record with an SSH key or with a Vault transit key. A person who can write to the records
-    directory, but does not have the key, cannot rewrite the records undetected.
+  - Signs the SHA-256 of a record with an SSH key or with a Vault transit key. If a person without the key rewrites a
+    signed record, the verification detects the change.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -138,12 +138,13 @@ def _sign_or_verify(module: SecurityDrModule, signer: Any) -> dict[str, Any]:
     if options["state"] == "signed":
         if path.is_dir():
             raise DrillError(
-                f"Cannot sign {path}: it is a directory. Set the path option to one record, after you have checked that record."
+                f"Cannot sign {path}: it is a directory. Check the record that you want to sign, "
+                "then set the path option to its file."
             )
         return {"changed": signature.sign(path, signer, check_mode=module.check_mode)}
     records = chain.read_records(path)
     if not records:
-        raise DrillError(f"Cannot verify the signatures: there are no drill records in {path}. Check the option path.")
+        raise DrillError(f"Cannot verify the signatures: there are no drill records in {path}. Check the path option.")
     invalid, unsigned = signature.verify_records(records, signer)
     if invalid or (unsigned and options["required"]):
         problems = [f"{name} has an invalid signature." for name in invalid]

@@ -13,8 +13,8 @@ version_added: 1.0.0
 description:
   - Rejects options that would silently drop log lines, and validates the configuration with C(fluent-bit --dry-run).
     Then writes the files, restarts Fluent Bit, and waits until both outputs appear in the Fluent Bit metrics.
-  - If a step fails, the module restores all files. If Fluent Bit was running before, the module restarts it. Otherwise,
-    the module stops and disables the service.
+  - If a step fails, the module restores all files. If Fluent Bit was running before, the module then restarts it. If
+    Fluent Bit was not running, the module stops and disables the service.
   - If a run is interrupted, the next run completes the remaining steps.
   - C(docs/guides/log-pipeline.md) describes how each output type handles rejected lines.
 author: the custodes.security_dr authors (@custodes)
@@ -216,7 +216,7 @@ def main() -> None:
         if not result["validated"] and module.params["state"] == "present":
             module.warn(
                 f"{module.params['binary']} does not exist, so the configuration was not validated. To install the "
-                "package with the fluent_bit role, set fluent_bit_install."
+                "package with the fluent_bit role, set fluent_bit_install to true."
             )
         for warning in result.pop("warnings"):
             module.warn(warning)

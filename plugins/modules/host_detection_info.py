@@ -150,7 +150,7 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         if os.geteuid() != 0:
-            raise DetectionError("The scan needs root. Set become: true.")
+            raise DetectionError("The scan needs root. Set become: true on the task.")
         config = module.params["config"]
         if config is None and Path(module.params["path"]).exists():
             config = read_config(module.params["path"], os.environ)

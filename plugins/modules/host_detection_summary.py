@@ -34,8 +34,8 @@ options:
     description:
       - Directory on the controller for the files C(summary.json) and C(unfinished). If the directory is not writable,
         the table includes a warning.
-      - The file C(unfinished) lists the hosts that failed or were not tried yet, one per line. To continue the
-        rollout, pass this file to C(--limit @FILE).
+      - The file C(unfinished) lists the hosts that failed or were not tried yet, one per line. To continue the rollout,
+        run the playbook again with C(--limit @FILE), where C(FILE) is the path to this file.
     type: path
     required: true
   register:

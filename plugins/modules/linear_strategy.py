@@ -11,9 +11,8 @@ module: linear_strategy
 short_description: Fail unless the hosts in a play run tasks in lockstep
 version_added: 1.0.0
 description:
-  - Fails if the play has several hosts and a strategy such as C(free) or
-    C(host_pinned). These strategies ignore C(run_once), and a host does not wait for the
-    others.
+  - Fails if the play has several hosts and uses a strategy such as C(free) or C(host_pinned). These strategies ignore
+    C(run_once), and a host does not wait for the others.
   - Use this module as the first task of a role that restarts the nodes of a cluster one at a time. A role cannot choose
     the strategy, which comes from the play or from C(ANSIBLE_STRATEGY).
   - The module runs in the ansible-playbook process and does not connect to any host.

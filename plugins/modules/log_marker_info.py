@@ -13,7 +13,7 @@ version_added: 1.0.0
 description:
   - Queries each backend until it returns a line with the marker, and reports how long that took.
   - A marker is text that no other line contains, such as the ID that M(custodes.security_dr.log_marker) returns.
-  - The search itself creates no matching line, either in the host's log or in Loki's own log.
+  - The search does not write the marker to the host's log or to Loki's own log, so it cannot cause a false match.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes

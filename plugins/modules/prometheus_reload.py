@@ -8,11 +8,12 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: prometheus_reload
-short_description: Reload Prometheus if needed, and verify that it uses its files
+short_description: Reload Prometheus if needed, and verify that it has loaded the rule files
 version_added: 1.0.0
 description:
-  - Compares the last reload time and the loaded alert rules with the files on disk. If Prometheus is out of date, the
-    module reloads Prometheus, and waits until it evaluates the rules. It never restarts Prometheus.
+  - Compares the last reload time and the loaded alert rules with the files on disk. If Prometheus has not loaded the
+    current files, the module reloads it and waits until Prometheus evaluates the rules. The module never restarts
+    Prometheus.
   - If a run is interrupted before the reload, the next run reloads Prometheus.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:

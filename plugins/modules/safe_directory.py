@@ -14,7 +14,8 @@ description:
   - Creates a directory and sets its owner and mode. The roles use this module where a service's user may be able to
     replace a part of the path with a link. Unlike C(ansible.builtin.file), the module refuses such a link.
   - Follows a link that belongs to root or to the current user, if no other user can replace the link.
-  - Creates missing parent directories for the current user, with mode 0755. Never changes the content of the directory.
+  - Creates missing parent directories with the current user as the owner and with mode 0755. Never changes the content
+    of the directory.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes

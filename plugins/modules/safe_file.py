@@ -58,8 +58,8 @@ options:
     type: int
   validate:
     description:
-      - Program and arguments that check new content before it is written. The module appends the path of a private
-        copy. The program does not run in check mode.
+      - Program and arguments that check new content before it is written. The module writes the content to a private
+        temporary file, and adds the path of that file as the last argument. The program does not run in check mode.
     type: list
     elements: str
 """
@@ -138,7 +138,8 @@ def _build_content(options: dict[str, Any], before: Optional[Content]) -> Conten
         data = base64.b64decode(options["content"], validate=True)
     except ValueError as error:
         raise FileError(
-            f"Cannot write {options['path']}: content is not Base64. Nothing was changed. Use the b64encode filter."
+            f"Cannot write {options['path']}: the content option is not Base64. Nothing was changed. "
+            "Use the b64encode filter."
         ) from error
     uid, gid = (before.uid, before.gid) if before else (os.geteuid(), os.getegid())
     return Content(

@@ -162,11 +162,11 @@ def main() -> None:
 def _verify(module: SecurityDrModule) -> dict[str, Any]:
     options = module.params
     if not options["endpoints"] and not options["files"]:
-        raise TlsError("Neither endpoints nor files is set. Set at least one of them.")
+        raise TlsError("Neither the endpoints option nor the files option is set. Set at least one of them.")
     try:
         bundle = Bundle(read_regular(options["ca_cert"], MAX_BYTES), options["ca_cert"])
     except OSError as error:
-        raise TlsError(f"Cannot read ca_cert, {options['ca_cert']}: {error.strerror}.") from error
+        raise TlsError(f"Cannot read the ca_cert file {options['ca_cert']}: {error.strerror}.") from error
     checked_at = datetime.now(timezone.utc).isoformat(timespec="seconds")
     endpoints = [tls.Endpoint(**entry) for entry in options["endpoints"]]
     results = tls.verify_endpoints(endpoints, options["files"], bundle, options["timeout"], options["parallel"])

@@ -14,7 +14,7 @@ description:
   - Manages root certificates in the system trust store (Debian, Ubuntu, RHEL, Fedora, SUSE), in Java keystores and in
     application CA bundles. Verifies each change, and rolls back all changes if one fails.
   - Removes a trusted root only if O(endpoint_scan) proves that no server needs it.
-  - Fails if a certificate is not a root, if a new root has expired, or if an unlisted certificate would be removed.
+  - Fails if a certificate is not a root or a new root has expired. Refuses to remove a certificate not in O(roots).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -108,7 +108,7 @@ options:
         default: "0644"
   external_bundle:
     description:
-      - Current content of a bundle stored elsewhere, such as in a ConfigMap, that you will replace with RV(bundle).
+      - Current content of the external bundle (such as a ConfigMap) that you will replace with RV(bundle).
     type: str
     default: ""
   endpoint_scan:
@@ -125,7 +125,7 @@ options:
     default: 3600.0
   reload_marker:
     description:
-      - Empty file that the module creates before the first change. Remove it after you reload the services.
+      - Empty file that the module creates before the first change. Remove the file after you reload the services.
     type: path
 """
 

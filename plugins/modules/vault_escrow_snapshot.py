@@ -17,12 +17,13 @@ description:
   - The module verifies the escrow snapshot before storing it. It restores the escrow snapshot on a second ephemeral
     node that has neither a seal stanza nor the KMS credentials, unseals that node with O(key_shares), and reads
     O(canaries).
-  - Each store in O(stores) needs a dedicated prefix or directory for escrow snapshots. The snapshot name contains the
-    cluster name and the time of O(snapshot).
-  - Both nodes are child processes of this module and listen on 127.0.0.1. The module removes them and their data, even
-    on failure.
-  - B(Run this module on an isolated host.) A restored copy of Vault revokes expired leases, such as database users. The
-    host may reach the KMS and O(stores), but must not reach any system that Vault manages. See O(must_not_reach).
+  - Each store in O(stores) needs a dedicated prefix or directory for escrow snapshots. The name of the escrow snapshot
+    contains the cluster name and the time when O(snapshot) was taken.
+  - Both ephemeral nodes are child processes of this module and listen on 127.0.0.1. The module removes them and their
+    data, even on failure.
+  - B(Run this module on an isolated host.) A restored copy of Vault revokes expired leases, which can delete users from
+    a real database, for example. The host is allowed to reach the KMS and O(stores), but must not reach any system that
+    Vault manages. See O(must_not_reach).
   - The restored copy enables the source cluster's audit devices. A file audit device writes to this host. If no audit
     device can be opened, the module fails.
 author: the custodes.security_dr authors (@custodes)
@@ -83,8 +84,7 @@ options:
   must_not_reach:
     description:
       - Addresses (C(host:port)) of the systems for which Vault manages leases, such as databases. If this host can
-        reach any of them,
-        the module fails before it starts Vault.
+        reach any of these addresses, the module fails before it starts Vault.
     type: list
     elements: str
     default: []
@@ -102,8 +102,8 @@ options:
   work_directory:
     description:
       - Parent directory for the temporary data of the ephemeral nodes. The module creates a subdirectory with mode 0700
-        there. It needs free space of six times the snapshot's C(state_size). Defaults to the system's temporary
-        directory. The module refuses a directory in which another user can replace that subdirectory.
+        there. The free space must be at least six times the snapshot's C(state_size). Defaults to the system's
+        temporary directory. The module refuses a directory in which another user can replace that subdirectory.
     type: path
   timeout:
     description:

@@ -11,7 +11,7 @@ module: vault_health_info
 short_description: Read health, leader, seal and Raft state of a Vault node
 version_added: 1.0.0
 description:
-  - Reads all state that a node reports without a token. Also reads the Raft autopilot state if a token with the
+  - Reads all node state that is available without a token. Also reads the Raft autopilot state if a token with the
     required permission is available.
   - The module does not fail if the node is down, sealed or not initialized. It fails if the address or the CA
     certificate is invalid.

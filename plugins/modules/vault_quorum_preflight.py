@@ -57,7 +57,7 @@ options:
     default: []
   earlier_plan:
     description:
-      - Plan from an earlier run that was interrupted after it had started to change nodes.
+      - Plan from an earlier run, if that run was interrupted after it had started to change nodes.
     type: dict
   survivors_served:
     description:
@@ -66,8 +66,9 @@ options:
     default: false
   verify_with_key_shares:
     description:
-      - Whether post-recovery verification needs a root token that is generated from key shares. If the server version
-        disables root token generation by default, the module refuses the recovery.
+      - Whether post-recovery verification needs a root token that is generated from key shares. If V(true) and the
+        server version disables root token generation by default, the module refuses the recovery unless
+        O(generate_root_enabled=true).
     type: bool
     default: false
   generate_root_enabled:
@@ -120,7 +121,7 @@ to_reset:
   elements: str
   sample: [vault-2]
 to_rejoin:
-  description: Names of the lost nodes whose hosts are reachable, so that they can rejoin.
+  description: Names of the lost nodes that can rejoin because their hosts are reachable.
   returned: success
   type: list
   elements: str

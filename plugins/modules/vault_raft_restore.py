@@ -14,7 +14,7 @@ description:
   - Verifies the snapshot, sends it to the leader, and waits until the leader has loaded it.
   - The restore replaces all data of the cluster, including its tokens. Afterwards, the token that the module used is
     only valid if it also exists in the snapshot. The Raft peers do not change.
-  - The module never retries a restore. If it fails, the message states whether the snapshot was sent.
+  - The module never retries a restore. If the restore fails, the message states whether the snapshot was sent.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -56,8 +56,9 @@ options:
   lock:
     description:
       - Recovery lock, as returned by M(custodes.security_dr.vault_recovery_record).
-      - The module sends the snapshot only if the ansible-playbook process that holds the lock is still running. If not
-        set, a module that is still waiting could send the snapshot after the operator has closed the terminal.
+      - The module sends the snapshot only if the ansible-playbook process that holds the lock is still running. If this
+        option is not set, the module could keep waiting and then send the snapshot after the operator has closed the
+        terminal.
     type: dict
   nodes:
     description:
@@ -114,8 +115,9 @@ nodes_problem:
   sample: null
 missed_restore:
   description:
-    - Whether a node failed to load the restored keys. A race condition in Vault can cause this. If so, restart Vault on
-      that node. If the restored cluster is less than a day old, restart all nodes simultaneously.
+    - Whether a node failed to load the restored keys. A race condition in Vault can cause this. If V(true), restart
+      Vault on that node. If the restored cluster is less than a day old, restart all nodes simultaneously instead,
+      because a node that restarts alone can lose its connection to the cluster.
   returned: changed, not in check mode
   type: bool
   sample: false

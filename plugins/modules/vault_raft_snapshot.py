@@ -35,8 +35,7 @@ attributes:
 options:
   dest:
     description:
-      - Path to the new file or to an existing directory. If this is a directory, the file name is built from the
-        cluster name
+      - Path to the new file or to an existing directory. For a directory, the file name is built from the cluster name
         and a timestamp.
     type: path
     required: true

@@ -11,8 +11,7 @@ module: vault_raft_snapshot_find
 short_description: Find the newest valid Raft snapshot in a directory
 version_added: 1.0.0
 description:
-  - Verifies the newest C(*.snap) files in a directory, newest first, and returns the first valid one. Also reports why
-    any
+  - Verifies the C(*.snap) files in a directory, newest first, and returns the first valid one. Also reports why any
     newer files were rejected. If O(path) is a file, the module verifies only that file.
   - Verifies at most O(candidates) snapshots, and fails if none of them is valid.
 author: the custodes.security_dr authors (@custodes)

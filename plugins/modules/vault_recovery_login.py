@@ -99,7 +99,8 @@ def main() -> None:
         if is_allowed(client) is False:
             raise VaultConfigError(
                 f"Cannot create a login: {client.connection.url} refuses to generate a root token from key shares. "
-                "Nothing was changed. Allow it temporarily. See docs/runbooks/disasters/vault-login-lost.md."
+                "Nothing was changed. Temporarily allow root token generation, as described in "
+                "docs/runbooks/disasters/vault-login-lost.md."
             )
         if not module.check_mode:
             with new_file(options["dest"]) as file:

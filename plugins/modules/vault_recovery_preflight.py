@@ -44,7 +44,8 @@ options:
     default: ""
   origin_urls:
     description:
-      - Addresses of the source cluster (the cluster that the snapshot was taken from) that are not in O(nodes).
+      - Addresses of the source cluster's nodes, except those in O(nodes). The source cluster is the cluster that the
+        snapshot was taken from.
     type: list
     elements: str
     default: []
@@ -57,7 +58,8 @@ options:
     default: []
   origin_isolated:
     description:
-      - Whether the nodes to recover are isolated from the source cluster, which may then keep running.
+      - Whether the nodes to recover are isolated from the source cluster. If V(true), the source cluster is allowed to
+        keep running.
     type: bool
     default: false
   verify_with_key_shares:

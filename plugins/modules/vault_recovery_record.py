@@ -42,7 +42,7 @@ options:
   state:
     description:
       - V(started) locks the directory and starts a recovery, or resumes the previous one.
-      - V(locked) fails if another recovery holds any lock in O(locks), and locks O(store).
+      - V(locked) locks O(store). It fails if another recovery holds any lock in O(locks).
       - V(step) records the end of a step.
       - V(finished) writes the record and deletes the journal and the temporary cluster's keys.
       - V(failed) writes the record and keeps the journal and the keys for the next run.
@@ -60,7 +60,8 @@ options:
     description:
       - ID of the locks on the nodes. Used if O(state=started). By default, a new recovery gets a new ID, and a resumed
         recovery keeps its existing ID.
-      - Needed if each run has a new O(directory), as in a drill.
+      - Set a fixed ID if each run has a new O(directory), as in a drill. Otherwise, the locks of a killed run block the
+        next run.
     type: str
   holder:
     description:

@@ -34,7 +34,7 @@ options:
     required: true
   nodes:
     description:
-      - Addresses of nodes. The module reads the secrets from each node instead of from O(url).
+      - Addresses of nodes. If set, the module reads the secrets from each node instead of from O(url).
     type: list
     elements: str
     default: []
@@ -147,7 +147,7 @@ def main() -> None:
                 "Cannot return values: the output and the log would contain them. Set no_log: true on the task."
             )
         if not (module.params["path"] or module.params["compare_nodes"]):
-            raise VaultConfigError("Cannot read secrets: path is empty. Set it to at least one secret.")
+            raise VaultConfigError("Cannot read secrets: the path option is empty. Specify at least one secret.")
         start_time, failed_logins = time.monotonic(), 0
         while True:
             timed_out = time.monotonic() >= start_time + module.params["wait_timeout"]

@@ -15,7 +15,7 @@ description:
     each file atomically, and neither starts nor restarts Vault.
   - Before any file is written, C(vault operator diagnose) validates the new configuration with the new certificates and
     the new environment, as the user that runs Vault. The validation tests the seal and rejects unknown options.
-      C(systemd-analyze verify) validates a new unit.
+  - C(systemd-analyze verify) validates a new unit.
   - The validation uses its own data directory and ports, so it does not affect a running server.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:

@@ -59,7 +59,8 @@ options:
   secret_id_ttl:
     description:
       - Lifetime of a secret ID in seconds. V(0) means that it does not expire. Backups fail once the secret ID expires.
-      - The module fails if the value exceeds the maximum lease TTL of the mount, because Vault would shorten it.
+      - The module fails if the value exceeds the maximum lease TTL of the mount, because Vault would shorten the
+        lifetime.
     type: int
     default: 0
   new_secret_id:
@@ -69,8 +70,9 @@ options:
     default: false
   current_secret_id:
     description:
-      - Secret ID that is in use. If set, O(new_secret_id) creates a secret ID only if Vault does not know this one, if
-        its lifetime differs from O(secret_id_ttl), or if half of its lifetime has passed.
+      - Secret ID that is in use. If set, O(new_secret_id) creates a new secret ID only if the current one needs
+        replacement. The current one needs replacement if Vault does not know it, if its lifetime differs from
+        O(secret_id_ttl), or if half of its lifetime has passed.
       - The module does not destroy this secret ID.
     type: str
 """

@@ -71,8 +71,8 @@ options:
     default: 50.0
   read_back_every:
     description:
-      - How often to verify each stored copy by downloading it in full, as a number of runs. The download happens even
-        if the store reports a checksum. V(0) means never, V(1) means every run.
+      - Verifies each stored copy with a full download every N runs, where N is this value. The download happens even if
+        the store reports a checksum. V(0) means never, V(1) means every run.
     type: int
     default: 7
   accept_flagged:
@@ -84,7 +84,7 @@ options:
   recovery_role:
     description:
       - Path of the AppRole used to log in during a recovery, such as V(auth/approle/role/recovery).
-      - The manifest records the age and the expiry time of its secret IDs.
+      - The manifest records the age and the expiry time of that AppRole's secret IDs.
     type: str
   seal_key_id:
     description:

@@ -15,8 +15,8 @@ description:
     manifest. Then it renames the file and writes the manifest as C(<name>.json). The file has mode 0600.
   - If a copy is invalid or cannot be read, the module tries the copy in the next store, then the previous snapshot.
     RV(rejected) lists the rejected copies.
-  - A snapshot that is flagged, or that was not verified after its upload, can only be downloaded by name. The module
-    then issues a warning.
+  - To download a snapshot that is flagged, or that was not verified after its upload, you must set O(name) to the name
+    of that snapshot. The module then issues a warning.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.store
@@ -25,7 +25,7 @@ attributes:
   check_mode:
     support: full
     details:
-      - Chooses the snapshot by its manifest and downloads nothing, so it does not detect an invalid copy.
+      - Chooses the snapshot by its manifest. Check mode downloads nothing, so it cannot detect an invalid copy.
   diff_mode:
     support: none
   idempotent:

@@ -168,7 +168,7 @@ def test_audit_directory_plugin_lease_quota_namespace_and_login(tmp_path: Path, 
             "vault.service", f"{product}.service"
         )
         audit_hash, lease, namespace_keys = lose_cluster_and_dependencies(cluster, allow_directory)
-        plan = cluster.recover("--check", vault_recovery_create_directories="/var/log/vault-audit").unwrapped_output
+        plan = cluster.recover("--check", vault_recovery_create_directories="/var/log/vault-audit").flat_output
         for expected in (
             "/var/log/vault-audit does not exist, and /var/log is read-only for the server",
             "set vault_recovery_create_directories to /var/log/vault-audit",
@@ -256,6 +256,6 @@ def test_rekey_lost_log_host_and_unusable_audit_targets(tmp_path: Path, server: 
         assert cluster.recover().record["problem"].startswith("The audit devices cannot log")
         cluster.shell(receiver)
         finished = cluster.recover(rc=0)
-        assert "The audit device syslog/ is enabled but not running" in finished.unwrapped_output
+        assert "The audit device syslog/ is enabled but not running" in finished.flat_output
         assert cluster.audit_hash() == audit_hash
         assert cluster.shell("grep -l kv1/dr/canary /var/log/audit-receiver.log")

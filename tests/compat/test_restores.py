@@ -53,7 +53,7 @@ def test_snapshot_of_vault_1_21_is_refused_on_openbao(
     monkeypatch.setenv("LAB_SERVER", "vault")
     origin = make_origin(lab, nodes=1, database=False)
     switch_server(origin, OPENBAO)
-    assert "runs OpenBao 2.6.2, but the snapshot is from Vault 1.21" in recover(origin, tmp_path).unwrapped_output
+    assert "runs OpenBao 2.6.2, but the snapshot is from Vault 1.21" in recover(origin, tmp_path).flat_output
 
 
 def test_invalid_key_size_after_a_migration(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

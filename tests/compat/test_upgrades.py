@@ -83,7 +83,7 @@ def test_install_upgrade_and_recover(tmp_path: Path, product: str) -> None:
 
         audit_hash = first.write("sys/audit-hash/custodes", input="x")["hash"]
         mistakes = {"vault_server_audit_file": "", "vault_server_environment": {"SEAL_KEY": "00" * 32}}
-        refused = site.run("deploy_vault", "--diff", "-vvv", "--limit=vault-1", rc=2, **mistakes).unwrapped_output
+        refused = site.run("deploy_vault", "--diff", "-vvv", "--limit=vault-1", rc=2, **mistakes).flat_output
         assert "would be changed or removed" in refused
         assert "seal key would be replaced" in refused
         assert site.variables["vault_server_environment"]["SEAL_KEY"] not in refused
@@ -130,10 +130,12 @@ def test_openbao_2_7_needs_a_working_kms_plugin(tmp_path: Path) -> None:
         "command": "kms-aws",
     }
     with create_site(tmp_path, "openbao", 1, **PROGRAMS["openbao"]) as site:
-        assert "WARNING: OpenBao 2.7 has no built-in awskms seal" in site.run("deploy_vault").unwrapped_output
-        assert "unsupported field typo" in site.run("deploy_vault", rc=2, vault_server_extra_config="typo = 1").unwrapped_output
+        assert "WARNING: OpenBao 2.7 has no built-in awskms seal" in site.run("deploy_vault").flat_output
+        assert (
+            "unsupported field typo" in site.run("deploy_vault", rc=2, vault_server_extra_config="typo = 1").flat_output
+        )
         site.variables["vault_server_binary"] = "/srv/new"
-        assert "only if its KMS plugin is installed" in site.run("deploy_vault", rc=2).unwrapped_output
+        assert "only if its KMS plugin is installed" in site.run("deploy_vault", rc=2).flat_output
         site.run("deploy_vault", "--check", vault_server_kms_plugin=plugin)
-        assert "stub-was-started" in site.run("deploy_vault", rc=2, vault_server_kms_plugin=plugin).unwrapped_output
+        assert "stub-was-started" in site.run("deploy_vault", rc=2, vault_server_kms_plugin=plugin).flat_output
         assert "v2.6." in site.hosts.run("vault-1", "bao", "version")

@@ -302,7 +302,7 @@ class Peers:
     def run(self, *addresses: str, check: bool = False) -> tuple[int, str, list[str]]:
         """Return the exit code, the output on one line, and the systemctl commands."""
         result = self.playbook.run(*(["--check"] if check else []), alertmanager_routes_peers=addresses)
-        return result.rc, result.unwrapped_output, self.calls()
+        return result.rc, result.flat_output, self.calls()
 
 
 @pytest.fixture

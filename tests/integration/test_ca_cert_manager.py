@@ -77,5 +77,5 @@ def test_certificate_that_is_not_reissued_stops_the_run(tmp_path: Path) -> None:
 
 def test_missing_certificate_fails(tmp_path: Path) -> None:
     finished, revisions = run(tmp_path, "none", rows=certificate("a"))
-    assert "The Certificate web/none does not exist" in finished.unwrapped_output
+    assert "The Certificate web/none does not exist" in finished.flat_output
     assert revisions == {"a": 1}

@@ -207,7 +207,7 @@ def assert_succeeded(finished: Finished, vault_site: VaultSite) -> Finished:
 def assert_refused(finished: Finished, *words: str) -> None:
     assert finished.rc != 0, finished.output
     for phrase in words:
-        assert phrase in finished.unwrapped_output, finished.output
+        assert phrase in finished.flat_output, finished.output
 
 
 def test_a_root_is_rotated(vault_site: VaultSite) -> None:
@@ -219,7 +219,7 @@ def test_a_root_is_rotated(vault_site: VaultSite) -> None:
         client.start()
     try:
         check_run = assert_succeeded(rotate.run("--check"), vault_site)
-        assert "root-2 would be created" in check_run.unwrapped_output
+        assert "root-2 would be created" in check_run.flat_output
         assert [issuer.name for issuer in vault_site.pki.issuers()] == ["root-1"]
 
         # The new root would expire first.
@@ -315,7 +315,7 @@ def check_retirement_and_other_mounts(vault_site: VaultSite) -> None:
     assert_refused(steps, "run the playbook again with ca_rotation_retire set to that name")
     assert not vault_site.pki.issuer("root-1").revoked
     # The check runs after the operator's tasks.
-    assert "Vault's role other/web issues from CN=other, not from root-2" in steps.unwrapped_output
+    assert "Vault's role other/web issues from CN=other, not from root-2" in steps.flat_output
     assert (vault_site.directory / "activated").read_text() == "root-2"
 
 
@@ -333,7 +333,7 @@ def test_recovery_of_a_rebuilt_authority(vault_site: VaultSite) -> None:
     issuer_id = vault_site.pki.issuer("rebuilt").id
     assert (
         "is not the default issuer"
-        not in assert_succeeded(recover.run("--check", ca_rotation_new=issuer_id), vault_site).unwrapped_output
+        not in assert_succeeded(recover.run("--check", ca_rotation_new=issuer_id), vault_site).flat_output
     )
     assert vault_site.issuers() == before
     assert_refused(
@@ -434,7 +434,7 @@ def test_rotation_with_roots_in_files(tmp_path: Path) -> None:
     assert "UNREACHABLE" in unreachable_run.output
     assert not (tmp_path / "signs").exists()
     result = site.run(ca_rotation_hosts="here")
-    assert "run the playbook again with ca_rotation_retire set to that name" in result.unwrapped_output
+    assert "run the playbook again with ca_rotation_retire set to that name" in result.flat_output
     assert (tmp_path / "signs").exists()
     assert connect(site.bundle("here"), site.server.port) == "new root"
     assert site.roots("here") == ["old root", "new root"]

@@ -88,7 +88,7 @@ def test_ca_modules_end_to_end(lab: Lab, ansible: Ansible) -> None:
     assert "Set confirm: true" in results[12]["msg"]
     assert "still the default" in results[17]["msg"]
     assert results[18]["error_type"].startswith("Vault")
-    assert "The option name is missing" in results[19]["msg"]
+    assert "The name option is missing" in results[19]["msg"]
     issuers = results[20]["issuers"]
     assert sorted((row["name"], row["state"], row["subject"]) for row in issuers) == [
         ("new", "active", "CN=Root 2"),

@@ -107,7 +107,7 @@ def test_killed_restore_is_cleaned_up_by_the_next_drill(site: DrillLab, tmp_path
     content, mark = (tmp_path / "dr-cluster.restored").read_text(), tmp_path / "dr-cluster.restored"
     mark.write_text(json.dumps({**json.loads(content), "hosts": "another-1 another-2"}))
     other = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
-    assert "left production secrets on another-1 another-2, and the DR cluster is" in other.unwrapped_output
+    assert "left production secrets on another-1 another-2, and the DR cluster is" in other.flat_output
     mark.write_text(content)
     rerun = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
     assert rerun.rc == 0, rerun.output
@@ -141,8 +141,8 @@ def test_records_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
     )
     valid_run = verify.run()
     assert valid_run.rc == 0, valid_run.output
-    assert "1 records verified, none modified" in valid_run.unwrapped_output
-    assert "Not checked: No known hash" in valid_run.unwrapped_output
+    assert "1 records verified, none modified" in valid_run.flat_output
+    assert "Not checked: No known hash" in valid_run.flat_output
     # An attacker without the key rewrites the record.
     (file,) = records.glob("drill-*.json")
     record = json.loads(file.read_text())
@@ -150,14 +150,14 @@ def test_records_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
     file.write_text(json.dumps(rewritten))
     tampered_run = verify.run()
     assert tampered_run.rc == 2
-    assert f"{file.name} has an invalid signature" in tampered_run.unwrapped_output
+    assert f"{file.name} has an invalid signature" in tampered_run.flat_output
     assert verify.run(dr_drill_known_sha256="0" * 64, dr_drill_verify_signature={}).rc == 2
     # A later drill does not sign the rewritten record.
     file.write_text(json.dumps({**rewritten, "signature": None}))
     run = site.playbook(dr_drill_records=str(records), dr_drill_signature=signer).run("--tags", "alerting")
     assert run.rc == 0, run.output
-    assert f"{file.name} is not signed" in verify.run().unwrapped_output
-    assert "There are no drill records" in verify.run(dr_drill_records=str(tmp_path / "another")).unwrapped_output
+    assert f"{file.name} is not signed" in verify.run().flat_output
+    assert "There are no drill records" in verify.run(dr_drill_records=str(tmp_path / "another")).flat_output
 
 
 def test_failed_part_does_not_stop_the_others(site: DrillLab, tmp_path: Path) -> None:
@@ -175,7 +175,7 @@ def test_failed_part_does_not_stop_the_others(site: DrillLab, tmp_path: Path) ->
     assert re.search(r"secondary did not return the line \S+ within 2 seconds", join_findings(record))
     assert record["findings"][0]["owner"] == "bob"
     assert find_part(record, "logs")["fault"]["rolled_back_by"] == "drill"
-    assert re.search(r"secondary did not return the line \S+ within 2 seconds", run.unwrapped_output)
+    assert re.search(r"secondary did not return the line \S+ within 2 seconds", run.flat_output)
 
     stopped = site.drill_playbook(dr_drill_records=str(tmp_path), dr_drill_stop_on_failure=True, **overrides).run(
         "--tags", "logs,alerting"
@@ -306,7 +306,7 @@ def test_second_drill_is_refused(site: DrillLab, tmp_path: Path) -> None:
     first.pause()
     second = site.playbook(dr_drill_records=str(tmp_path)).run("--tags", "alerting")
     assert second.rc == 2
-    assert f"Another drill is running: ansible-playbook with process id {first.pid}" in second.unwrapped_output
+    assert f"Another drill is running: ansible-playbook with process id {first.pid}" in second.flat_output
     first.resume()
     assert first.finish().rc == 0
 
@@ -331,7 +331,7 @@ def test_invalid_settings(site: DrillLab, tmp_path: Path, changed: dict[str, Any
     directory = tmp_path / "records"
     run = site.drill_playbook(**{"dr_drill_records": str(directory), **changed}).run("--tags", tags)
     assert run.rc == 2
-    assert expected in run.unwrapped_output
+    assert expected in run.flat_output
     assert not directory.exists()
 
 
@@ -341,7 +341,7 @@ def test_no_drill_starts_after_tampering(site: DrillLab, tmp_path: Path) -> None
     file.write_text(file.read_text().replace('"alice"', '"mallory"'))
     run = site.playbook(dr_drill_records=str(tmp_path)).run("--tags", "alerting")
     assert run.rc == 2
-    assert f"{file.name} was modified after it was written" in run.unwrapped_output
+    assert f"{file.name} was modified after it was written" in run.flat_output
 
 
 # This must be the last test. The alert about the primary Prometheus server keeps firing and would abort other drills.

@@ -172,7 +172,7 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
     assert escrow_run.rc == 0, escrow_run.output
     assert [word for word in (*options["key_shares"], SECRET_KEY) if word in escrow_run.output] == []
     assert_nothing_left(options, file_count=2)
-    assert "This host might be able to reach other systems" in escrow_run.unwrapped_output
+    assert "This host might be able to reach other systems" in escrow_run.flat_output
 
     # The escrow snapshot has the source snapshot's timestamp, and "-escrow" in its name. A second run changes nothing.
     [snapshot] = escrow.glob("*.snap")
@@ -220,7 +220,7 @@ def test_recover_a_cluster_after_the_loss_of_its_kms(
     )
     refused = recovery.run(vault_recovery_seal="")
     assert refused.rc != 0
-    assert "you need an escrow snapshot, which this snapshot is not" in refused.unwrapped_output
+    assert "you need an escrow snapshot, and this snapshot is not one" in refused.flat_output
     result = recovery.run()
     assert result.rc == 0, result.output
     assert result.record["snapshot"]["path"] == str(snapshot)

@@ -70,7 +70,7 @@ def test_removing_the_pipeline_verifies_no_delivery(tmp_path: Path) -> None:
     assert "changed=0" in removed.output
     refused = playbook.run("--check", "-e", "fluent_bit_outage_hours=0.5")
     assert refused.rc != 0
-    assert "Set log_pipeline_backends to a list of at least two backends" in refused.unwrapped_output
+    assert "Set log_pipeline_backends to a list of at least two backends" in refused.flat_output
     backends = [{"name": name, "type": "loki", "url": "http://127.0.0.1:1"} for name in ("one", "two")]
     outputs = {
         f"fluent_bit_{name}": {"type": "http", "host": host, "port": 1, "tls": False}
@@ -81,7 +81,7 @@ def test_removing_the_pipeline_verifies_no_delivery(tmp_path: Path) -> None:
         "--check", "-e", "fluent_bit_outage_hours=0.5", "-e", "fluent_bit_install=false",
         log_pipeline_backends=backends, fluent_bit_queue_max_bytes=170_000_000, **outputs,
     )  # fmt: skip
-    assert "an outage of 1800 s at 100000 bytes per second needs 180000000" in result.unwrapped_output
+    assert "an outage of 1800 s at 100000 bytes per second needs 180000000" in result.flat_output
 
 
 def test_the_module_waits_for_a_late_line(loki_servers: tuple[Loki, Loki, str], ansible: Ansible) -> None:

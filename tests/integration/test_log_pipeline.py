@@ -384,10 +384,12 @@ def test_a_line_of_every_host_reaches_both_backends(pipeline: Pipeline, capsys: 
     result = verify_delivery(pipeline, log_pipeline_wait=5)
     assert result.rc != 0
     assert result.output.count("FAILED! =>") == 2, result.output
-    assert re.search(r"secondary did not return the line \S+ within 5 seconds\. secondary \(http://127", result.unwrapped_output)
-    assert "is not responding: [Errno 111] Connection refused." in result.unwrapped_output
+    assert re.search(
+        r"secondary did not return the line \S+ within 5 seconds\. secondary \(http://127", result.flat_output
+    )
+    assert "is not responding: [Errno 111] Connection refused." in result.flat_output
 
     primary = {"name": "primary", "type": "loki", "url": pipeline.primary.url}
     result = verify_delivery(pipeline, log_pipeline_backends=[primary])
     assert result.rc != 0
-    assert "a list of at least two backends" in result.unwrapped_output
+    assert "a list of at least two backends" in result.flat_output

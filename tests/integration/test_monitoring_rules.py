@@ -190,7 +190,7 @@ def test_refused_options_change_neither_files_nor_prometheus(secondary: Site, tm
         ),
         "lifecycle": (
             {"url": without_lifecycle.url, "directory": str(tmp_path / "none")},
-            "Start it with --web.enable-lifecycle, or use the service method",
+            "Start it with --web.enable-lifecycle, or set the method option to service",
         ),
         # The rendered label is a Prometheus template, which promtool rejects.
         "template": ({"labels": {"team": "{{ '{{' }} $nothing }}"}}, "undefined variable"),
@@ -213,7 +213,7 @@ def test_refused_options_change_neither_files_nor_prometheus(secondary: Site, tm
 def test_rules_that_prometheus_does_not_load_are_reported(secondary: Site, tmp_path: Path) -> None:
     result = secondary.converge(monitoring_rules_directory=str(tmp_path / "elsewhere"))
     assert result.rc != 0
-    assert f"Add this to its rule_files: {tmp_path / 'elsewhere'}/*.yml" in result.unwrapped_output
+    assert f"Add this to its rule_files: {tmp_path / 'elsewhere'}/*.yml" in result.flat_output
     assert not list((tmp_path / "elsewhere").iterdir())
 
 
@@ -233,8 +233,8 @@ def test_files_that_prometheus_rejects_are_rolled_back(secondary: Site) -> None:
         for overrides in (changed, {"monitoring_rules_state": "absent"}):
             result = secondary.converge(**overrides)
             assert result.rc != 0
-            assert "returned HTTP 500: failed to reload config" in result.unwrapped_output
-            assert "The previous files were restored" in result.unwrapped_output
+            assert "returned HTTP 500: failed to reload config" in result.flat_output
+            assert "The previous files were restored" in result.flat_output
             assert secondary.files() == {**before, "theirs.yml": "groups: {}"}
             assert scrape.read_text() == jobs
     finally:
@@ -369,7 +369,7 @@ def test_link_that_appears_after_the_check_is_refused(site: Site, tmp_path: Path
         result = run.run("--diff", monitoring_rules_directory=str(rules), monitoring_rules_promtool=str(promtool))
         attacker.assert_no_harm(result.output)
         assert result.rc != 0
-        assert "link that another user" in result.unwrapped_output
+        assert "link that another user" in result.flat_output
 
 
 def test_packaged_prometheus_gets_a_complete_configuration(rendered: Path) -> None:

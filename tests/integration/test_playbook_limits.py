@@ -34,7 +34,7 @@ def run(directory: Path, playbook: str, *arguments: str) -> tuple[int, str]:
     # The playbooks write relative paths to PWD.
     env = {**FEWER_FORKS, "PWD": str(directory)}
     finished = Playbook({}, directory / "run", write_inventory(directory), playbook, env).run(*arguments)
-    return finished.rc, finished.unwrapped_output
+    return finished.rc, finished.flat_output
 
 
 def find_target_groups(playbook: str) -> set[str]:

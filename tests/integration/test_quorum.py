@@ -153,7 +153,7 @@ def test_nodes_that_return_after_the_preflight_are_not_stopped(unsealed_by_kms: 
     run.resume()
     refused = run.finish()
     assert refused.rc == 2, refused.output
-    assert "the state of the cluster has changed since the preflight" in refused.unwrapped_output
+    assert "the state of the cluster has changed since the preflight" in refused.flat_output
     loss.assert_untouched(pid)
     assert (
         list(cluster.directory.glob("*/data/custodes-backup-*"))
@@ -188,9 +188,9 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
 
     refused = loss.playbook(tmp_path, env=FORKED_MODULES).run("-v")
     assert refused.rc == 2, refused.output
-    assert "In vault_quorum_lost: nothing" in refused.unwrapped_output
+    assert "In vault_quorum_lost: nothing" in refused.flat_output
     first, second = sorted(loss.names(first_lost, second_lost))
-    assert f"Unresponsive nodes: {first}, {second}." in refused.unwrapped_output
+    assert f"Unresponsive nodes: {first}, {second}." in refused.flat_output
     loss.assert_untouched(pid)
     check_run = loss.playbook(tmp_path, first_lost, second_lost, env=FORKED_MODULES).run("--check")
     assert check_run.rc == 0, check_run.output
@@ -213,7 +213,7 @@ def test_recover_after_the_loss_of_two_nodes_and_their_data(unsealed_by_kms: Los
     assert not (loss.survivor.data / "raft" / "peers.json").exists()
     rerun = run.run()
     assert rerun.rc == 0, rerun.output
-    assert "Every node is serving requests. There is nothing to recover." in rerun.unwrapped_output
+    assert "Every node is serving requests. There is nothing to recover." in rerun.flat_output
 
 
 def test_a_sealed_majority_has_not_lost_the_quorum(shamir: Loss, ansible: Ansible) -> None:

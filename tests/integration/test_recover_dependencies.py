@@ -69,12 +69,12 @@ def test_rekey_and_lost_audit_directory_are_named_before_the_restore(lab: Lab, t
     old = str(tmp_path / "snapshots" / before.snapshot["name"])
     refused = playbook.run("-vvv", vault_recovery_snapshot=old, vault_recovery_key_shares=new_keys)
     assert "do not unseal this snapshot. This snapshot is from before the rekey" in refused.record["problem"]
-    assert "The audit device lost/ cannot log" in refused.unwrapped_output
+    assert "The audit device lost/ cannot log" in refused.flat_output
     assert not any(key in refused.output for key in new_keys)
     assert cluster.nodes[0].health() == 501
 
     finished = playbook.run(vault_recovery_snapshot=old)
-    assert "Status: recovered, ACTION REQUIRED" in finished.unwrapped_output, finished.output
+    assert "Status: recovered, ACTION REQUIRED" in finished.flat_output, finished.output
     [problem] = finished.record["postcheck"]["problems"]
     assert "audit device lost/ is enabled but not running" in problem
     assert finished.record["postcheck"]["unchecked"] == []
@@ -99,8 +99,8 @@ def test_expired_lease_newer_secret_id_and_quota(lab: Lab, tmp_path: Path) -> No
     cluster.wipe_and_start()
     plan = playbook.run("--check")
     assert plan.rc != 0
-    assert "database/creds/readonly: 1 of 2" in plan.unwrapped_output
-    assert "accepts only secret IDs issued at or before" in plan.unwrapped_output
+    assert "database/creds/readonly: 1 of 2" in plan.flat_output
+    assert "accepts only secret IDs issued at or before" in plan.flat_output
     refused = playbook.run(vault_recovery_accept_risks="leases", vault_recovery_auth=newer_login)
     assert "knows only the credentials and policies that existed at" in refused.record["problem"]
 

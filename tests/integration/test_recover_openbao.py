@@ -153,7 +153,7 @@ def test_backup_login_and_canary_in_a_sealed_namespace(lab: Lab, ansible: Ansibl
     client.write("sys/namespaces/team/unseal", key=key)
     finished = playbook.run()
     assert finished.rc == 0, finished.output
-    assert "ACTION REQUIRED: Namespaces with their own seal: 1." in finished.unwrapped_output
+    assert "ACTION REQUIRED: Namespaces with their own seal: 1." in finished.flat_output
 
 
 def test_wrong_static_key_is_refused_before_the_restore(lab: Lab, tmp_path: Path) -> None:
@@ -163,10 +163,10 @@ def test_wrong_static_key_is_refused_before_the_restore(lab: Lab, tmp_path: Path
     origin.cluster.configure(seal={"static": {"current_key_id": "k2", "current_key": "22" * 32}})
     origin.cluster.wipe_and_start()
     plan = recovery(origin, tmp_path, login=origin.seed.recovery).run("--check")
-    assert "sealed with the key k1, but vault-1 has the key k2" in plan.unwrapped_output
+    assert "sealed with the key k1, but vault-1 has the key k2" in plan.flat_output
     origin.cluster.configure(seal={"static": {"current_key_id": "k1", "current_key": "22" * 32}})
     origin.cluster.wipe_and_start()
     failed = recovery(origin, tmp_path, login=origin.seed.recovery).run()
-    assert "Seal: static, key ID k1" in failed.unwrapped_output
+    assert "Seal: static, key ID k1" in failed.flat_output
     assert "static seal cannot decrypt this snapshot" in failed.record["problem"]
     assert origin.cluster.nodes[0].health() == 200

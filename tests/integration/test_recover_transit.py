@@ -44,8 +44,10 @@ def test_transit_cluster_must_be_available_before_the_recovery(ansible: Ansible,
             tmp_path, login=origin.seed.recovery, vault_server_seal_type="transit", vault_server_seal_options=options
         )
         playbook.env = FORKED_MODULES
-        assert "Recover or unseal the transit cluster first" in playbook.run().unwrapped_output
-        assert "If that cluster is lost too, recover it first" in playbook.run(vault_recovery_transit_url="").unwrapped_output
+        assert "Recover or unseal the transit cluster first" in playbook.run().flat_output
+        assert (
+            "If that cluster is lost too, recover it first" in playbook.run(vault_recovery_transit_url="").flat_output
+        )
 
         transit.unseal_all()
         transit.wait_active()

@@ -182,12 +182,15 @@ def total(
 @pytest.mark.both_products
 def test_check_mode_reports_the_plan_and_changes_nothing(total: TotalLossRecovery) -> None:
     assert total.checked.rc == 0, total.checked.output
-    assert "initialize a temporary cluster on the fresh nodes" in total.checked.unwrapped_output
+    assert "initialize a temporary cluster on the fresh nodes" in total.checked.flat_output
     # Check mode cannot detect that the newest snapshot is damaged.
-    assert f"Snapshot: s3://{BUCKET}/prod/{damaged_snapshot_name(total.origin)} (cluster prod)" in total.checked.unwrapped_output
-    assert "If it is damaged, the recovery uses an older one" in total.checked.unwrapped_output
-    assert "Login: approle" in total.checked.unwrapped_output
-    assert set(re.findall(r"changed=(\d+)", total.checked.unwrapped_output)) == {"0"}
+    assert (
+        f"Snapshot: s3://{BUCKET}/prod/{damaged_snapshot_name(total.origin)} (cluster prod)"
+        in total.checked.flat_output
+    )
+    assert "If it is damaged, the recovery uses an older one" in total.checked.flat_output
+    assert "Login: approle" in total.checked.flat_output
+    assert set(re.findall(r"changed=(\d+)", total.checked.flat_output)) == {"0"}
     assert set(total.checked_health) == {501}
     assert not total.checked_left
 
@@ -268,7 +271,7 @@ def test_record_is_private_and_also_in_markdown(total: TotalLossRecovery) -> Non
     assert [file.stat().st_mode & 0o777 for file in (record, page)] == [0o600, 0o600]
     assert "| Status | recovered |" in page.read_text()
     assert all(step in page.read_text() for step in steps(total))
-    assert str(page) in total.finished.unwrapped_output
+    assert str(page) in total.finished.flat_output
 
 
 @pytest.mark.both_products
@@ -335,9 +338,9 @@ def test_repeated_command_has_nothing_to_do(
     before = sorted(directory.iterdir())
     rerun = playbook.run("-e", f"@{kit}/recovery.yml", "custodes.security_dr.list_vault_snapshots")
     assert rerun.rc == 0, rerun.output
-    assert re.search(rf"{serving.snapshot.name} 0h \d+m \d+ KiB \w+ verified", rerun.unwrapped_output)
-    assert rerun.unwrapped_output.count("Nothing to do: this cluster was recovered from this snapshot") == 1
-    assert "host pattern" not in rerun.unwrapped_output
+    assert re.search(rf"{serving.snapshot.name} 0h \d+m \d+ KiB \w+ verified", rerun.flat_output)
+    assert rerun.flat_output.count("Nothing to do: this cluster was recovered from this snapshot") == 1
+    assert "host pattern" not in rerun.flat_output
     assert sorted(directory.iterdir()) == before
     assert serving.cluster.client(token=serving.root_token).read("kv1/later") is not None
 
@@ -351,11 +354,11 @@ def test_does_not_replace_data_without_the_name_of_the_cluster(
     finished = playbook.run(*check)
     assert finished.rc == 2, finished.output
     if confirm:
-        assert "holds the data of the cluster 'prod' (vault_recovery_confirm is 'staging')" in finished.unwrapped_output
+        assert "holds the data of the cluster 'prod' (vault_recovery_confirm is 'staging')" in finished.flat_output
     else:
-        assert "already serves the cluster 'prod' that the snapshot was taken from" in finished.unwrapped_output
-        assert "If its data is correct, there is nothing to do" in finished.unwrapped_output
-    assert "vault_recovery_confirm=" not in finished.unwrapped_output
+        assert "already serves the cluster 'prod' that the snapshot was taken from" in finished.flat_output
+        assert "If its data is correct, there is nothing to do" in finished.flat_output
+    assert "vault_recovery_confirm=" not in finished.flat_output
     for node in serving.cluster.nodes:
         client = serving.cluster.client(node, serving.root_token)
         assert client.read("kv1/later")["data"] == {"written": "after the snapshot"}
@@ -402,7 +405,7 @@ def test_generates_root_tokens_from_key_shares_without_a_login(serving: Origin, 
     playbook.env = FORKED_MODULES
     failed = playbook.run("-vvv", vault_recovery_key_shares=wrong_shares)
     assert failed.rc == 2, failed.output
-    assert "refused key share" in failed.unwrapped_output
+    assert "refused key share" in failed.flat_output
     assert [share for share in wrong_shares if share in failed.output] == []
     finished = playbook.run()
     assert_replaced(serving, finished)

@@ -117,7 +117,7 @@ def test_recovery_finishes_after_a_kill_at_every_step_and_a_wrong_login(single: 
     second = playbook.run()
     playbook.env = FORKED_MODULES
     assert second.rc == 2, second.output
-    assert f"Another recovery is running: ansible-playbook with process id {first.pid} " in second.unwrapped_output
+    assert f"Another recovery is running: ansible-playbook with process id {first.pid} " in second.flat_output
     assert node.health() == 501
     first.resume()
 
@@ -142,7 +142,7 @@ def test_recovery_finishes_after_a_kill_at_every_step_and_a_wrong_login(single: 
     wrong_login = {"auth_method": "approle", "role_id": single.seed.recovery.role_id, "secret_id": "wrong"}
     failed = playbook.run(vault_recovery_auth=wrong_login)
     assert failed.rc == 2, failed.output
-    assert "Login with auth_method approle (mount approle) was refused" in failed.unwrapped_output
+    assert "Login with auth_method approle (mount approle) was refused" in failed.flat_output
     assert failed.record["status"] == "failed"
 
     run = playbook.start()
@@ -150,7 +150,7 @@ def test_recovery_finishes_after_a_kill_at_every_step_and_a_wrong_login(single: 
     run.kill_all()
     rerun = playbook.run()
     assert rerun.rc == 0, rerun.output
-    assert "skip the upload: a previous run sent the snapshot" in rerun.unwrapped_output
+    assert "skip the upload: a previous run sent the snapshot" in rerun.flat_output
     assert_recovered(single)
     assert rerun.record["runs"] == 5
     assert "init.json" not in [file.name for file in rerun.directory.iterdir()]
@@ -170,7 +170,7 @@ def test_shamir_recovery_without_inventory_finishes_after_a_kill(shamir: Origin,
     assert len(shamir.keys) > shamir.threshold
     playbook = Playbook(base_playbook.variables, base_playbook.directory, env=FORKED_MODULES)
     too_few = playbook.run(vault_recovery_key_shares=[shamir.keys[0]] * 2)
-    assert "Cannot recover with 1 distinct key shares: the snapshot needs at least 2." in too_few.unwrapped_output
+    assert "Cannot recover with 1 distinct key shares: the snapshot needs at least 2." in too_few.flat_output
     assert {node.health() for node in cluster.nodes} == {501}
     for task, restored in ((RECORD_RESTORE, False), (UNSEAL, True)):
         run = playbook.start()
@@ -248,7 +248,7 @@ def test_node_that_missed_the_key_change_is_restarted(lost: Origin, tmp_path: Pa
         assert_recovered(lost)
         return
     assert finished.rc == 0, finished.output
-    assert "Stop Vault on every node" in finished.unwrapped_output
+    assert "Stop Vault on every node" in finished.flat_output
     assert RESTART in [step["name"] for step in finished.record["steps"]]
     assert finished.record["redundant"] is True
     assert_recovered(lost)
@@ -326,12 +326,12 @@ def test_every_reason_to_refuse_is_reported(lab: Lab, single: Origin, tmp_path: 
     playbook.env = FORKED_MODULES
     refused = playbook.run()
     assert refused.rc == 2
-    assert f"{down}: connection refused" in refused.unwrapped_output
+    assert f"{down}: connection refused" in refused.flat_output
     older = f"runs {cluster.server}, but the snapshot is from {cluster.server.product} 99.0.0: install that version"
-    assert older in refused.unwrapped_output
+    assert older in refused.flat_output
     assert (
         f"The snapshot was sealed with '{single.cluster.seal_type}', but the nodes have a 'shamir' seal"
-        in refused.unwrapped_output
+        in refused.flat_output
     )
     assert cluster.nodes[0].health() == 501
     assert refused.record["status"] == "failed"
@@ -350,7 +350,7 @@ def test_latest_snapshot_without_a_store_is_refused(tmp_path: Path) -> None:
     variables = {"vault_recovery_nodes": ["https://127.0.0.1:1"], "vault_recovery_snapshot": "latest"}
     refused = Playbook(variables, tmp_path / "recovery").run()
     assert refused.rc == 2
-    assert "The snapshot 'latest' needs vault_recovery_store" in refused.unwrapped_output
+    assert "The snapshot 'latest' needs vault_recovery_store" in refused.flat_output
     assert not (tmp_path / "recovery").exists()
 
 

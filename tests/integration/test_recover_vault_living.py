@@ -83,8 +83,8 @@ def test_node_that_joins_the_live_cluster_after_the_preflight_is_not_restored(or
     failed = run.finish()
 
     assert failed.rc == 2, failed.output
-    assert f"Cannot initialize {node.address}: the node was empty during the preflight" in failed.unwrapped_output
-    assert "Nothing was restored, and no data was changed" in failed.unwrapped_output
+    assert f"Cannot initialize {node.address}: the node was empty during the preflight" in failed.flat_output
+    assert "Nothing was restored, and no data was changed" in failed.flat_output
     assert failed.record["status"] == "failed"
     assert all(has_newer_secret(origin, member) for member in origin.cluster.nodes)
     assert not (failed.directory / "init.json").exists()
@@ -101,12 +101,12 @@ def test_snapshot_is_not_restored_while_its_origin_is_live(origin: Origin, tmp_p
     try:
         refused = recovery(origin, node, tmp_path).run()
         assert refused.rc == 2, refused.output
-        assert "The source cluster, which the snapshot was taken from, is still running" in refused.unwrapped_output
-        assert all(other.address in refused.unwrapped_output for other in others)
+        assert "The source cluster, which the snapshot was taken from, is still running" in refused.flat_output
+        assert all(other.address in refused.flat_output for other in others)
         assert node.health() == 501
         # The check runs on the node's own host, because reachability matters from there.
-        assert "(queried from " in refused.unwrapped_output
-        assert "queried from the controller" not in refused.unwrapped_output
+        assert "(queried from " in refused.flat_output
+        assert "queried from the controller" not in refused.flat_output
 
         # If there is no inventory, the controller queries the source cluster's nodes. Check mode does the same.
         standalone_playbook = recovery(
@@ -115,7 +115,7 @@ def test_snapshot_is_not_restored_while_its_origin_is_live(origin: Origin, tmp_p
         standalone_playbook.inventory = None
         refused = standalone_playbook.run("--check")
         assert refused.rc == 2, refused.output
-        assert "(queried from the controller)" in refused.unwrapped_output
+        assert "(queried from the controller)" in refused.flat_output
 
         check_run = recovery(origin, node, tmp_path / "isolated", vault_recovery_origin_isolated="true").run("--check")
         assert check_run.rc == 0, check_run.output

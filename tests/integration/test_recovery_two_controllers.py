@@ -68,9 +68,9 @@ def test_refuses_a_recovery_from_another_controller(inventory: Path, tmp_path: P
         assert refused.rc == 2, refused.output
         assert (
             "another recovery of this cluster is in progress. It was started by alice on the controller"
-            in refused.unwrapped_output
+            in refused.flat_output
         )
-        assert f"Its lock is {tmp_path}/lock-1 on vault-1, vault-2" in refused.unwrapped_output
+        assert f"Its lock is {tmp_path}/lock-1 on vault-1, vault-2" in refused.flat_output
         assert "Find the newest valid snapshot" not in refused.output
         assert holders(inventory) == ["alice", "alice"]
 
@@ -81,7 +81,7 @@ def test_refuses_a_recovery_from_another_controller(inventory: Path, tmp_path: P
     second.kill_all()
 
     (identity,) = {file.name for file in tmp_path.glob("lock-*/*")}
-    assert f"set vault_recovery_force_unlock to the ID of its lock, {identity}." in refused.unwrapped_output
+    assert f"set vault_recovery_force_unlock to the ID of its lock, {identity}." in refused.flat_output
     forced = bob.run(vault_recovery_force_unlock=identity)
     assert "none.snap" in forced.record["problem"]
     # The recovery has changed nothing, so it has released its locks.

@@ -65,5 +65,5 @@ def test_roles_refuse_inline_secrets_and_follow_no_redirect(tmp_path: Path) -> N
         "fluent_bit_repository contains credentials",
         "Status code was 302",
     ):
-        assert message in finished.unwrapped_output, finished.output
+        assert message in finished.flat_output, finished.output
     assert (paths, manifest.exists()) == (["/vault.zip"], False)

@@ -246,7 +246,7 @@ def test_reports_a_failed_run_and_succeeds_after_the_repair(site: Site) -> None:
     assert 'vault_snapshot_last_run_result{result="failed"} 1' in site.run("cat", METRICS)
     failed = site.converge(vault_snapshot_admin={}, vault_snapshot_vault=site.config()["vault"])
     assert failed.rc != 0
-    assert "refused" in failed.unwrapped_output
+    assert "refused" in failed.flat_output
     site.run("systemctl", "start", "vault")
     wait_for("Vault answers", lambda: is_responding(site.vault))
     site.unseal()

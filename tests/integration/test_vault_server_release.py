@@ -102,7 +102,7 @@ def test_release_owned_by_another_user_is_refused(tmp_path: Path, root_only: Pat
     os.chown(release.parent, 12345, 12345)
     refused = install(tmp_path, root_only, binary)
     assert refused.rc == 2
-    assert f"{release.parent.name}), but root runs the program" in refused.unwrapped_output
+    assert f"{release.parent.name}), but root runs the program" in refused.flat_output
 
 
 @pytest.mark.parametrize("kind", ["binary", "archive"])
@@ -113,6 +113,9 @@ def test_directory_writable_by_others_is_refused(tmp_path: Path, kind: str, requ
     for arguments in (["--check"], []):
         refused = install(tmp_path, shared / "releases", request.getfixturevalue(kind), *arguments)
         assert refused.rc == 2
-        assert f"Cannot install Vault in {shared}/releases: users other than root have write access (" in refused.unwrapped_output
-        assert "shared), but root runs the program." in refused.unwrapped_output
+        assert (
+            f"Cannot install Vault in {shared}/releases: users other than root have write access ("
+            in refused.flat_output
+        )
+        assert "shared), but root runs the program." in refused.flat_output
     assert list(shared.iterdir()) == []

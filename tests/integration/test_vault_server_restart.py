@@ -101,7 +101,7 @@ def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
         result = Playbook(variables, tmp_path / "run", inventory, str(file), environment).run("--limit", limit)
         assert result.rc == 0, result.output
         # Ansible quotes messages in its output.
-        return result.unwrapped_output.replace("''", "'")
+        return result.flat_output.replace("''", "'")
 
     output = run(play("vault"), play("vault", strategy="{{ pinned }}"))
     assert restarts == []

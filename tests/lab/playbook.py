@@ -74,7 +74,7 @@ class Finished:
         return record
 
     @property
-    def unwrapped_output(self) -> str:
+    def flat_output(self) -> str:
         """The output with single spaces, because Ansible wraps its messages."""
         return " ".join(self.output.split())
 

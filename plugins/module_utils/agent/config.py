@@ -91,7 +91,7 @@ def _read_credential(directory: str, option: str, name: Any) -> str:
 def switch_to_directory_owner(directory: Optional[str]) -> None:
     """If running as root, switch to the user that owns the directory.
 
-    Otherwise a manual run would create files that the service cannot write.
+    Without this switch, a manual run as root would create files that the service cannot write.
 
     Raises ConfigError if the owner's user ID has no name on this host.
     """

@@ -69,7 +69,7 @@ class DesiredState(NamedTuple):
             raise ServiceError("The 'units' option must contain exactly one service and one timer.")
         empty = sorted(name for name, value in self.credentials.items() if not str(value).strip())
         if empty:
-            raise ServiceError(f"The credential {empty[0]} is empty. Set its secret.")
+            raise ServiceError(f"The credential {empty[0]} is empty. Set its value in the credentials option.")
         if exposed := find_inline_secrets(self.units):
             raise ServiceError(
                 f"Cannot install {', '.join(exposed)}: the unit contains a secret, and every user can read a unit. "
@@ -116,7 +116,7 @@ class Host:
         except FileNotFoundError:
             return b""
         except OSError as error:
-            advice = "Find out who created it." if is_refusal(error) else "This task needs root (become)."
+            advice = "Find out who created this path." if is_refusal(error) else "This task needs root (become)."
             raise ServiceError(f"Cannot read {path}: {explain(error)}. {advice}") from error
 
     def read_config(self, path: str) -> dict[str, Any]:

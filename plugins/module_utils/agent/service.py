@@ -145,7 +145,7 @@ class Service:
             self._apply_change(f"{path} removed", self._remove, path)
         if loaded_units:
             self._apply_change("", self._systemctl, "daemon-reload")
-            # Otherwise a failed unit would remain in the list of units.
+            # Without reset-failed, a failed unit would remain in the list of units.
             self._apply_change("", self._run, ["systemctl", "reset-failed", *loaded_units], {})
         directories = [f"{CONFIG_DIRECTORY}/credentials", CONFIG_DIRECTORY]
         directories += [str(config[name]) for name in DIRECTORIES if purge and name in config]
@@ -153,7 +153,7 @@ class Service:
             directory for directory in map(os.path.dirname, directories) if os.path.basename(directory) == "custodes"
         ]
         for directory in [] if self._check_mode else directories:
-            # rmdir() fails if the directory contains other files, which means that it is still in use.
+            # A directory that contains other files is still in use. rmdir() then fails, and the directory is kept.
             with suppress(OSError):
                 remove_empty_directory(self.host.path(directory))
         diffs = [
@@ -259,7 +259,7 @@ class Service:
                     stream.write(content)
 
     def _get_staged_content(self, file: File, interpreter: str) -> bytes:
-        """Return the content to validate. systemd rejects a missing executable, so Python replaces a missing agent."""
+        """Return the content to validate. If the agent is missing, units name Python: systemd needs an executable."""
         if file.description.startswith("unit ") and not self._exists(self.desired.path):
             return file.content.replace(f"={self.desired.path} ".encode(), f"={interpreter} ".encode())
         return file.content
@@ -269,7 +269,7 @@ class Service:
         if code != 0 or out.strip() != "True":
             raise ServiceError(
                 f"{interpreter} is not a working Python 3.9 or newer, which the agent needs. Install one and set "
-                "'interpreter' to its path. Nothing was changed."
+                "the interpreter option to its path. Nothing was changed."
             )
 
     def _check_config(self, interpreter: str, agent: Path, config: Path, credentials: Path) -> None:

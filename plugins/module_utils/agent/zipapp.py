@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Build the agent as one executable file (PEP 441) from the code that is running now.
 
-The file also contains the byte code. Otherwise zipimport would compile every file at each start, which would double the
-duration of a host scan. If a host upgrade changes the Python version, Python ignores the byte code and uses the
+The file also contains the byte code. Without it, zipimport would compile every file at each start, which would double
+the duration of a host scan. If a host upgrade changes the Python version, Python ignores the byte code and uses the
 source.
 """
 

@@ -64,7 +64,7 @@ class Secrets:
         if str(name) not in self._values and ("://" in str(name) or looks_like_token(str(name))):
             raise AlertingError(
                 f"{owner} has a value that looks like a secret in an option that takes the name of a secret. Move the "
-                "value to secrets, and set the option to its name."
+                "value to the secrets option under a name, and use that name here."
             )
         if not re.fullmatch(r"[A-Za-z0-9_-][A-Za-z0-9_.-]*", str(name)):
             raise AlertingError(
@@ -111,7 +111,7 @@ def build_alertmanager_config(options: Mapping[str, Any], secrets: Secrets) -> d
             f"The receiver {email_receivers[0]} sends mail, but 'smtp' does not set 'smarthost' and 'from'."
         )
     routes = [_build_heartbeat_route(name, options["receivers"][name]) for name in options["watchdog"]]
-    # Discard Watchdog here. Otherwise, the routes below would also send it to the other receivers.
+    # After the heartbeat routes, discard Watchdog. Otherwise, the routes below would send it to the other receivers.
     routes.append({"matchers": ['alertname="Watchdog"'], "receiver": NULL_RECEIVER})
     routes += [_build_route(name, 'severity="critical"', _build_timing("critical")) for name in options["critical"]]
     routes += [_build_route(name, 'severity!="critical"', _build_timing("warning")) for name in options["default"]]
@@ -166,7 +166,7 @@ def _build_route(name: str, matcher: str, timing: Mapping[str, Any]) -> dict[str
 
 
 def _build_heartbeat_route(name: str, receiver: Mapping[str, Any]) -> dict[str, Any]:
-    """Route Watchdog alerts, optionally for one Prometheus only, so a healthy server cannot mask a failed one."""
+    """Route Watchdog alerts, optionally for one Prometheus only, so a healthy server cannot hide a failed one."""
     route = _build_route(name, 'alertname="Watchdog"', HEARTBEAT)
     if "prometheus" in receiver:
         # Matchers are quoted like JSON strings.

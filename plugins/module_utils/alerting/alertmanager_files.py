@@ -105,7 +105,7 @@ def serialize_config(config: Mapping[str, Any]) -> bytes:
 
 
 def format_for_diff(content: Optional[Content]) -> str:
-    """Return a configuration for the diff. Hide webhook URL paths and any content that the module did not write."""
+    """Return a configuration for the diff. Hide webhook URL paths. Hide content that the module did not write."""
     if content is None:
         return ""
     if not content.data.startswith(HEADER):
@@ -236,7 +236,7 @@ class ConfigFiles:
             with suppress(AlertingError, FileError):
                 self._reload()
             raise AlertingError(f"{error} The previous files were restored.") from error
-        # Alertmanager no longer reads these files.
+        # Remove files only after the reload, when Alertmanager no longer reads them.
         for change in changes:
             if change.after is None:
                 put(change.path, None)

@@ -49,7 +49,7 @@ class Alertmanager:
     def list_active_alerts(self) -> list[dict[str, Any]]:
         """Return labels, annotations and startsAt of firing alerts that are neither silenced nor inhibited.
 
-        Invalid alerts are left out. Raises AlertingError, also if all alerts are invalid.
+        Invalid alerts are left out. Raises AlertingError if the request fails or if all alerts are invalid.
         """
         status, body = self._send("GET", "/api/v2/alerts?active=true&silenced=false&inhibited=false&unprocessed=true")
         alerts = _parse_json(body)

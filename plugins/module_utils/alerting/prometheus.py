@@ -88,7 +88,7 @@ class Http:
             return finish_in_time(lambda: self._send(request), self._timeout)
         except (OSError, ValueError, HTTPException) as error:
             reason = getattr(error, "reason", None) or error
-            # The path and the query may contain a secret.
+            # Hide the path and the query, because they may contain a secret.
             safe_url = hide_url(self.url)
             raise AlertingError(
                 f"{self._server_name} is not responding at {safe_url}: {reason}. "
@@ -191,8 +191,8 @@ class Prometheus:
 def format_lifecycle_error(url: str) -> str:
     """Return the error message for a Prometheus that does not accept reload requests over HTTP."""
     return (
-        f"Prometheus at {url} does not accept reload requests over HTTP. Start it with --web.enable-lifecycle, or use "
-        "the service method, which sends a signal."
+        f"Prometheus at {url} does not accept reload requests over HTTP. Start it with --web.enable-lifecycle, or set "
+        "the method option to service, which sends a signal."
     )
 
 

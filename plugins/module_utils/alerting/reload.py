@@ -89,7 +89,7 @@ class Reload:
         if not loaded.reload_succeeded:
             raise AlertingError(
                 "Prometheus rejected its configuration. It keeps running with the previous one, but its next restart "
-                "will fail. See its log (journalctl -u prometheus -n 20), or run promtool check config on its file."
+                "will fail. See its log (journalctl -u prometheus -n 20), or run: promtool check config CONFIG_FILE"
             )
         if loaded.loaded_at is not None and loaded.loaded_at < math.floor(start_time):
             raise AlertingError(

@@ -29,7 +29,7 @@ def components(source: Mapping[str, Any]) -> set[str]:
 
 
 def _get_component(rule: Mapping[str, Any]) -> str:
-    # Rules from other roles have no component label, because each of their files is installed or omitted as a whole.
+    # Rules from other roles need no component label, because their rule files are installed completely or not at all.
     component: str = rule["labels"].get("component", DEFAULT_COMPONENT)
     return component
 

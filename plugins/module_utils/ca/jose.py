@@ -90,7 +90,7 @@ def sign_jwt(claims: Mapping[str, Any], jwk: Mapping[str, Any]) -> str:
         scalar = int.from_bytes(base64url_decode(jwk["d"]), "big")
         private_key = ec.derive_private_key(scalar, curves[algorithm])
     except (ValueError, KeyError, TypeError) as error:
-        # The original error may contain the key.
+        # Keep the text of the original error out of the message, because it may contain the key.
         raise CaError("The provisioner's private key is damaged.") from error.with_traceback(None)
     header = {"alg": algorithm, "kid": str(jwk.get("kid", "")), "typ": "JWT"}
     body = ".".join(

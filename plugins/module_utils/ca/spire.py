@@ -96,7 +96,7 @@ class Spire:
         return after["authority_id"], True
 
     def activate(self, authority: str, dry_run: bool = False) -> bool:
-        """Activate the prepared authority and return whether it changed. Raises CaError if it is not prepared."""
+        """Activate the authority. Return whether anything changed. Raises CaError if the authority is not prepared."""
         slots = self.authorities()
         if _is_in_slot(slots, "active", authority):
             return False
@@ -165,6 +165,6 @@ def _format_slots(slots: Mapping[str, Mapping[str, Any]]) -> str:
 
 
 def _describe(pem: str) -> dict[str, Any]:
-    # An authority that is signed by an upstream authority is not in the bundle.
+    # `pem` is empty if an upstream authority signed this authority, which is then not in the bundle.
     names = ("certificate", "fingerprint_sha256", "subject", "issuer", "serial", "not_after")
     return describe_certificate(pem, "SPIRE") if pem else dict.fromkeys(names)

@@ -66,7 +66,7 @@ class StepCa:
         self._verify = ca_cert or True
         self._timeout = timeout
         self._session = session or requests.Session()
-        # A CA bundle or proxy in the environment would override the operator's settings.
+        # Ignore the environment, because a CA bundle or proxy there would override the operator's settings.
         self._session.trust_env = False
         ignore_redirects(self._session)
         self._clock = clock
@@ -134,7 +134,9 @@ class StepCa:
         response = self._call("POST", "1.0/sign", body)
         chain = response.get("certChain") or [pem for pem in (response.get("crt"), response.get("ca")) if pem]
         if not chain or not isinstance(chain, list) or not all(isinstance(pem, str) for pem in chain):
-            raise CaError(f"{self.url}/1.0/sign returned no certificate. Check that the url option is the address of step-ca.")
+            raise CaError(
+                f"{self.url}/1.0/sign returned no certificate. Check that the url option is the address of step-ca."
+            )
         return list(chain)
 
     def _fetch_private_jwk(self, provisioner: str, password: str) -> dict[str, Any]:
@@ -150,8 +152,8 @@ class StepCa:
         encrypted = matches[0].get("encryptedKey")
         if not encrypted:
             raise CaError(
-                f"The provisioner '{provisioner}' of {self.url} does not publish its encrypted key. Set the provisioner option to "
-                "a JWK provisioner that publishes its key."
+                f"The provisioner '{provisioner}' of {self.url} does not publish its encrypted key. Set the "
+                "provisioner option to a JWK provisioner that publishes its key."
             )
         key = matches[0].get("key")
         return {**decrypt_key(str(encrypted), password), "kid": key.get("kid", "") if isinstance(key, dict) else ""}
@@ -173,7 +175,9 @@ class StepCa:
     def _fetch_certificates(self, path: str) -> list[str]:
         pems = self._call("GET", path).get("crts")
         if not isinstance(pems, list) or not all(isinstance(pem, str) for pem in pems):
-            raise CaError(f"{self.url}/{path} returned no certificates. Check that the url option is the address of step-ca.")
+            raise CaError(
+                f"{self.url}/{path} returned no certificates. Check that the url option is the address of step-ca."
+            )
         return pems
 
     def _call(self, method: str, path: str, body: Any = None) -> Mapping[str, Any]:
@@ -192,8 +196,8 @@ class StepCa:
             response = finish_in_time(send, self._timeout)
         except DataError as error:
             raise CaError(
-                f"{method} {request_url} returned an invalid response: {error}. Check that the url option is the address of "
-                "step-ca."
+                f"{method} {request_url} returned an invalid response: {error}. "
+                "Check that the url option is the address of step-ca."
             ) from error
         except (requests.RequestException, OSError) as error:
             hint = "Check that step-ca is running."
@@ -220,8 +224,8 @@ class StepCa:
             )
         if not isinstance(data, dict):
             raise CaError(
-                f"{method} {request_url} returned a response that is not JSON. Check that the url option is the address of "
-                "step-ca."
+                f"{method} {request_url} returned a response that is not JSON. "
+                "Check that the url option is the address of step-ca."
             )
         return data
 

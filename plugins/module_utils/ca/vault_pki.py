@@ -4,8 +4,8 @@
 """Rotate the root CA of a Vault PKI mount.
 
 The mount holds several issuers. A rotation creates a new root, makes it the default issuer, and revokes the old root.
-The caller must verify that every host trusts the new root before it signs. This module never deletes an issuer or its
-key.
+Before the new root starts to sign, the caller must verify that every host trusts it. This module never deletes an
+issuer or its key.
 
 Source of paths and fields: Vault's API documentation, "PKI secrets engine" (since 1.11).
 """
@@ -121,8 +121,8 @@ class VaultPki:
             raise CaError(
                 f"The root {root.name} of {self.mount} is valid for {lifetime / 86400:.0f} days, not for {root.ttl}: "
                 "Vault silently caps the lifetime at the mount's max_lease_ttl. This root is not used for signing. "
-                f"Either raise the maximum (vault secrets tune -max-lease-ttl={root.ttl} {self.mount}) and use another "
-                "name, or set a shorter ttl."
+                f"Either raise the maximum (vault secrets tune -max-lease-ttl={root.ttl} {self.mount}) and set the "
+                "name option to a new name, or set the ttl option to a shorter lifetime."
             )
         return root_issuer.id, created
 
@@ -136,7 +136,7 @@ class VaultPki:
         return self.issuer(self._require_field(response, "issuer_id", "root/rotate/internal"))
 
     def activate(self, reference: str, dry_run: bool = False) -> bool:
-        """Make an issuer the default and verify it. Return whether it changed. A dry run changes nothing.
+        """Make an issuer the default and verify the result. Return whether anything changed. A dry run changes nothing.
 
         Raises:
             CaError: the issuer has no key in this mount or is revoked, or Vault did not store the default.
@@ -161,10 +161,10 @@ class VaultPki:
         return True
 
     def retire(self, reference: str, dry_run: bool = False) -> bool:
-        """Revoke an issuer permanently. Return whether it changed. A dry run changes nothing.
+        """Revoke an issuer permanently. Return whether anything changed. A dry run changes nothing.
 
         Raises:
-            CaError: the issuer is the default or a role uses it, so new certificates could no longer be issued.
+            CaError: the issuer is the default or a role uses it. Revoking it would stop new certificates.
         """
         issuer = self.issuer(reference)
         if issuer.revoked:
@@ -252,5 +252,7 @@ def parse_duration(ttl: str) -> int:
     """Convert a Vault duration (``87600h``, ``3650d`` or a number of seconds) to seconds. Raises CaError."""
     match = re.fullmatch(r"([0-9]{1,12})([smhd]?)", ttl.strip())
     if not match:
-        raise CaError(f"'{ttl}' is not a valid duration. Set ttl to a number followed by s, m, h or d, such as 87600h.")
+        raise CaError(
+            f"'{ttl}' is not a valid duration. Set the ttl option to a number followed by s, m, h or d, such as 87600h."
+        )
     return int(match[1]) * {"": 1, "s": 1, "m": 60, "h": 3600, "d": 86400}[match[2]]

@@ -24,7 +24,7 @@ from .findings import Finding, create_finding, one_line
 from .scan_state import format_utc
 
 EXTRA_SEARCH_BYTES = 1024 * 1024
-"""Extra bytes to search for the events of an interrupted run, because incomplete lines also take up space."""
+"""Extra bytes to read when searching for an interrupted run's events, because incomplete lines also take up space."""
 
 _APPEND = os.O_RDWR | os.O_APPEND | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC
 _READ = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC

@@ -87,12 +87,12 @@ class Child:
 def _run_child(work: Callable[[], Any], timeout: float, write_fd: int) -> NoReturn:
     code = 1
     try:
-        # The parent may have signal handlers that raise exceptions and clean up the parent's resources.
+        # Reset the inherited signal handlers, because they may raise exceptions and clean up the parent's resources.
         for number in (signal.SIGALRM, signal.SIGTERM, signal.SIGINT, signal.SIGHUP):
             signal.signal(number, signal.SIG_DFL)
         signal.pthread_sigmask(signal.SIG_SETMASK, [])
         signal.setitimer(signal.ITIMER_REAL, timeout)
-        # A lock on an open file is held until every process has closed the file.
+        # Close the inherited files, because a lock on a file is held until every process has closed that file.
         for handle in map(int, os.listdir("/proc/self/fd")):
             if handle > 2 and handle != write_fd:
                 with suppress(OSError):

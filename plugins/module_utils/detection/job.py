@@ -162,8 +162,8 @@ def run(
 ) -> dict[str, Any]:
     """Scan, record the findings, send the alerts and return the report. On success, `problem` is None.
 
-    If the findings cannot be saved, each run sends them again, because a full disk must not suppress alerts. Findings
-    are logged only after they have been saved. Otherwise each run would log them again.
+    If the findings cannot be saved, each run still sends them, because a full disk must not suppress alerts. Unsaved
+    findings are not logged, because each run would log them again.
 
     Args:
         background: see scan_host().

@@ -7,12 +7,13 @@ The check reads dpkg's own files and starts no program: /var/lib/dpkg/info/*.md5
 /var/lib/dpkg/status, /var/lib/ucf/hashfile, and the links that deb-systemd-helper records. RPM is not supported,
 because its database cannot be read this way. On RPM hosts, operators must write a new baseline after updates.
 
-The check only reduces noise after updates, because root can forge these lists. To disable the check, set
-accept_package_changes to false.
+The check reduces noise after updates, but it proves nothing, because root can forge these lists. To disable the check,
+set accept_package_changes to false.
 
 Changes of owner or mode and new setuid files are never accepted, because the checksums do not cover owner and mode.
 Deletions are never accepted, because no list names the package of a deleted file. A link is accepted if a package
-contains it, or if a package script created it to enable a unit, even if an administrator has since disabled the unit.
+contains it, or if a package script created it to enable a unit. A link of the second kind is accepted even if an
+administrator has since disabled the unit.
 """
 
 from __future__ import annotations

@@ -106,7 +106,7 @@ class Proc:
     def find_live_thread(self, pid: str) -> str | None:
         """Return a running thread of a process whose main thread has exited, or None."""
         task = f"{self.root}/{pid}/task"
-        # The directory has one link per thread plus 2. This check is cheap, and there are hundreds of kernel threads.
+        # The link count is the number of threads plus 2. This cheap check skips the hundreds of kernel threads.
         if os.stat(task).st_nlink < 4:
             return None
         for thread in sorted(os.listdir(task), key=int)[1:9]:
@@ -264,8 +264,8 @@ class Proc:
         return match is None or int(match.group(1)) > 0
 
     def _read_table(self, protocol: str, ports: frozenset[int], directory: str) -> tuple[list[Socket], list[Socket]]:
-        # To read a table, the kernel walks the connections of all namespaces.
-        # This takes milliseconds even if the table is empty.
+        # Do not read an empty table. The kernel would still walk the connections of all namespaces, which takes
+        # milliseconds.
         if self._is_table_empty(protocol, directory):
             return [], []
         try:

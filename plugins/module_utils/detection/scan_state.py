@@ -197,7 +197,7 @@ class ScanState:
         return [{"state": entry.state, **_build_event_fields(entry)} for entry in ordered]
 
     def _encode_chunks(self) -> Iterator[bytes]:
-        """Yield the content as JSON chunks. Encoding thousands of findings together takes several times the memory."""
+        """Yield the content as JSON chunks. Encoding thousands of findings in one call needs much more memory."""
         header = {
             "format": FORMAT_VERSION,
             "scans": self.scan_count,

@@ -64,7 +64,7 @@ def find_problems(records: Sequence[tuple[str, Record]], known_sha256: Optional[
 
     Args:
         records: file name and content of each record, oldest first.
-        known_sha256: hash of a record that was stored elsewhere. If None, the function cannot detect that the
+        known_sha256: a record's hash, kept outside the directory. If None, the function cannot detect that the
             newest records were removed.
     """
     messages = []

@@ -236,7 +236,7 @@ class FaultInjector:
         # Run the rollback command of the injected fault, even if the options have changed since. After the timer has
         # run, a second rollback does no harm.
         status, output = self._run(state["rollback"])
-        # Many rollback commands fail if there is nothing to roll back.
+        # Many rollback commands fail if there is nothing to roll back, so ignore a failure if the service is healthy.
         if status != 0 and self.is_active(fault):
             raise DrillError(
                 f"Cannot roll back the fault: {_describe_failure(state['rollback'], status, output)} The fault is "
@@ -279,7 +279,7 @@ class FaultInjector:
             # By default, the description is the command line, which systemd would write to the journal.
             argv += [f"--description=Rollback of the drill fault {fault.name}"]
             argv += [f"--setenv={name}={os.environ[name]}" for name in _ENVIRONMENT if name in os.environ]
-            # systemd expands $, and takes $$ as a literal $.
+            # systemd expands variables in the command, so each literal $ must be written as $$.
             argv += [
                 "/bin/sh",
                 "-c",
@@ -343,7 +343,7 @@ class FaultInjector:
         advice = (
             "The state holds a command that this user runs. Use a directory that no other user can write to or replace."
             if is_refusal(error)
-            else "Use become."
+            else "Set `become: true`."
         )
         return FileError(f"Cannot {action} {self._directory}: {explain(error)}. {advice}")
 
@@ -387,6 +387,6 @@ def _build_result(state: dict[str, Any]) -> dict[str, Any]:
 
 
 def _describe_failure(argv: Sequence[str], status: int, output: str) -> str:
-    # The secrets are hidden first, because the beginning of a shortened secret would not be recognized.
+    # Hide the secrets before shortening the text, because Redactor does not recognize a truncated secret.
     text = " ".join(Redactor({"command": argv}).text(output).split())[:300]
     return f"'{' '.join(argv)}' failed with status {status}{': ' + text.rstrip('.') if text else ''}."

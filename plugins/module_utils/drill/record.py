@@ -210,7 +210,7 @@ class Drill:
         name = f"drill-{drill['id']}.json"
         if self.check_mode:
             return name
-        # If the drill is killed between the next two steps, both its record and its journal exist.
+        # The record already exists if a drill was killed after it wrote the record but before it removed the journal.
         if not (self.directory / name).exists():
             records = chain.read_records(self.directory)
             write_json(
@@ -299,8 +299,8 @@ def _carry_over_findings(
             closure["id"] == item["id"] and item["closed"] and _get_closure_key(item["closed"]) == entry
             for item in past_findings
         ):
-            # An earlier drill already used this entry, but it is still in the operator's variables. If the finding was
-            # reopened since, only a new entry closes it.
+            # An earlier drill already applied this closure, and the operator has left it in the variables. Ignore it:
+            # if the finding was reopened since, only a new closure may close the finding again.
             continue
         if finding is None:
             if any(closure["id"] == item["id"] for item in past_findings):

@@ -30,7 +30,7 @@ PART_LABELS = {
 TREND_TITLES = {"rto_seconds": "Recovery time of Vault (RTO)", "rpo_seconds": "Age of the Vault snapshot (RPO)"}
 NOT_CHECKED = (
     "This report does not verify signatures, and cannot detect that the newest records were removed or that all "
-    "records were rewritten. To check both, run the playbook that verifies the drill records."
+    "records were rewritten. To check for these, run the verify_drill_records playbook."
 )
 
 Record = Mapping[str, Any]

@@ -69,14 +69,15 @@ class SshSigner:
     def verify(self, digest: str, signature: str) -> bool:
         """Return whether an allowed signer signed the digest. Raises DrillError."""
         if not self._signers:
-            raise DrillError("Cannot verify an SSH signature without allowed_signers. Set this option.")
+            raise DrillError("Cannot verify an SSH signature without allowed_signers. Set the allowed_signers option.")
         if not os.path.exists(self._signers):
             raise DrillError(f"Cannot verify an SSH signature: the allowed signers file {self._signers} is missing.")
         return self._check(["verify", "-f", self._signers, "-I", self.key], digest, signature) is not None
 
     def has_signed(self, digest: str, signature: str) -> bool:
         """Return whether the signing key made this signature of the digest. Raises DrillError."""
-        # Signing has no allowed signers file. For a valid signature, ssh-keygen prints the fingerprint of its key.
+        # No allowed signers file is available during signing. For a valid signature, ssh-keygen prints the key's
+        # fingerprint, so compare the output for this signature with the output for a new signature.
         found = self._check(["check-novalidate"], digest, signature)
         return bool(found) and found == self._check(["check-novalidate"], digest, self.sign(digest))
 
@@ -121,7 +122,7 @@ class TransitSigner:
 
     def verify(self, digest: str, signature: str) -> bool:
         """Return whether any version of the key signed the digest. Raises VaultError, DrillError."""
-        # Vault answers a malformed signature with an error, which would hide the results of the other records.
+        # Do not send a malformed signature. Vault would return an error, which would hide the other records' results.
         if not re.fullmatch(r"vault:v\d+:[A-Za-z0-9+/]+={0,2}", signature):
             return False
         return self._call("verify", {"input": _encode_input(digest), "signature": signature}).get("valid") is True

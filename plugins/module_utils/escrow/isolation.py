@@ -4,7 +4,7 @@
 """Check that this host is isolated from the systems that a restored copy of Vault would change.
 
 Like the original Vault, a restored copy revokes expired leases. For example, it deletes database users that
-applications still use. Vault has no option to disable this, so the network must prevent it.
+applications still use. Vault has no option to disable revocation, so the network must block the copy's access.
 """
 
 from __future__ import annotations

@@ -91,7 +91,9 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
         EscrowError, VaultError, SnapshotError, FileError: No new escrow snapshot was stored.
     """
     if not request.stores:
-        raise EscrowError("Cannot store the escrow snapshot: stores is empty. Nothing was started. Set stores.")
+        raise EscrowError(
+            "Cannot store the escrow snapshot: the stores option is empty. Nothing was started. Add at least one store."
+        )
     source = describe(request.source)
     if not source["verified"]:
         raise SnapshotError(source["problem"])
@@ -155,7 +157,7 @@ def _create(
         with request.create_node(directory / "shamir", shamir_node_environment(environ)) as node:
             secrets = verify_escrow(node, escrow_file, request.shares, request.canaries, request.timeout, steps)
         with steps.step("Store the escrow snapshot and verify every copy"):
-            # The name and taken_at come from the source snapshot, because a recovery loses all later writes.
+            # The name and taken_at come from the source snapshot, because the escrow snapshot has no newer data.
             taken_at = datetime.fromisoformat(source["taken_at"])
             manifest = {
                 **manifest,

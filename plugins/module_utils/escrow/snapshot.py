@@ -128,7 +128,7 @@ def verify_escrow(
         operator.unseal(node.client(), init["unseal_keys_b64"])
         node.wait_active()
         restore(node.client(str(init["root_token"])), snapshot, True, timeout, timeout)
-        # After a restart, the node has only data from the snapshot, as after a recovery.
+        # Restart the node, so that it has only the data from the snapshot, as it would after a recovery.
         node.stop()
         node.start({})
         _unseal(node, shares, migrate_seal=False)

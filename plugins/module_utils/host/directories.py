@@ -96,7 +96,7 @@ class Directory:
         Args:
             flags: flags for os.open. They must not include O_TRUNC, which would act before the checks.
             mode: permissions of the file if it is created.
-            own: whether the rule about the file's owner applies in every directory that other users can write to.
+            own: apply this owner check in every directory that another user can write to, not only world-writable ones.
         """
         handle = self.open(name, flags | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC, mode)
         try:
@@ -115,7 +115,7 @@ class Directory:
         is_foreign = status.st_uid not in (0, os.geteuid(), self.status.st_uid)
         if is_foreign and (own or self.status.st_mode & stat.S_IWOTH):
             raise _make_permission_error(path, f"belongs to another user (ID {status.st_uid})")
-        # The only user who can write to the directory gains nothing from a hard link to that user's own file.
+        # Skip the hard link check if only the file's owner can write to the directory. That user already has the file.
         if status.st_uid == self.status.st_uid and not self.status.st_mode & 0o022:
             return
         # Count the links by name, because an attacker can remove the planted name after the file is open.
@@ -209,7 +209,7 @@ def open_path(path: PathName, *, create_mode: int | None = None, protected: bool
 
     Args:
         create_mode: if set, create a missing directory with this mode, and missing parents with mode 0755. The missing
-            target of a link is not created, because it may be a missing mount.
+            target of a link is not created, because it may be on a file system that is not mounted.
         protected: whether to refuse a path in which another user can replace an entry.
     """
     path = os.path.join(os.getcwd(), path) if protected and not os.path.isabs(path) else os.fspath(path)
@@ -267,7 +267,7 @@ def _check_protected(directory: Directory) -> None:
     status = directory.status
     if status.st_uid not in (0, os.geteuid()):
         raise _make_owner_error(directory)
-    # Many systems give each user a group of their own and the umask 002.
+    # Allow write access for root's or the user's group: many systems give each user a private group and the umask 002.
     write_bits = stat.S_IWOTH if status.st_gid in (0, os.getegid()) else stat.S_IWOTH | stat.S_IWGRP
     if status.st_mode & write_bits and not status.st_mode & stat.S_ISVTX:
         mode = stat.S_IMODE(status.st_mode)
@@ -287,8 +287,8 @@ def _is_trusted(directory: Directory) -> bool:
 def _is_writable_by_other_group(directory: Directory) -> bool:
     """Return whether a group that the current user does not trust can write to the directory.
 
-    Such a group can rename root's links. `_check_owner` accepts the group, because a service's directory may be in
-    /var/log, which the syslog group can write to on Ubuntu.
+    Such a group can rename root's links. `_check_owner` still accepts a parent that such a group can write to, because
+    a service's directory may be in /var/log. On Ubuntu, the syslog group can write to /var/log.
     """
     # Operators often share a project directory through a supplementary group. Root trusts no such group.
     trusted_groups = (0, os.getegid(), *(os.getgroups() if os.geteuid() else ()))
@@ -298,7 +298,8 @@ def _is_writable_by_other_group(directory: Directory) -> bool:
 def read_trusted_link(directory: Directory, name: str) -> str | None:
     """Return the target of a link that no other user controls, or None for any other entry."""
     status = os.stat(name, dir_fd=directory.handle, follow_symlinks=False)
-    # In a sticky directory, such as /tmp, no other user can replace the link, but one can add a hard link to a link.
+    # In a sticky directory, such as /tmp, no other user can replace the link. However, another user can add a hard
+    # link to one of root's links there, so the link count must be 1.
     is_sticky = directory.status.st_uid == 0 and directory.status.st_mode & stat.S_ISVTX
     is_private = _is_trusted(directory) and not _is_writable_by_other_group(directory)
     is_protected = is_private or (is_sticky and status.st_nlink == 1)

@@ -92,7 +92,7 @@ def new_file(dest: Name, *, sync: bool = True) -> Iterator[IO[bytes]]:
 
 
 def is_refusal(error: OSError) -> bool:
-    """Return whether this package refused a path that another user controls. The system did not raise such an error."""
+    """Return whether this package, and not the system, raised the error because another user controls the path."""
     return error.errno == errno.EPERM and error.strerror != os.strerror(errno.EPERM)
 
 

@@ -159,7 +159,7 @@ def release(directory: Path, holder: Holder, run_kind: str) -> None:
 
 
 def _is_held_by(lock_data: Mapping[str, object], holder: Mapping[str, object]) -> bool:
-    # Values from a template may have become strings.
+    # Compare the values as strings, because a template may have converted the process ID to a string.
     return all(str(lock_data.get(name)) == str(value) for name, value in holder.items())
 
 
@@ -207,11 +207,11 @@ def _open(path: Path, run_kind: str) -> IO[str]:
         with suppress(OSError):
             foreign_owner = path.parent.stat().st_uid not in (os.geteuid(), 0)
         if is_refusal(error):
-            hint = "Find out who created it, or choose a directory that only this user can write to."
+            hint = "Find out who created this path, or choose a directory that only this user can write to."
         elif isinstance(error, PermissionError) and (foreign_owner or os.path.lexists(path)):
             hint = (
-                f"It belongs to another user, whose {run_kind} may be running. Ask them before you choose another "
-                "directory."
+                f"The lock belongs to another user, whose {run_kind} may be running. Ask that user before you choose "
+                "another directory."
             )
         raise FileError(f"Cannot lock {path}: {explain(error)}. {hint} Nothing was changed.") from error
 

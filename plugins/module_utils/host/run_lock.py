@@ -49,7 +49,7 @@ def locked(directory: Name, run_kind: str) -> Iterator[None]:
                 f"Another {run_kind} is in progress, process id {pid} ({path}). Wait until it ends, or stop it if it "
                 "hangs: the next run cleans up after it."
             ) from None
-        # The process ID appears only in the error message. The kernel enforces the lock.
+        # Ignore a failed write: only the error message needs the process ID. The kernel enforces the lock.
         with suppress(OSError):
             file.truncate()
             # The file is unbuffered. Otherwise, on a full disk, closing the file would retry the write and fail.

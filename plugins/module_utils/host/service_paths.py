@@ -84,7 +84,7 @@ def is_exposed(path: str) -> bool:
 
 
 def read(path: str, max_bytes: int) -> Optional[Content]:
-    """Return the data, mode and owner of one and the same regular file, or None if the file does not exist.
+    """Return the data, mode and owner of a regular file, all from one descriptor. None if the file does not exist.
 
     Raises:
         FileError: the file is unreadable, exceeds `max_bytes` bytes, or may be a link that another user created.

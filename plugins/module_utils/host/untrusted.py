@@ -152,7 +152,7 @@ def read_response(response: Any, max_bytes: int) -> bytes:
     """Return at most `max_bytes` bytes of the body of an `http.client.HTTPResponse`. Raises OSError, HTTPException."""
     reject_negative_chunks(response)
     data = bytearray()
-    # A single large read needs about 90 bytes of memory for each chunk, and a chunk can be as small as one byte.
+    # Read in small pieces. One large read needs about 90 bytes of memory per HTTP chunk, even for one-byte chunks.
     while len(data) < max_bytes and (part := response.read(min(8192, max_bytes - len(data)))):
         data += part
     return bytes(data)

@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Search log backends for a marker line: Loki, Elasticsearch, OpenSearch, a file, or any HTTP query.
 
-A line counts as delivered only when a query to the backend returns it. The search itself must not produce a
-match: many backends log their queries, and those logs are shipped too.
+A line counts as delivered only when a query to the backend returns it. Many backends log their queries, and those
+logs are shipped too. The search must not mistake its own logged query for the line.
 Sources: Loki's and Elasticsearch's HTTP API documentation.
 """
 
@@ -78,7 +78,7 @@ def check(backends: Sequence[Backend], marker: str) -> None:
     if not MARKER.fullmatch(marker):
         raise LogsError(f"{marker!r:.60} is not a valid marker: use 8 to 128 letters, digits, '_', '.' and '-'.")
     if not backends:
-        raise LogsError("backends is empty. List the backends that must receive the line.")
+        raise LogsError("The backends option is empty. List the backends that must receive the line.")
     names = [backend.name for backend in backends]
     for name in names:
         if names.count(name) > 1:
@@ -90,7 +90,7 @@ def check(backends: Sequence[Backend], marker: str) -> None:
 def _validate_backend(backend: Backend) -> None:
     name = backend.name
     if backend.timeout <= 0:
-        raise LogsError(f"{name}: timeout is {backend.timeout:g}. Set a number of seconds above 0.")
+        raise LogsError(f"{name}: the timeout option is {backend.timeout:g}. Set a number of seconds above 0.")
     if backend.type == "file":
         return
     _validate_url(backend)
@@ -212,7 +212,9 @@ def _search_elasticsearch(backend: Backend, marker: str, _since: float) -> bool:
         count = total["value"] if isinstance(total, dict) else total
         check_types(count, int)
         return bool(count > 0)
-    raise LogsError(f"{_describe_backend(backend)} does not respond like Elasticsearch or OpenSearch. Check the url option.")
+    raise LogsError(
+        f"{_describe_backend(backend)} does not respond like Elasticsearch or OpenSearch. Check the url option."
+    )
 
 
 def _search_http(backend: Backend, marker: str, since: float) -> bool:
@@ -246,7 +248,7 @@ def _build_body(backend: Backend, marker: str, since: float) -> Any:
     try:
         return load_json(_substitute(backend.query, _placeholders(marker, since)))
     except ValueError as error:
-        raise LogsError(f"{backend.name}: query is not JSON: {error}.") from error
+        raise LogsError(f"{backend.name}: the query option is not JSON: {error}.") from error
 
 
 def _search_file(backend: Backend, marker: str, _since: float) -> bool:

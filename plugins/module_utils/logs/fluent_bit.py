@@ -11,8 +11,8 @@ Sources: the Fluent Bit 5.1.1 manual and source code, and tests with that versio
   *other* backend stops receiving logs within seconds or minutes (tested; Fluent Bit's issue 11370). If
   `mem_buf_limit` is set, waiting chunks go to disk immediately.
 - At most MAX_WAITING_CHUNKS chunks can wait, across all outputs. Beyond that, Fluent Bit sends nothing to any output.
-  Each flush creates one chunk per tag. Therefore each input has one tag for all its files, and flush_seconds() depends
-  on the length of the outage.
+  Each flush creates one chunk per tag. To stay below the limit, each input has one tag for all its files, and
+  flush_seconds() returns a longer interval for a longer outage.
 - Some outputs drop lines permanently after an HTTP error. `http` does so on every 4xx except 408 and 429.
   `opentelemetry` does so on every error except 429, 502, 503 and 504. `loki` does so only on 400. `es` and
   `opensearch` never drop a bulk request that failed as a whole.
@@ -151,7 +151,7 @@ def _build_queue(alias: str, limit: int) -> Section:
 def _build_inputs(options: Mapping[str, Any]) -> list[Section]:
     sections = [_build_input(number, spec, options) for number, spec in enumerate(options["inputs"])]
     if not sections:
-        raise LogsError("inputs is empty. Add at least one input of type containers, journal or files.")
+        raise LogsError("The inputs option is empty. Add at least one input of type containers, journal or files.")
     databases = [section["db"] for section in sections]
     for number, database in enumerate(databases):
         if database in databases[:number]:
@@ -161,8 +161,8 @@ def _build_inputs(options: Mapping[str, Any]) -> list[Section]:
 
 def _build_input(number: int, spec: Mapping[str, Any], options: Mapping[str, Any]) -> Section:
     kind = spec.get("type")
-    # Any value of mem_buf_limit moves waiting chunks to disk. The limit does not pause an input that uses filesystem
-    # storage.
+    # If mem_buf_limit is set to any value, Fluent Bit moves waiting chunks to disk. The limit does not pause an input
+    # that uses filesystem storage.
     common = {"alias": f"{kind}.{number}", "storage.type": "filesystem", "mem_buf_limit": 1}
     if kind == "journal":
         return {
@@ -175,7 +175,7 @@ def _build_input(number: int, spec: Mapping[str, Any], options: Mapping[str, Any
         raise LogsError(f"Input {number} has the unknown type {kind!r:.40}. Valid types: containers, journal, files.")
     path = spec.get("path") or (CONTAINERS if kind == "containers" else "")
     if not path:
-        raise LogsError(f"Input {number} has type files, which requires path.")
+        raise LogsError(f"Input {number} has type files, which requires the path option.")
     # Name the position database after the path. The input's number would change if another input were added before it.
     name = hashlib.sha256(str(path).encode()).hexdigest()[:12]
     # Do not ship Fluent Bit's own messages: in an outage, they would fill the queue.
@@ -195,7 +195,7 @@ def _build_filters(kinds: Iterable[Any]) -> list[Section]:
         parser_options = {"key_name": "file", "parser": _CONTAINER["name"], "reserve_data": "on", "preserve_key": "on"}
         filters.append({"name": "parser", "match": "containers", **parser_options})
     if "journal" in kinds:
-        # Do not ship Fluent Bit's own messages, as above.
+        # Do not ship Fluent Bit's own messages: in an outage, they would fill the queue.
         unit = re.escape(UNIT)
         filters.append({"name": "grep", "match": "journal", "exclude": f"SYSTEMD_UNIT ^{unit}$"})
     return filters
@@ -278,7 +278,7 @@ def _build_auth(spec: Mapping[str, Any], auth_option: str) -> Section:
     if spec.get("user"):
         return {"http_user": spec["user"], "http_passwd": _format_token(spec)}
     if not auth_option:
-        raise LogsError(f"sets token_env without user, which the type {spec['type']} requires.")
+        raise LogsError(f"sets token_env without user. The type {spec['type']} requires both options.")
     return {
         auth_option: f"Authorization Bearer {_format_token(spec)}" if auth_option == "header" else _format_token(spec)
     }

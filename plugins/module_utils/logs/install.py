@@ -145,8 +145,8 @@ class Installation:
     def validate(self, check_mode: bool = False) -> bool:
         """Validate configuration and unit in a temporary directory; return False if Fluent Bit is not installed.
 
-        A warning counts as an error, because Fluent Bit would fall back to a default, such as
-        giving up after one retry.
+        A warning counts as an error. After a warning about an option, Fluent Bit would use the option's default, such
+        as giving up after one retry.
 
         Args:
             check_mode: whether this is check mode, in which the package may not be installed yet.
@@ -154,7 +154,7 @@ class Installation:
         Raises LogsError.
         """
         if not os.path.isfile(self._binary):
-            # systemd would reject the unit as well, because its program does not exist.
+            # Skip the validation of the unit too: systemd rejects a unit whose program does not exist.
             if self._service and not check_mode:
                 raise LogsError(
                     f"{self._binary} does not exist, but the systemd unit needs it. Install Fluent Bit 5.1 or newer, "
@@ -230,13 +230,13 @@ class Installation:
         if self._service and not was_running:
             self._try_systemctl("stop")
         if self._service and not enabled:
-            # Disable the service first, because systemd needs the unit file to do so.
+            # Disable the service before the files are restored, because systemctl disable needs the unit file.
             self._try_systemctl("disable")
         for change in changes:
             self._write_or_remove(change.desired, change.before)
         if not self._service:
             return "nothing was restarted"
-        # Otherwise systemd keeps using the removed unit, even if a package's unit has the same name.
+        # Without a daemon-reload, systemd keeps using the removed unit, even if a package's unit has the same name.
         with suppress(LogsError):
             self._systemctl("daemon-reload")
         if enabled and self._has_unit_change(changes):

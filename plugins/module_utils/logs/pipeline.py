@@ -111,8 +111,8 @@ def _reject_secrets(params: Mapping[str, Any]) -> None:
     if found:
         raise LogsError(
             f"Cannot configure Fluent Bit: {', '.join(sorted(found))} seems to contain a secret, and other users can "
-            "read the configuration. Nothing was changed. Put the value into secrets, or into the environment of the "
-            "pods. Then set token_env to the name of the variable, or write ${NAME} in uri."
+            "read the configuration. Nothing was changed. Move the value to the secrets option, or to the environment "
+            "of the pods. Then set token_env to the name of the variable, or write ${NAME} in the uri option."
         )
 
 

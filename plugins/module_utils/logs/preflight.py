@@ -105,11 +105,11 @@ def _check_output(alias: str, output: Mapping[str, Any], resolve: Resolve) -> It
     if not output.get("tls", True):
         host_addresses = [_parse_address(address) for address in (host, *resolve(host))]
         if any(address is not None and address.is_global for address in host_addresses):
-            yield f"The {alias} output sends to {host}, a public address, without TLS. Set tls to true."
+            yield f"The {alias} output sends to {host}, a public address, without TLS. Set its tls option to true."
         elif not any(host_addresses) and not _PRIVATE_NAME.fullmatch(host.rstrip(".")):
             yield (
                 f"The {alias} output sends to {host} without TLS. This name does not resolve here, so it may be a "
-                "public address. Set tls to true, or correct the name."
+                "public address. Set the output's tls option to true, or correct the name."
             )
     for name in output.get("labels") or {}:
         if not _LABEL.fullmatch(name):
@@ -161,7 +161,7 @@ def _check_backlog(options: Mapping[str, Any]) -> Iterator[str]:
         yield (
             f"After an outage of {options['outage_seconds']} s, {backlog} chunks would be queued. Fluent Bit can queue "
             f"{fluent_bit.MAX_WAITING_CHUNKS} chunks across all outputs, and stops sending to every output at that "
-            "limit. Use fewer inputs (the files type accepts several paths, separated by commas), or a shorter "
+            "limit. Use fewer inputs (the files type accepts several paths, separated by commas), or lower "
             "outage_seconds."
         )
 
@@ -180,8 +180,8 @@ def _check_variables(sections: Mapping[str, Any], environment: Optional[Mapping[
         value = environment.get(name)
         if not value:
             yield (
-                f"The {alias} output uses the variable {name}, which is not set. Fluent Bit would only warn, and send "
-                "an empty value. Add it to the secrets."
+                f"The {alias} section uses the variable {name}, which is not set. Fluent Bit would only warn, and send "
+                "an empty value. Add the variable to the secrets option."
             )
         elif not value.isprintable() or value != value.strip():
             yield f"The secret {name} has a line break, or leading or trailing whitespace. Remove that character."
@@ -199,13 +199,13 @@ def _check_ca_file(alias: str, output: Mapping[str, Any], root: str) -> Iterator
     except OSError as error:
         reason = "it has no valid PEM certificates" if isinstance(error, ssl.SSLError) else error.strerror
         yield (
-            f"The {alias} output's ca_file is {file}: {reason}. Fluent Bit would fail to connect, and its dry run "
-            "does not detect this."
+            f"The {alias} output's ca_file is {file}: {reason}. Fluent Bit would fail to connect. Its --dry-run "
+            "does not detect this problem."
         )
 
 
 def _check_disk(options: Mapping[str, Any], root: str) -> list[str]:
-    """Compare the queue limit with the file system's total size. Free space would vary with the queues' content."""
+    """Compare the queue limit with the file system's total size, not its free space, which varies as queues fill."""
     directory = os.path.join(root, str(options.get("storage_path") or fluent_bit.STORAGE).lstrip("/"))
     while not os.path.isdir(directory):
         directory = os.path.dirname(directory)

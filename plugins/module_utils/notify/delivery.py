@@ -119,7 +119,7 @@ def deliver(
         A report without secrets. `sent`, `rejected` and `dropped` count the events of this delivery. `waiting` counts
         the queued events. `destinations` maps each name to its last `problem` (or None) and `retry_in` in seconds.
 
-    If the last save failed, raises FileError, but only after the events have been sent.
+    Raises FileError if the last save failed. The events are sent before the error is raised.
     """
     names = [destination.name for destination in options.destinations]
     spool = Spool(spool_state, names, first_only=options.to == "first")
@@ -179,7 +179,7 @@ class _Sender:
                 self._send_all(destination, self._spool.pending_resolutions(destination.name), destinations_left)
 
     def _get_retry_delay(self, destination: Destination) -> float:
-        """Return the seconds until the next attempt. Ignore an impossible delay, which means the clock was set back."""
+        """Return the seconds until the next attempt, or 0 if the delay is too long because the clock was set back."""
         remaining: float = self._spool.state(destination.name)["not_before"] - self._clock()
         return remaining if 0 < remaining <= MAX_RETRY_AFTER else 0.0
 

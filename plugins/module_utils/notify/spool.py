@@ -101,13 +101,13 @@ class Spool:
         self.value["dropped"] += self.dropped
 
     def expire_stored_events(self, now: float, seconds: float, *, ready: bool) -> None:
-        """Record whether the log store is ready. Remove an event once the store has been ready for `seconds`.
+        """Record whether the log store is ready. Remove an event after the store has been ready for `seconds`.
 
         The store must be ready without interruption, and time before the event was queued does not count.
         Keep "resolved" events for alerts that were sent, because their receivers expect them.
         """
         since = self.value["ready_since"]
-        # If the clock was set back, do not wait until the old time.
+        # If the clock was set back, `since` is in the future. Count from now instead.
         self.value["ready_since"] = min(now, now if since is None else since) if ready else None
         if not ready:
             return

@@ -159,7 +159,7 @@ def _exchange(
     except socket.timeout as error:
         raise HttpError("timeout", f"{peer.address} did not finish responding within {timeout:g} seconds.") from error
     except (OSError, ValueError) as error:
-        # The text of the error may contain data from the server.
+        # Omit the full text of the error, because it may contain data from the server.
         reason = error.strerror if isinstance(error, OSError) and error.strerror else type(error).__name__
         text = f"{peer.address} closed the connection or sent an invalid HTTP response ({reason})."
         raise HttpError("protocol", text) from None

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any, Optional
@@ -153,9 +154,9 @@ def _continue_plan(
     responding_again = [node.name for node in nodes if node.name in result.lost and node.api_reachable]
     if result.action == RECOVER and survivors_served:
         result.problems.append(
-            "There is no leader. The survivors served requests during the earlier run, so nodes that joined them may "
-            "be voters. Another peers.json could create a second cluster. Nothing was changed. Start and unseal every "
-            "node, wait for a leader, and run this again."
+            "There is no leader. The survivors served requests during the earlier run, so other nodes may have joined "
+            "them as voters. Another peers.json could create a second cluster. Nothing was changed. Start and unseal "
+            "every node, wait for a leader, and run this again."
         )
     elif result.action == RECOVER and responding_again:
         result.problems.append(
@@ -203,8 +204,9 @@ def _create_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
         return result
     voters = [peer["id"] for peer in peers if not peer["non_voter"]]
     voting = [node for node in survivors if ids[node.name] in voters]
-    # A follower's data may not show that a node was recently promoted to voter. If such voters and the other survivors
-    # form a majority, they either elect a leader (reported above), or they are sealed and have all committed writes.
+    # This count can miss a node that was recently promoted to voter, because a follower's data may be outdated. That is
+    # safe. If such voters and the other survivors form a majority, they either elect a leader (reported above), or they
+    # are sealed and hold every committed write.
     if len(voting) * 2 > len(voters):
         voter_states = ", ".join(f"{node.name} is {node.health.get('state')}" for node in voting)
         problems.append(
@@ -237,7 +239,7 @@ def _check_host_matches(
     """Return a problem for each host that cannot be matched to exactly one of Vault's nodes."""
     peer_list = ", ".join(f"{peer['id']} at {peer['address']}" for peer in peers)
     unknown = [name for name, node_id in ids.items() if node_id is None]
-    # A host that does not respond needs no node_id if there are as many hosts as nodes.
+    # If there are as many hosts as Raft peers, only the survivors need a node_id.
     unmatched_names = unknown if len(ids) != len(peers) else [node.name for node in survivors if node.name in unknown]
     problems = [
         f"Cannot match the host {name} to one of Vault's nodes: {peer_list}. Set vault_quorum_node_id for that host to "
@@ -263,7 +265,7 @@ def _check_host_matches(
 def _describe_lost_mismatch(
     lost: Sequence[str], unresponsive: Sequence[str], without_host: Sequence[Mapping[str, Any]]
 ) -> str:
-    """Return a message that vault_quorum_lost differs from the nodes that do not respond."""
+    """Return the message for a vault_quorum_lost value that does not match the unresponsive nodes."""
     declared = ", ".join(lost) or "nothing"
     peer_list = ", ".join(f"{peer['id']} at {peer['address']}" for peer in without_host)
     missing_host_hint = (
@@ -297,7 +299,7 @@ def _check_survivor_data(survivors: Sequence[Node]) -> list[str]:
     ]
     return problems + [
         f"{node.name} has {node.data['free_bytes'] // 2**20} MiB of free space, but a copy of its data needs "
-        f"{node.data['data_bytes'] // 2**20} MiB. Free some space on that host."
+        f"{math.ceil(FREE_SPACE_FACTOR * node.data['data_bytes'] / 2**20)} MiB. Free some space on that host."
         for node in survivors
         if node.data.get("peers") and node.data["free_bytes"] < FREE_SPACE_FACTOR * node.data["data_bytes"]
     ]

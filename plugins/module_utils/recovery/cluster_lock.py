@@ -59,7 +59,7 @@ def lock_cluster(
         raise _make_locked_error(other, f"{conflicts[0]['path']} on {', '.join(hosts)}")
     nodes_locked = any(result.get("locked") for result in results)
     if nodes_locked and store.get("type") == "s3":
-        # The bucket may be lost too, and a recovery from a directory must not wait for it.
+        # The bucket may be lost too. A recovery that reads its snapshot from a directory must not wait for the bucket.
         store = {**store, "timeout": 5, "retries": 0}
     problems = [
         (f"{result['item']}: {result.get('problem') or result.get('msg') or 'no response'}") for result in results
@@ -112,11 +112,11 @@ def _refuse_if_locked(
     store: Store, holder: Mapping[str, Any], nodes: Sequence[str], force_unlock: str, now: datetime
 ) -> None:
     for name in store.list_locks():
-        # The backup credentials can write here. A file that is not a valid lock must not prevent a recovery.
+        # Anyone with the backup credentials can write here, so an invalid lock file must not prevent a recovery.
         with suppress(FileError, LookupError, TypeError, ValueError):
             other = store.read_manifest(name) or {}
             valid = name == _get_lock_name(other) and abs(now - datetime.fromisoformat(other["since"])) < EXPIRES_AFTER
-            # The operator must be able to give the ID as force_unlock.
+            # Ignore a lock without a usable ID, because the operator could not remove it with force_unlock.
             valid = valid and isinstance(other["id"], str) and other["id"] != ""
             if valid and other["id"] not in (holder["id"], force_unlock) and set(nodes) & set(other["nodes"]):
                 raise _make_locked_error(other, f"{store.label}/{name}{MANIFEST_SUFFIX}")
@@ -139,7 +139,7 @@ def unlock_store(store: Store, holder: Mapping[str, Any]) -> None:
     try:
         store.delete(_get_lock_name(holder))
     except FileError:
-        # Backup credentials often have write access but cannot delete.
+        # Backup credentials can often write but not delete, so overwrite the lock with an empty manifest.
         store.write_manifest(_get_lock_name(holder), {})
 
 

@@ -51,13 +51,13 @@ def _create_secret_id(client: VaultClient, path: str) -> dict[str, Any]:
         raise VaultConfigError(
             f"Cannot create a secret ID: {path} does not exist. Create a token with policies instead."
         )
-    # Ansible would evaluate a template in the variables file.
+    # The role ID goes into a variables file, where Ansible could evaluate braces as a template.
     if "{" in role_id:
         raise VaultConfigError(
             f"Cannot use {path}: its role ID contains a brace. Create a token with policies instead."
         )
-    # Logins with a secret ID that is newer than the snapshot fail, and may have locked out the role. Old versions have
-    # no lockout.
+    # Unlock the role, because failed logins with a secret ID that is newer than the snapshot may have locked it out.
+    # Old versions have no lockout, so an error from the unlock request is ignored.
     accessor = client.request("GET", "sys/auth")["data"][f"{mount}/"]["accessor"]
     with suppress(VaultApiError):
         client.request("POST", f"sys/locked-users/{accessor}/unlock/{quote(role_id)}")

@@ -145,8 +145,8 @@ def _check_kms(url: str) -> dict[str, Any]:
             connection.request("HEAD", "/")
             return {"clock_offset": seconds_until(connection.getresponse().getheader("Date"))}
     except ssl.SSLError as error:
-        # The server may have its own CA or client certificate. OpenSSL's codes 9 and 10 mean "not yet valid" and
-        # "expired".
+        # Report only OpenSSL's codes 9 ("not yet valid") and 10 ("expired"). Other TLS errors may not affect the
+        # server, which may have its own CA or client certificate.
         return {"problem": str(error)} if getattr(error, "verify_code", 0) in (9, 10) else {}
     except (OSError, ValueError, http.client.HTTPException) as error:
         return {"problem": getattr(error, "strerror", None) or type(error).__name__}
@@ -160,7 +160,7 @@ def creatable_directories(devices: Sequence[Mapping[str, str]], prefixes: Sequen
     return sorted(
         str(directory)
         for directory in directories
-        # The operator pastes these names into a shell and an Ansible variable.
+        # Allow only safe characters, because the operator pastes these names into a shell and an Ansible variable.
         if re.fullmatch(r"/[A-Za-z0-9_./-]+", str(directory))
         and ".." not in directory.parts
         and not os.path.lexists(directory)

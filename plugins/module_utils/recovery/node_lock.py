@@ -33,7 +33,7 @@ def acquire(path: str, holder: Mapping[str, Any], force_unlock: str = "") -> dic
     """Lock this host for a recovery. A recovery can acquire its own lock again.
 
     If two recoveries start simultaneously, each may lock some of the nodes. The recovery with the higher ID fails
-    immediately and removes its locks. The other recovery waits for that.
+    immediately and removes its locks. The other recovery waits until those locks are removed.
 
     Args:
         path: path of the lock, in a directory that other users cannot write to.
@@ -53,7 +53,7 @@ def acquire(path: str, holder: Mapping[str, Any], force_unlock: str = "") -> dic
             _remove(directory, name, force_unlock)
         while not _create(directory, name, holder):
             other = _read(directory, path)
-            if other is None:  # It was removed a moment ago.
+            if other is None:  # The lock was removed a moment ago.
                 continue
             if other["id"] == holder["id"]:
                 return None

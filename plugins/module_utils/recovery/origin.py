@@ -29,8 +29,9 @@ _UNKNOWN = {"reachable": False, "cluster_id": None, "cluster_name": None, "seale
 def query_node(url: str, ca_pem: str | None, timeout: float) -> dict[str, Any]:
     """Query the cluster ID of one node, without a token and without a proxy.
 
-    A restored node would also reach the source cluster without a proxy. Any status code is accepted. A standby returns
-    429 and the ID, and a sealed node returns 503 and no ID (see Vault's API documentation of sys/health).
+    No proxy is used, because a restored node would also connect to the source cluster directly. Any status code is
+    accepted. A standby returns 429 and the ID, and a sealed node returns 503 and no ID (see Vault's API documentation
+    of sys/health).
 
     Args:
         url: scheme, host and port.
@@ -111,7 +112,7 @@ def check_origin(
 
     Args:
         responses: results of `query_node`, each with `from`, the host that sent the query.
-        origin_urls: addresses of the source cluster that are not nodes to recover.
+        origin_urls: addresses of the source cluster, except the addresses of the nodes to recover.
         cluster_id: ID of the source cluster, or None if the manifest has none.
         isolated: the operator confirmed that the nodes to recover cannot reach the source cluster.
     """

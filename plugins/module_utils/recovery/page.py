@@ -156,7 +156,7 @@ def _explain_no_dynamic_canaries(record: Record) -> str:
 
 
 def _is_dynamic(record: Record, secret: Record) -> bool:
-    # A failed read has no kind.
+    # The result of a failed read has no kind, so also look for the path in the list of dynamic canaries.
     return secret.get("kind") == "dynamic" or secret["path"] in [path.strip("/") for path in record["dynamic_canaries"]]
 
 

@@ -19,9 +19,9 @@ READ_TIMEOUT = 30
 
 PERMISSIONS = (
     "The login must exist in the snapshot and cannot be tested before the restore. Its policy needs:",
-    "  read on the canaries. If this is missing, the data is restored, but the run fails.",
-    "  read on sys/storage/raft/autopilot/state. If this is missing, the fault tolerance stays unknown.",
-    "  update on sys/leases/revoke. If this is missing, dynamic canary credentials stay valid until they expire.",
+    "  read on the canaries. Without this permission, the data is restored, but the run fails.",
+    "  read on sys/storage/raft/autopilot/state. Without this permission, the fault tolerance stays unknown.",
+    "  update on sys/leases/revoke. Without this permission, dynamic canary credentials stay valid until they expire.",
 )
 
 

@@ -58,7 +58,7 @@ def plan_recovery(
         FileError: a file of a previous run is damaged.
     """
     journal = Journal.load(directory)
-    # Outside check mode, an abandoned journal has already been renamed.
+    # A normal run has already renamed an abandoned journal. Check mode renames nothing, so ignore that journal here.
     if journal and not writes and journal.is_abandoned(now()):
         journal = None
     restore = journal.restore if journal else None
@@ -161,7 +161,8 @@ def _read_root_token(init_file: Path) -> str | None:
 def _try_temporary_keys(node: VaultClient, init_file: Path) -> None:
     """Unseal the node if it still belongs to the temporary cluster.
 
-    If the seal type is Shamir, a sealed node may have been restored or only restarted.
+    With a Shamir seal, both a restore and a restart seal the node. The temporary keys work only if the node was not
+    restored.
     """
     if keys := read_json(init_file).get("unseal_keys_b64"):
         with suppress(VaultError):

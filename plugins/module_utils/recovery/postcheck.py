@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Find the parts of a recovered cluster that are enabled but do not work. The cluster still reports good health."""
+"""Find the parts of a recovered cluster that are enabled but do not work, although the cluster reports good health."""
 
 from __future__ import annotations
 
@@ -124,14 +124,15 @@ class Postcheck:
         except VaultPermissionError:
             if "mounts" in recorded["unreadable"]:
                 raise
-        # The database check sends a write request. Paths from a manifest are not trusted for writes, so the check is
-        # skipped.
+        # Fall back to the mounts in the manifest. Skip the database check, because it sends a write request, and paths
+        # from a manifest are not trusted for writes.
         if any(mount["type"] == "database" for mount in recorded["mounts"]):
             self.unchecked.append("database connections (permission denied: GET sys/mounts or sys/auth)")
         return [mount for mount in recorded["mounts"] if mount["type"] != "database"]
 
     def _check_mount(self, mount: Mapping[str, Any]) -> None:
-        # Vault reports running_sha256 even for a missing plugin. A help request needs no permission and has no effect.
+        # Vault reports running_sha256 even for a missing plugin, so test the mount with a help request instead. That
+        # request needs no permission and has no effect.
         try:
             if mount["type"] not in _CORE_MOUNTS:
                 self._survey.read(mount["path"], help="1")
@@ -139,7 +140,8 @@ class Postcheck:
             if NO_BACKEND in str(error):
                 self.problems.append(
                     f"The mount {mount['path']} is unavailable, because its plugin {mount['type']} is not running. "
-                    "Install the plugin on every node, and reload it. Do not disable the mount: that deletes its data."
+                    "Install the plugin on every node, and reload the plugin. Do not disable the mount: that deletes "
+                    "its data."
                 )
             elif error.status >= 500:
                 self.problems.append(f"The mount {mount['path']} fails: {hide_credentials(format_errors(error))}")

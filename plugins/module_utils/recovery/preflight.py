@@ -60,7 +60,7 @@ class PlanInputs:
         generate_root_enabled: the operator confirmed that the nodes' configuration allows root token generation.
         login_method, login_options: see `requirements.login_problems`.
         allow_other_product: the operator accepts a snapshot of Vault on OpenBao, or the reverse.
-        recovered_cluster_id: ID of the cluster that a finished recovery recently restored from this snapshot.
+        recovered_cluster_id: ID of the cluster, if a recent recovery from this snapshot has already succeeded.
     """
 
     nodes: Sequence[Mapping[str, Any]]
@@ -175,8 +175,9 @@ def plan(inputs: PlanInputs) -> Plan:
         action, refusal = _choose_action(inputs, reachable)
         check("the nodes may be overwritten", [refusal] if refusal else [], None, action or "")
     origin_result, origin_detail = inputs.origin
-    # After the restore, the recovered cluster has this ID, perhaps at an address that is not in nodes. Also, a cluster
-    # that is replaced with its own older snapshot is the source cluster.
+    # In two cases, the running cluster with the source cluster's ID is the target itself. After the restore (VERIFY),
+    # the target has that ID, perhaps at an address that is not in `nodes`. With REPLACE, the target may be restored
+    # from its own older snapshot.
     origin_is_target = action == VERIFY or (
         action == REPLACE and _get_cluster_ids(reachable) == {manifest.get("cluster_id")}
     )
@@ -302,8 +303,8 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
         )
     if inputs.confirm == name and not ids:
         return None, (
-            f"Cannot replace the cluster '{name}': no node reports its cluster ID, which the playbook rechecks before "
-            "the restore. Wait until the cluster has a leader and run the playbook again."
+            f"Cannot replace the cluster '{name}': no node reports its cluster ID. The playbook needs that ID to "
+            "recheck the cluster before the restore. Wait until the cluster has a leader and run the playbook again."
         )
     if inputs.confirm == name and not any(node["http_status"] == 200 for node in initialized):
         leaders = ", ".join(sorted({str(node["leader_address"]) for node in initialized if node["leader_address"]}))

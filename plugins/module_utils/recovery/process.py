@@ -61,7 +61,7 @@ class Recovery:
                 ) from error
             lock.acquire(self.directory, lock.current_holder(), "recovery")
         previous = Journal.load(self.directory)
-        # The locks of a killed run still exist, even if its journal is renamed.
+        # Reuse the previous lock ID, because the locks of a killed run still exist, even if its journal is renamed.
         lock_id = lock_id or (previous.data.get("lock_id", "") if previous is not None else "")
         if previous is not None and previous.is_abandoned(now):
             if self.writes:
@@ -139,7 +139,7 @@ class Recovery:
             )
         record = build_record(journal, run_result, now)
         result = {"changed": self.writes, "journal": journal.data, "record": record, "summary": summary_lines(record)}
-        # Only a run with this directory can resume the recovery.
+        # Keep the cluster locked if a failed run may have changed nodes: only a run with this directory can resume it.
         result["keeps_lock"] = run_result.status != RECOVERED and journal.may_have_changed_nodes()
         if not self.writes:
             return result

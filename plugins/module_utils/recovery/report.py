@@ -51,7 +51,8 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> dict
     # Use the restored snapshot, or the selected snapshot if the restore has not run yet.
     snapshot = data.get("snapshot") or data.get("chosen") or {}
     recovered = run_result.status == RECOVERED
-    # A failed recovery may have read the static canaries before a later run or a dynamic canary failed.
+    # Ignore readable_at if the recovery failed. It can be set even then: the static canaries were read, and a later run
+    # or a dynamic canary failed afterward.
     readable = data.get("readable_at") if recovered else None
     rto = (datetime.fromisoformat(readable) - started).total_seconds() if readable else None
     late = (now - started).total_seconds() > run_result.objective
@@ -157,7 +158,8 @@ def _format_measurement(record: Mapping[str, Any], name: str) -> str:
 
 def _list_actions(journal: Mapping[str, Any]) -> list[str]:
     """Return a message for each part of the recovered cluster that does not work."""
-    # The API does not show that an audit socket refuses records, or that a plugin is missing only on a standby.
+    # Include the node problems found before the restore, because the postcheck cannot find all of them. The API does
+    # not show that an audit socket refuses records, or that a plugin is missing only on a standby.
     node_problems = [
         f"Found before the restore: {risk['message']}"
         for risk in journal.get("risks") or []

@@ -92,7 +92,8 @@ def check_seal(nodes: Nodes, snapshot_seal: Optional[str]) -> Check:
         if snapshot_seal == "shamir"
         else (
             f"Configure the '{snapshot_seal}' seal with the same key on every node. If that key is lost, you need an "
-            "escrow snapshot, which this snapshot is not. Use a directory or prefix from vault_escrow_stores."
+            "escrow snapshot, and this snapshot is not one. Recover from a directory or prefix that is listed in "
+            "vault_escrow_stores."
         )
     )
     problem = (

@@ -117,8 +117,9 @@ def _check_audit_devices(dependencies: Mapping[str, Any], has_salt: bool, hosts:
     if has_salt and "audit_devices" in dependencies["unreadable"]:
         yield Risk(
             "audit",
-            "Not checked: the cluster has or had audit devices, but no manifest lists them. Every node needs their "
-            "log directories, sockets and syslog. If no audit device works, Vault rejects all requests.",
+            "Not checked: the cluster has or had audit devices, but no manifest lists them. Every node needs the log "
+            "directories, sockets and syslog that those devices use. If no audit device works, Vault rejects all "
+            "requests.",
         )
     elif has_salt and not dependencies["audit_devices"]:
         yield Risk("audit", "The cluster once had an audit device. According to the manifest, none is enabled.")
@@ -151,7 +152,7 @@ def _check_plugins(passport: Mapping[str, Any], dependencies: Mapping[str, Any],
             mount["path"] for mount in dependencies["mounts"] if mount["running_sha256"] == plugin["sha256"] != ""
         ]
         requirement = f"{plugin['oci_image'] or plugin['command']} with the SHA-256 {plugin['sha256']}"
-        impact = f" Until then, these mounts are unavailable: {', '.join(mounts)}." if mounts else ""
+        impact = f" Without the plugin, these mounts are unavailable: {', '.join(mounts)}." if mounts else ""
         for problem, names in _group_results(hosts, "plugins", index).items():
             message = f"The plugin {name} cannot start on {names}: {problem}. Install {requirement}.{impact}"
             yield Risk(
@@ -163,7 +164,7 @@ def _check_seal_key(passport: Mapping[str, Any], hosts: Hosts) -> Iterator[Risk]
     key_id, is_static = passport["key_id"], passport["seal_type"] == "static"
     unchecked = []
     for host, result in hosts.items():
-        # Only the KMS can resolve an alias.
+        # Skip aliases that differ from the snapshot's key ID, because only the KMS can resolve them.
         keys = [key for key in result.get("key_ids", ()) if "alias/" not in key or key == key_id]
         # A KMS reports the full resource name of a key, and a configuration may have only the last part.
         matches = key_id in keys if is_static else any(key.split("/")[-1] in key_id.split("/") for key in keys)
@@ -219,7 +220,8 @@ def _check_leases(passport: Mapping[str, Any], expiry: Mapping[str, Any], taken_
         )
         estimates.append(f"{path}: {estimate} of {count}")
     if leases:
-        # A lease also ends when the token that created it expires. The manifest does not record token expiry times.
+        # A lease also ends when the token that created it expires, and the manifest does not record token expiry times.
+        # So a snapshot older than LEASE_MARGIN stops the recovery even if no lease is known to be expired.
         yield Risk(
             "leases",
             f"The snapshot is {duration(max(0, now - taken_at))} old and lacks all later lease renewals. The restored "

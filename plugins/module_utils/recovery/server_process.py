@@ -52,7 +52,7 @@ def find_server(main_pid: int, port: int) -> ServerProcess:
 def run_as_server(server: ServerProcess, check: Callable[[], Any]) -> Any:
     """Return the JSON-compatible result of a function that runs with the server's user, mounts and network.
 
-    The function must not import modules, because the server may not see them. Raises RecoveryError.
+    The function must not import modules, because they may not exist in the server's mounts. Raises RecoveryError.
     """
     reader, writer = os.pipe()
     child = os.fork()
@@ -93,7 +93,7 @@ def _read_response(reader: int) -> dict[str, Any]:
 
 def _enter_sandbox(server: ServerProcess) -> None:
     proc = Path("/proc", str(server.pid))
-    # Name resolution imports this codec.
+    # Load this codec now. Name resolution needs it, and an import may fail inside the sandbox.
     "localhost".encode("idna")
     if not (proc / "ns/net").samefile("/proc/self/ns/net"):
         with (proc / "ns/net").open("rb") as namespace:

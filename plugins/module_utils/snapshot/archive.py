@@ -139,7 +139,7 @@ class SnapshotReader:
                 raise SnapshotCorruptError(
                     f"it is not a gzip file: it starts with {self._magic!r}, not {_GZIP_MAGIC!r}"
                 )
-        # zlib copies its unused input each time, so the chunks must be small.
+        # zlib copies its unused input on every call, so large chunks would be slow.
         for start in range(0, len(data), READ_SIZE):
             self._inflate(data[start : start + READ_SIZE])
 
@@ -313,7 +313,7 @@ def parse_meta(data: bytes) -> dict[str, Any]:
         raise SnapshotCorruptError(f"meta.json is not valid JSON: {exc}") from None
     if not isinstance(meta, dict):
         raise SnapshotCorruptError("meta.json is not a JSON object")
-    # Go's decoder uses zero for missing fields. This is only correct for Version and ID.
+    # Go's decoder uses zero for missing fields. Here, only Version and ID may be missing.
     meta = {"Version": 0, "ID": "", **meta}
     limits = {"Index": 2**64, "Term": 2**64, "Size": 2**63, "Version": 2**63}
     for name, limit in limits.items():

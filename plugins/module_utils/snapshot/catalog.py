@@ -27,7 +27,7 @@ MAX_UNREADABLE_MANIFESTS = 3
 """This many consecutive unreadable manifests indicate a problem with the store itself."""
 
 MAX_NAME_DELAY = timedelta(minutes=5)
-"""Maximum time by which the name that an operator chose for a new snapshot may be later than the snapshot."""
+"""An operator can choose a snapshot's name. The time in that name may be at most this much later than the snapshot."""
 
 _MAX_COMPARED = 20
 """Maximum number of manifests to read in each search for an older snapshot."""
@@ -45,7 +45,7 @@ class Copy:
     listing: Sequence[StoredSnapshot] = field(default=(), compare=False, repr=False)
 
     def manifest(self) -> dict[str, Any] | None:
-        """Return the manifest of the snapshot. It is flagged if it shows that the snapshot is older than its name.
+        """Return the manifest of the snapshot. Set ``flagged`` if the snapshot is older than the time in its name.
 
         Raises FileError.
         """
@@ -57,9 +57,9 @@ class Copy:
             return flag_if_misdated(self.entry, self.store.read_manifest(self.entry.name))
 
     def compared_manifest(self) -> dict[str, Any] | None:
-        """Return `manifest`, also flagged if the snapshot repeats an older one and the cluster has advanced since.
+        """Return `manifest`. Also flag a copy of an older snapshot if a snapshot in between has a higher Raft index.
 
-        This finds a copy whose manifest was edited to match the new name. It needs more requests. Raises FileError.
+        With extra requests, this method detects a copy even if its manifest was edited to match. Raises FileError.
         """
         manifest = self.manifest()
         if manifest is None or manifest.get("flagged"):
@@ -86,7 +86,7 @@ class Copy:
     def find_higher_index(self, index: int) -> str | None:
         """Return the name of a recent, older snapshot whose Raft index is higher than `index`, or None."""
         for entry, other in self._read_older(self.listing):
-            # The seal migration increases the index of an escrow snapshot.
+            # Ignore escrow snapshots, because the seal migration increases their index.
             if not other.get("escrow_of") and (other.get("index") or 0) > index:
                 return entry.name
         return None
@@ -109,7 +109,7 @@ def flag_if_misdated(entry: StoredSnapshot, manifest: dict[str, Any] | None) -> 
     if manifest is None:
         return None
     if manifest.get("flagged"):
-        # Messages quote the reason, and every writer of the store can choose it.
+        # Escape and shorten the reason: messages quote it, and anyone who can write to the store can set it.
         return {**manifest, "flagged": escape_line(manifest["flagged"][:_MAX_REASON_LENGTH])}
     original_name = manifest.get("name") or entry.name
     tolerance = MAX_NAME_DELAY if original_name == entry.name else timedelta(0)
@@ -131,7 +131,7 @@ def _get_recorded_time(manifest: Mapping[str, Any]) -> datetime | None:
 
 
 def correct_date(entry: StoredSnapshot, manifest: Mapping[str, Any] | None) -> StoredSnapshot:
-    """Return the entry with the time from its manifest if its name has no timestamp. Copying changes the mtime."""
+    """Return the entry. If its name has no timestamp, prefer the manifest's time, because copying changes the mtime."""
     recorded = None if time_in_name(entry.name) else _get_recorded_time(manifest or {})
     return replace(entry, taken_at=min(recorded, entry.taken_at)) if recorded else entry
 

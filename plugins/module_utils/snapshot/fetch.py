@@ -218,7 +218,7 @@ def _find_first_usable(
             # A file that is specified by path may have a name that is not valid in a store.
             manifest = copy.compared_manifest() if is_valid_name(name) else None
         except FileError as error:
-            # Damaged manifests do not count as tried. Otherwise a few small files would hide all snapshots.
+            # Damaged manifests do not count as tried. If they did, a few of them would use up all candidates.
             if not affects_one_item(error):
                 tried.add(name)
             rejected.append(_reject(copy, str(error)))
@@ -285,7 +285,7 @@ def _get_copy_warnings(fetched: FetchResult, *, expects_manifest: bool) -> list[
     if ahead := copy.find_higher_index(fetched.info.index if fetched.info else manifest.get("index") or 0):
         warning = (
             f"{location} has a lower Raft index than the older snapshot {ahead}. This is expected only if the cluster "
-            "was restored or rebuilt between the two snapshots. If it was not, request the older snapshot by name."
+            "was restored or rebuilt between the two snapshots. Otherwise, request the older snapshot by name."
         )
         return [warning]
     return []

@@ -74,5 +74,5 @@ def describe_later_rekey(chosen: Copy, manifest: Mapping[str, Any], copies: Iter
 
 
 def _get_generation(manifest: Mapping[str, Any]) -> str:
-    # Every escrow snapshot has its own generation, because of the seal migration.
+    # Ignore escrow snapshots: the seal migration gives each of them its own generation, which would look like a rekey.
     return "" if manifest.get("escrow_of") else str(get_passport(manifest)["key_generation"])

@@ -164,7 +164,7 @@ class _Run:
 
     def _run_backup(self, check: bool) -> None:
         client = self.client(self.settings.connection)
-        # A disaster recovery secondary refuses the login without a useful reason.
+        # Check this before the login, because a disaster recovery secondary refuses a login without a useful reason.
         if problem := replication_problem(client.connection.url, client.status("sys/health")[1]):
             raise VaultConfigError(f"Cannot take a snapshot: {problem}")
         if self.settings.only_on_leader:
@@ -206,7 +206,7 @@ class _Run:
     def _build_manifest(
         self, leader: VaultClient, origin: Origin, name: str, info: SnapshotInfo, taken_at: datetime
     ) -> dict[str, Any]:
-        # Send these requests after the download, so that they cannot use up a rate limit quota that it needs.
+        # Send these requests after the download, so that they cannot use up the download's rate limit quota.
         dependencies = read_dependencies(Survey(leader), info.passport, self.settings.recovery_role)
         # Do not warn about mounts, which a recovery can list itself. If the snapshot has no audit salt, the cluster has
         # no audit devices, so do not warn about those either.
@@ -264,7 +264,7 @@ class _Run:
         return max(past_manifests or manifests, key=_parse_taken_at, default=None)
 
     def _set_result(self, snapshot: backup.VerifiedSnapshot | None) -> None:
-        """Set the result and the problem. If `snapshot` is None, both depend only on the destinations."""
+        """Set the report's result and problem. If `snapshot` is None (check mode), only the destinations count."""
         succeeded = [upload for upload in self.uploads if (upload.verified if snapshot else upload.problem is None)]
         failed = [upload for upload in self.uploads if upload not in succeeded and upload.destination.required]
         problems: list[str] = []
@@ -272,7 +272,7 @@ class _Run:
             problems.append(
                 f"{snapshot.manifest['name']} was stored, but flagged: {snapshot.flagged}. A recovery does not use it "
                 "as the latest snapshot, and no old snapshot was deleted. Find out what happened to Vault. If the "
-                "change was intended, run the backup once with accept_flagged."
+                "change was intended, run the backup once with the accept_flagged option (agent: --accept-flagged)."
             )
         if failed or not succeeded:
             self.report.error_type = StoreError.__name__

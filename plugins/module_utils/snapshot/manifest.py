@@ -28,7 +28,7 @@ FORMAT = 1
 MAX_LENGTH = 1024 * 1024
 """Maximum size of a manifest in bytes. A typical manifest has 3,000 bytes."""
 _MAX_TEXT_LENGTH = 4096
-"""Maximum length of a string. Python does not convert numbers with more than 4300 digits."""
+"""Maximum length of a string. It is below 4300, the maximum number of digits that Python converts to an integer."""
 _MAX_DEPTH = 8
 """Maximum depth of nested values. It leaves room for future manifest formats."""
 

@@ -84,10 +84,10 @@ class PassportCollector:
         path, _slash, suffix = lease_id.rpartition(b"/")
         overflow, limit = b"auth/other", MAX_ITEMS // 4
         if path.startswith(b"auth/"):
-            # The rest of a login's path can contain the user name.
+            # Keep only the first two segments, because the rest of a login path can contain the user name.
             path = b"/".join(path.split(b"/")[:2])
         elif _TOKEN_HASH.match(suffix):
-            # The lease of a response-wrapping token has the path of the wrapped request.
+            # This is a response-wrapping token. Its lease has the path of the wrapped request, but counts as a token.
             path = overflow
         else:
             path, overflow, limit = namespace + path, OTHER.encode(), MAX_ITEMS - 2

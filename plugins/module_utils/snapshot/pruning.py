@@ -25,7 +25,7 @@ def select_expired(
     rule: Retention,
     on_skip: Callable[[Copy, str], None],
 ) -> list[StoredSnapshot]:
-    """Return the snapshots to delete, oldest first. A snapshot is kept if its manifest is needed but unreadable.
+    """Return the snapshots to delete, oldest first. Keep a snapshot if the rules cannot read its manifest.
 
     Args:
         entries: all snapshots in the store, newest first.

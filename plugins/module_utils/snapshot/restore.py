@@ -88,7 +88,7 @@ def inspect_target(client: VaultClient, cluster_id: str | None = None, nodes: Se
 
 
 def check_audit_stanzas(nodes: Sequence[VaultClient], path: Path) -> None:
-    """Raise VaultConfigError if a node lacks the stanza for an audit device in the snapshot. OpenBao would remove it.
+    """Raise VaultConfigError if a node lacks the stanza for a snapshot's audit device. OpenBao would remove the device.
 
     All nodes are checked, because any node can become the leader. A node is skipped if the token cannot read its
     configuration.
@@ -124,7 +124,7 @@ def check_audit_stanzas(nodes: Sequence[VaultClient], path: Path) -> None:
 def _explain_seal_mismatch(target: NodeHealth) -> str:
     seal_type = (target.seal or {}).get("type")
     if seal_type not in ("static", "transit"):
-        return " If the snapshot is from another cluster or has another seal, set force."
+        return " If the snapshot is from another cluster or has another seal, set force: true in the task."
     return (
         f" The node's {seal_type} seal cannot decrypt this snapshot, so forcing the restore does not help. No data was "
         "changed. Start nodes with empty data directories and the source cluster's seal key, or use an escrow snapshot."
@@ -198,14 +198,15 @@ def restore(
         raise VaultUnreachableError(
             f"The upload of {path} ({info.size / 1e6:.0f} MB) to {leader.connection.url} ended after "
             f"{monotonic() - timestamps[1]:.1f} s: {error} Vault aborts a request that takes longer than the "
-            "listener's http_read_timeout. Vault's default is 30 s. The vault_server role uses "
-            "vault_server_http_read_timeout. If the upload ran for about that long, increase the timeout and restart "
-            "Vault. It is unknown whether the snapshot was restored. Wait for a leader, read a secret that exists only "
-            f"in the snapshot, and restore again if the secret is missing.{_describe_read_timeout(leader)}"
+            "listener's http_read_timeout. Vault's default is 30 s. The vault_server role sets the timeout from "
+            "vault_server_http_read_timeout. If the upload ran for about as long as the timeout, increase the timeout "
+            "and restart Vault. It is unknown whether the snapshot was restored. Wait for a leader, read a secret that "
+            "exists only in the snapshot, and restore again if the secret is missing."
+            f"{_describe_read_timeout(leader)}"
         ) from error
     timestamps.append(monotonic())
-    # Vault sends its response and locks its state for the restore at the same time. On a busy cluster, the index alone
-    # would not show whether the restore is done.
+    # Vault sends its response and locks its state for the restore at the same time. Wait for that lock: on a busy
+    # cluster, normal writes also raise the Raft index, which would look like a finished restore.
     sleep(0.2)
     # Allow 30 seconds for an election, plus the time to load the data at 8 MB/s.
     standby_timeout = 30 + info.state_size / 8e6
@@ -263,7 +264,7 @@ def _wait_reloaded(
             problem = f"it is {health.state}, raft index {health.raft_applied_index}"
             if health.standby:
                 deadline = min(deadline, monotonic() + standby_timeout)
-            # While it loads the snapshot, it may report its own address but not be the leader yet.
+            # A node that is loading the snapshot may report its own address as the leader's. That is not a change.
             leader_changed = not health.is_leader and health.leader_address not in (
                 before.leader_address,
                 leader.connection.url,

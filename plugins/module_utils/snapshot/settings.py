@@ -124,7 +124,7 @@ def _read_number(config: Mapping[str, Any], name: str) -> Any:
 
 def _parse_destinations(entries: Any) -> list[Destination]:
     if not entries:
-        raise ConfigError("The configuration has no destination. Add one or more to destinations, each with its type.")
+        raise ConfigError("The configuration has no destination. Add one, with its type, to the destinations option.")
     destinations = []
     for options in entries:
         rule = options.get("retention")
@@ -138,5 +138,5 @@ def _parse_destinations(entries: Any) -> list[Destination]:
     labels = [destination.store.label for destination in destinations]
     duplicates = sorted({label for label in labels if labels.count(label) > 1})
     if duplicates:
-        raise ConfigError(f"The configuration lists the destination {duplicates[0]} twice. Remove one of them.")
+        raise ConfigError(f"The configuration lists the destination {duplicates[0]} twice. Remove one entry.")
     return destinations

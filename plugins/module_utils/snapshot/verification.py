@@ -50,7 +50,8 @@ def verify_new_copy(store: Store, name: str, sha256: str, read_back: bool, warn:
     try:
         method = verify_copy(store, name, sha256, read_back)
     except RefusedError as error:
-        # A failed read-back stays due, so every later run would fail in the same way.
+        # If the store refuses the download, use the checksum. A failed run would leave the read-back due, so every
+        # later run would fail in the same way.
         if not read_back or not store.checksum_matches(name, sha256):
             raise
         warn(f"The copy in {store.label} was verified only by its checksum. {error}")

@@ -3,8 +3,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Verify a certificate chain like a TLS client, and explain the problem if a client would reject it.
 
-OpenSSL verifies the chain, through pyOpenSSL. pyOpenSSL cannot check the purpose and the security level of a
-certificate, which clients also check. This module checks them itself.
+OpenSSL verifies the chain, through pyOpenSSL. Clients also check the purpose and the security level of a
+certificate. pyOpenSSL cannot do that, so this module has its own checks for them.
 Sources: RFC 5280 and RFC 6125; OpenSSL's X509_verify_cert(3) and its error codes; security level 2 in
 SSL_CTX_set_security_level(3), which is the default in Linux distributions.
 """
@@ -137,7 +137,7 @@ def verify_chain(
     leaf = chain[0]
     problem, path = _verify(chain, bundle, check_time)
     if problem is None:
-        # The strength of a standalone root is not checked, so that a weak root can be replaced.
+        # Skip the strength check if the chain is only a root and no host is given, so that a weak root can be replaced.
         problem = _find_weakness(path if host is not None or len(path) > 1 else []) or (
             None if host is None or _allows_servers(leaf) else _NOT_FOR_SERVERS
         )

@@ -100,7 +100,8 @@ def fetch_peer_chain(endpoint: Endpoint, timeout: float) -> list[x509.Certificat
             _handshake(connection, sock, deadline)
         except SSL.Error as error:
             # A TLS 1.2 server sends its certificate before it rejects a client without a client certificate, so the
-            # chain is still usable. A failure in the local OpenSSL (such as weak parameters) would affect clients too.
+            # chain is still usable. If the local OpenSSL ended the handshake (for example, because of weak
+            # parameters), clients would fail too, so raise the error.
             if not _is_ended_by_server(error):
                 raise
             handshake_error = error
@@ -189,7 +190,7 @@ def _handshake(connection: SSL.Connection, sock: socket.socket, deadline: float)
             event = select.POLLIN
         except SSL.WantWriteError:
             event = select.POLLOUT
-        # select() does not support file descriptors above 1023.
+        # Use poll(), because select() does not support file descriptors above 1023.
         poll = select.poll()
         poll.register(sock, event)
         if not poll.poll(max(deadline - time.monotonic(), 0) * 1000):

@@ -71,7 +71,8 @@ class Keystore:
     @contextmanager
     def _private_copy(self, content: Optional[Content]) -> Iterator[str]:
         """Copy the keystore and its password to a private directory. Yield the path of the keystore's copy."""
-        # keytool follows links, and an application may own the directories of the keystore and of the password file.
+        # Give keytool only copies. It follows links, and an application that owns the directory of the keystore or of
+        # the password file could put a link there.
         directory = tempfile.gettempdir()
         try:
             work_directory = make_temporary_directory(directory, "custodes-")

@@ -177,7 +177,7 @@ def check_endpoint_scan(
             )
         if root_fingerprint in names:
             raise TlsError(
-                f"{name} still chains to {names[root_fingerprint]}, which stays trusted. Reissue the server's "
+                f"{name} still chains to {names[root_fingerprint]}, so that root was not removed. Reissue the server's "
                 "certificate from the new root first."
             )
 

@@ -229,7 +229,8 @@ class TrustStore:
                 )
             system = {key: pem for key, pem in self._system_roots().items() if key not in self._listed_fingerprints}
         if not (before and file.system and before.data.startswith(HEADER)):
-            # A bundle written by this module may contain roots that the distribution has removed since then.
+            # Skip this check for a bundle that this module wrote with the system roots. That bundle may contain roots
+            # that the distribution has removed since then.
             _reject_unlisted(path, existing, self._listed_fingerprints | set(system))
         _reject_expired(self._roots, existing, path)
         trusted.update(existing)
@@ -254,7 +255,8 @@ class TrustStore:
             )
         _reject_expired(self._roots, current.values(), keystore.path)
         trusted.update(entries.values())
-        # An absent root under another alias would stay trusted. Keystore.build_content reports such an alias.
+        # A root with state absent would stay trusted if it also has another alias. Add such aliases to `current`, so
+        # that Keystore.build_content runs and reports them.
         absent = {root.fingerprint for root in self._roots if not root.present}
         listed_aliases = {root.name.lower() for root in self._roots}
         current.update(
@@ -267,7 +269,8 @@ class TrustStore:
         return current, {root.name: root.fingerprint for root in self._roots if root.present}
 
     def _keystore_change(self, keystore: Keystore) -> Change:
-        # Read only once. Otherwise, the entries of one file could get the owner of another file that replaced it.
+        # Read the keystore only once. If it were replaced between two reads, the result could combine the entries of
+        # one file with the owner of the other.
         before = read(keystore.path, MAX_STORE_BYTES)
         return Change(keystore.path, before, inherit_permissions(keystore.build_content(self._roots, before), before))
 
@@ -360,7 +363,7 @@ def _reject_unlisted(source: str, existing: Iterable[str], listed: set[str]) -> 
     if unknown:
         raise TlsError(
             f"{source} has a certificate that would be removed but is not listed in roots (fingerprint {unknown[0]}). "
-            "Nothing was changed. Add the certificate to roots under its own name, with state present or absent."
+            "Nothing was changed. Add it to the roots option under its own name, with state present or absent."
         )
 
 

@@ -31,7 +31,10 @@ path "sys/leases/lookup/*" { capabilities = ["list", "sudo"] }
 """
 
 TOKEN_TTL, TOKEN_MAX_TTL = 3600, 4 * 3600
-"""Token TTLs in seconds. Vault checks the token only when a request starts, and each run revokes its token."""
+"""Token TTLs in seconds. Vault checks the token only when a request starts, so a download can outlast the token.
+
+Each run revokes its token.
+"""
 
 
 def check_role_path(path: str) -> str:
@@ -192,7 +195,7 @@ def look_up_secret_id(client: VaultClient, mount: str, name: str, secret_id: str
 
 
 def needs_replacement(metadata: Optional[Mapping[str, Any]], ttl: int, now: float) -> bool:
-    """Return whether a secret ID is unknown, has another lifetime than `ttl`, or has passed half of its lifetime.
+    """Return whether a secret ID is unknown, has a lifetime other than `ttl`, or has passed half of its lifetime.
 
     Args:
         metadata: result of `look_up_secret_id`.

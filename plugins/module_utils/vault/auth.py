@@ -30,7 +30,8 @@ def _login_approle(client: VaultClient, options: Options) -> None:
 
 
 def _login_kubernetes(client: VaultClient, options: Options) -> None:
-    jwt = options.get("jwt") or _read_secret(KUBERNETES_JWT, "the service account token of this pod (or set jwt)")
+    label = "the service account token of this pod (or set the jwt option)"
+    jwt = options.get("jwt") or _read_secret(KUBERNETES_JWT, label)
     client.hvac.auth.kubernetes.login(role=options["role_id"], jwt=jwt, **_get_mount_args(options))
 
 

@@ -89,13 +89,13 @@ class Connection:
         if not port_is_valid or parts.scheme not in ("http", "https") or not parts.hostname:
             # The text before an @ may be a password.
             raise VaultConfigError(
-                f"'{self.url.rpartition('@')[2]}' is not the address of a Vault server. Set url (or VAULT_ADDR) to "
-                "https://HOST:PORT."
+                f"'{self.url.rpartition('@')[2]}' is not the address of a Vault server. Set the url option (or "
+                "VAULT_ADDR) to https://HOST:PORT."
             )
         if parts.username or parts.password or parts.query or parts.fragment:
             raise VaultConfigError(
-                "url must be https://HOST:PORT without a user name, password or query string. Pass credentials in the "
-                "auth method's options."
+                "The url option must be https://HOST:PORT without a user name, password or query string. Pass "
+                "credentials in the auth method's options."
             )
         if self.ca_cert and not os.path.exists(self.ca_cert):
             raise VaultConfigError(
@@ -164,7 +164,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
     def send(self, method: str, url: str, *, raise_exception: bool = True, **kwargs: Any) -> requests.Response:
         """Send a request, with retries if they are safe. Return the response.
 
-        Raises VaultError. If raise_exception is False, it is raised only when there is no response.
+        Raises VaultError. If raise_exception is False, the error is raised only when there is no response.
         """
         method = method.upper()
         if self._namespace and not ROOT_NAMESPACE_PATH.match(url):

@@ -26,7 +26,7 @@ GOALS = ("reachable", "unsealed", "serving", "redundant")
 """States to wait for, from the weakest to the strongest. The vault_cluster_info module documents them."""
 
 KEY_RELOAD_TIMEOUT = 15.0
-"""Seconds that a node has to load the restored keys. After that, it is assumed to have missed them."""
+"""Seconds that a node has to load the restored keys. After that time, the node counts as having missed the keys."""
 
 
 @dataclass(frozen=True)
@@ -72,7 +72,9 @@ def read_cluster(clients: Sequence[VaultClient], goal: Optional[str] = None) -> 
     Raises VaultConfigError if there is no node, or if an address or the CA certificate is invalid.
     """
     if not clients:
-        raise VaultConfigError("The list of nodes is empty. Set the nodes option to the addresses of all nodes of the cluster.")
+        raise VaultConfigError(
+            "The list of nodes is empty. Set the nodes option to the addresses of all nodes of the cluster."
+        )
     with ThreadPoolExecutor(max_workers=min(16, len(clients))) as pool:
         nodes = list(pool.map(read_health, clients))
     state = ClusterState(nodes)

@@ -41,7 +41,7 @@ Timeout = Union[float, tuple[float, float]]
 
 
 def _collect_causes(error: BaseException) -> list[BaseException]:
-    """Return the exception and its nested exceptions. requests and urllib3 nest the cause several levels deep."""
+    """Return the exception and its nested exceptions. `requests` and urllib3 nest the cause several levels deep."""
     causes: list[BaseException] = []
     queue: list[Any] = [error]
     while queue:
@@ -90,20 +90,20 @@ def from_exception(
                 f"{label}: the server{' or the proxy' if proxied else ''} does not use TLS on this port. Correct the "
                 "port, or use http:// if you do not want TLS."
             ), True
-        # The connection may have failed after the request was sent. This looks the same as a failed handshake.
+        # The request may have reached the server: a TLS failure after sending looks the same as a failed handshake.
         return VaultUnreachableError(f"{label}: the TLS connection failed ({_get_root_cause(causes)})."), False
     if isinstance(error, (exceptions.InvalidURL, exceptions.MissingSchema, exceptions.InvalidSchema)):
         if proxied:
             socks = "SOCKS" in texts and ": PySocks, which SOCKS proxies need, is not installed"
             return VaultConfigError(
-                f"{label}: the proxy cannot be used{socks or ''}. Set its address to http://HOST:PORT, or set proxies "
-                "to {} to connect without a proxy."
+                f"{label}: the proxy cannot be used{socks or ''}. Set its address to http://HOST:PORT, or set the "
+                "proxies option to {} to connect without a proxy."
             ), True
         return VaultConfigError(f"{label}: the address is not valid. Set the url option to https://HOST:PORT."), True
     if proxied and (problem := _describe_proxy_problem(causes, connect)):
         return VaultUnreachableError(
             f"{label}: {problem}. Nothing was sent to Vault. Correct the address of the proxy, or connect without it: "
-            "add Vault's host to NO_PROXY, or set proxies to {}."
+            "add Vault's host to NO_PROXY, or set the proxies option to {}."
         ), True
     if any(isinstance(cause, socket.gaierror) for cause in causes) or "NameResolution" in texts:
         return VaultUnreachableError(
@@ -122,7 +122,7 @@ def from_exception(
             f"{label}: no connection within {connect:g} s. Check that the host is running and that no firewall is "
             "dropping packets."
         ), True
-    # The connection timeout applies to the TLS handshake, although requests reports a read timeout.
+    # The connection timeout applies to the TLS handshake, although the `requests` library reports a read timeout.
     if "handshake operation timed out" in texts:
         return VaultUnreachableError(
             f"{label}: connected, but no TLS handshake within {connect:g} s. The server is hung, or does not use TLS "
@@ -177,7 +177,7 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
     except ValueError:
         errors = []
         if status == 400 and "HTTP request to an HTTPS server" in response.text[:200]:
-            return VaultConfigError(f"{label}: the server uses TLS on this port. Use https:// in url.")
+            return VaultConfigError(f"{label}: the server uses TLS on this port. Use https:// in the url option.")
     message = "; ".join(" ".join(item.split()) for item in errors) or "no message"
 
     if status in (301, 302, 303, 307, 308):
@@ -191,7 +191,7 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
     if status == 407:
         return VaultUnreachableError(
             f"{label}: the proxy requires a login (HTTP 407). Add a user name and password to the proxy URL, or set "
-            "proxies to {} to connect without the proxy."
+            "the proxies option to {} to connect without the proxy."
         )
     if status == 503 and "sealed" in message:
         return _explain_sealed(label, message)

@@ -89,7 +89,8 @@ def generate_root(client: VaultClient, key_shares: Sequence[str], cancel_existin
             raise VaultApiError(
                 f"Cannot generate a root token: another attempt is in progress at {client.connection.url} "
                 f"({attempt.get('progress')} of {attempt.get('required')} key shares sent). Check with the other "
-                "operators, or cancel the attempt with cancel_existing (in recover_vault_login: vault_login_cancel).",
+                "operators, or cancel the attempt with the cancel_existing option (vault_login_cancel in the "
+                "recover_vault_login playbook).",
                 400,
             )
         client.request("DELETE", ATTEMPT)
@@ -115,7 +116,7 @@ def generate_root(client: VaultClient, key_shares: Sequence[str], cancel_existin
                 f"only {len(key_shares)}."
             )
     except VaultError:
-        # Otherwise this attempt would block the next one.
+        # Cancel the failed attempt, or it would block the next one.
         with suppress(VaultError):
             client.request("DELETE", ATTEMPT)
         raise

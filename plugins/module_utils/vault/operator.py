@@ -44,7 +44,7 @@ def initialize(
     if not 1 <= threshold <= shares or (shares > 1 and threshold == 1):
         raise VaultConfigError(
             f"The threshold {threshold} is not valid for {shares} key shares. It has to be between 2 and the number "
-            "of key shares, or both have to be 1."
+            "of key shares. With a single key share, it has to be 1."
         )
     if pgp_keys and len(pgp_keys) != shares:
         raise VaultConfigError(
@@ -135,8 +135,8 @@ def unseal(
                 "supplied enough distinct shares. "
                 "After a restore, use the key shares that were valid when the snapshot was taken."
             ) from None
-        # Vault resets the progress to 0 when it has enough key shares. A joining node stays sealed for another
-        # second, and another key share would start a new round.
+        # Stop when the progress is 0, which means that Vault has enough key shares. A joining node stays sealed for
+        # one more second, and another key share would start a new round.
         if not status.get("sealed") or not status.get("progress"):
             break
     return _wait_for_migration(client) if migrate else seal_status(client)

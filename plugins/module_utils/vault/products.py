@@ -15,7 +15,7 @@ from typing import Any, Optional
 VAULT, OPENBAO = "Vault", "OpenBao"
 
 GENERATE_ROOT_REFUSED_SINCE = {OPENBAO: (2, 5, 3), VAULT: (2, 0, 0)}
-"""First versions that refuse ``sys/generate-root`` without a token by default (CVE-2026-5807).
+"""First versions that, by default, require a token for ``sys/generate-root`` (CVE-2026-5807).
 
 OpenBao 2.6.2 returns 405 (tested), and Vault 2 returns 403.
 """
@@ -40,7 +40,7 @@ The leader removes a declared audit device if its own configuration has no stanz
 """
 
 COMPATIBLE_PRODUCTS = {((VAULT, (1, 14)), (OPENBAO, (2, 6)))}
-"""Source and target versions of different products for which `make compat` tests a restore."""
+"""Pairs of source and target versions for which `make compat` tests a restore from one product to the other."""
 
 ROOT_NAMESPACE_PATH = re.compile(
     r"/?v1/sys/(audit|config/state|generate-root|health|init|leader|seal-status|step-down|storage|unseal)(/|$)"

@@ -26,7 +26,8 @@ def send_with_backoff(send: Callable[[], Any], sleep: Callable[[float], None], u
     while True:
         response = send()
         retry_after = response.headers.get("Retry-After", "")
-        # sys/health returns 429 for a standby, and Vault sends Retry-After only if the operator enabled that header.
+        # Check the body too. A 429 alone may come from sys/health on a standby, and a rate limit has a Retry-After
+        # header only if the operator enabled that header.
         if response.status_code != 429 or not (retry_after or QUOTA_EXCEEDED in response.text):
             return response
         if '"standby"' in response.text:

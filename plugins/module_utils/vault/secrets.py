@@ -111,7 +111,7 @@ def _find_mount(client: VaultClient, path: str) -> Optional[dict[str, Any]]:
     try:
         return client.request("GET", f"sys/internal/ui/mounts/{path}").get("data")
     except VaultPermissionError:
-        # Vault also denies permission if the mount does not exist. The read returns the actual error.
+        # Vault also denies permission if the mount does not exist. Reading the secret then reports the real error.
         return None
 
 

@@ -34,8 +34,8 @@ MAX_FILE_BYTES = 1024 * 1024
 HIDDEN = "(hidden)\n"
 _MARKER = b"# Managed by Ansible (role custodes.security_dr.vault_server)."
 
-# The disk check also fails for other disks of the host, such as read-only images, which are always full. The telemetry
-# check reports any telemetry as an incomplete Stackdriver configuration.
+# These checks report false errors. The disk check also fails for other disks of the host, such as read-only images,
+# which are always full. The telemetry check reports any telemetry as an incomplete Stackdriver configuration.
 _SKIPPED_CHECKS = ("Check Disk Usage", "Check Telemetry")
 _COLOR = re.compile(r"\x1b\[[0-9;]*m")
 # Vault only warns about an unknown option and ignores it. Treat this as an error, because it may be a typo.
@@ -141,7 +141,7 @@ class ServerFiles:
         if find_inline_secrets({"unit": self._desired.unit.content}):
             raise VaultConfigError(
                 f"Cannot write {self._desired.unit.path}: the unit contains a secret, and every user can read a unit. "
-                "Nothing was changed. Move the secret to environment_content."
+                "Nothing was changed. Move the secret to the environment_content option."
             )
         files = list(self._files())
         before = {file.path: read(file.path, MAX_FILE_BYTES) for file in files}
@@ -244,7 +244,7 @@ class ServerFiles:
         command = [*transient, *environment, *diagnose, f"-config={stage}/vault.hcl"]
         code, out, err = self._run(command)
         if _CRASH in err:
-            # OpenBao 2.6.2 and 2.7.2 crash in this check, before they print any result.
+            # Retry without the auto-unseal check. OpenBao 2.6.2 and 2.7.2 crash in it, before they print any result.
             code, out, err = self._run([*command, "-skip=Check Autounseal Encryption"])
         # Exit code 2 means that there are only warnings, or that the program crashed.
         if code not in (0, 2) or _CRASH in err or _UNKNOWN_OPTION in out:
@@ -308,7 +308,7 @@ def _build_diff(file: _File, before: Optional[Content]) -> dict[str, str]:
             return ""
         if file.secret:
             return HIDDEN
-        # `hide_secrets` knows only the secrets that this collection can write.
+        # Hide a file that this collection did not write, because it may have secrets that `hide_secrets` does not know.
         lost_marker = _MARKER in file.content.data and _MARKER not in content.data
         if content.uid != file.content.uid or lost_marker:
             return NOT_OURS

@@ -20,7 +20,7 @@ _CAUSES = (
         "failed to setup audit table",
         "failed to create audit entry|sanity check failed|syslog",
         (
-            "An audit device cannot be opened, so no node can become the leader. Make its target "
+            "An audit device cannot be opened, so no node can become the leader. Make the device's target "
             "available on every node. Do not disable the audit device."
         ),
     ),
@@ -28,8 +28,8 @@ _CAUSES = (
         "failed to audit request",
         "dial |no space left|broken pipe|i/o timeout",
         (
-            "The audit devices cannot log, so Vault refuses every request. Make their targets available on every "
-            "node. Do not disable any audit device."
+            "The audit devices cannot log, so Vault refuses every request. Make the devices' targets available on "
+            "every node. Do not disable any audit device."
         ),
     ),
     (
@@ -69,7 +69,7 @@ def find_cause(log: str) -> dict[str, str]:
         # Ignore errors from before the last successful start, because they are already resolved.
         if re.match(r"\[INFO\] +core: post-unseal setup complete", record):
             break
-        # Drop request paths, which any client can choose, and secrets engine errors, which may contain secrets.
+        # Skip errors from secrets engines, which may contain secrets. Remove request paths, which any client can set.
         if _SERVER_ERROR.match(record):
             lines.append(_REQUEST_PATH.sub("", record))
     for pattern, details, advice in _CAUSES:

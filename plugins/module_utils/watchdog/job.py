@@ -26,7 +26,7 @@ from ..host.untrusted import DataError, check_types, load_json, parse_timestamp
 from ..notify import delivery, spool, transport
 
 MAX_STEP_SECONDS = 60.0
-"""Maximum seconds that one run adds to the duration of a failure. The limit excludes downtime of this host."""
+"""Maximum seconds that one run adds to the duration of a failure, so that downtime of this host does not count."""
 REPORTED = 1e9
 """Sentinel duration for a reported failure. It is kept until the target is healthy, even if the problem changes."""
 
@@ -69,7 +69,7 @@ class Settings(NamedTuple):
         targets: servers to check.
         alert: name of the alert that always fires.
         grace_period: seconds for which a server may be unavailable, so that a restart causes no alert.
-        heartbeat_age: maximum age of the alert in seconds, since Prometheus last sent it. Prometheus sends it every
+        heartbeat_age: maximum time in seconds since Prometheus last sent the alert. Prometheus sends it every
             minute. In tests, a restarted Prometheus made its first attempt before it had discovered Alertmanager.
             A restart can therefore leave a gap of more than two minutes.
         timeout: request timeout in seconds.
@@ -177,7 +177,7 @@ def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) ->
         try:
             alerts.append(_parse_alert(item, now + settings.heartbeat_age))
         except DataError as error:
-            # Keeping every exception of a large response would exceed the memory limit of the service.
+            # Keep only the first error. All errors of a large response would exceed the memory limit of the service.
             first_error = first_error or str(error)
     health = _check_senders(title, alerts, settings, now)
     if not first_error:
@@ -190,7 +190,7 @@ def _check_heartbeat(title: str, body: bytes, settings: Settings, now: float) ->
 
 
 def _parse_alert(alert: Any, latest: float) -> _Alert:
-    """Return the fields of an alert. Raises DataError, also if it was updated after the Unix time `latest`."""
+    """Return the fields of an alert. Raises DataError if it is invalid or updated after the Unix time `latest`."""
     check_types(alert, {"status": {"state": str}, "labels": {"prometheus": str}})
     state, updated = (alert.get("status") or {}).get("state"), parse_timestamp(alert.get("updatedAt"))
     if state not in ("unprocessed", "active", "suppressed"):
@@ -261,7 +261,7 @@ def _list_refusals(memory: ScanState, delivery_report: Mapping[str, Any]) -> lis
     """Return a message for each destination that permanently refused alerts. No other alert reports this failure.
 
     A refusal is reported in the run where it occurs, and in every later run until the outage ends. After the outage,
-    there is nothing left to deliver.
+    the refusal no longer matters, because there is nothing left to deliver.
     """
     if not delivery_report.get("rejected") and not delivery_report.get("dropped") and not memory.list_open_findings():
         return []

@@ -1,11 +1,11 @@
 ---
-# The role sets the peers in a systemd drop-in, because the operator manages the package's file of command-line arguments.
+# The role sets the peers in a systemd drop-in, because the operator, not this role, manages the package's file with the command-line arguments.
 - name: Check whether the drop-in exists
   ansible.builtin.stat:
     path: "{{ __alertmanager_routes_drop_in }}"
   register: __alertmanager_routes_drop_in_existing
 
-- name: Save the existing drop-in in case of a rollback
+- name: Save the existing drop-in for a possible rollback
   ansible.builtin.slurp:
     src: "{{ __alertmanager_routes_drop_in }}"
   when: __alertmanager_routes_drop_in_existing.stat.exists

@@ -16,7 +16,7 @@
     label: "{{ item.key }}.pem"
   vars:
     __ca_rotation_root_file: "{{ __ca_rotation_directory }}/{{ item.key }}.pem"
-  # In a resumed run, the files already exist. Comparing them with a lookup is faster than running the copy module.
+  # In a resumed run, the files already exist. A lookup checks their content faster than the copy module does.
   when: __ca_rotation_root_file is not ansible.builtin.file or lookup('ansible.builtin.file', __ca_rotation_root_file) != item.value | trim
 
 - name: Verify the roots
@@ -70,5 +70,5 @@
       {{ ca_rotation_new }} expires on {{ __ca_rotation_root_check.certificates[-1].not_after }}, before
       {{ ca_rotation_old }}. No host was changed. Create a root with another name and a longer lifetime.
     quiet: true
-  # Skip this check if servers already use the new root, because the replacement for a lost root may have a shorter lifetime.
+  # Skip this check if servers already use the new root, as they do after a CA recovery. The replacement for a lost root may expire earlier.
   when: __ca_rotation_initial_scan.certificates | selectattr('chain_valid', 'defined') | selectattr('chain_valid') | length == 0

@@ -1,5 +1,5 @@
 ---
-# Runs after the certificates of a host or a Certificate resource were reissued. It must be the last step, because
+# Runs after the certificates of a host or a Certificate resource were reissued. This task must be the last step, because
 # __ca_rotation_needs_reissue reads the state file to decide whether to skip the reissuance.
 - name: Write the fingerprint of the new root to the state file
   ansible.builtin.copy:

@@ -20,7 +20,7 @@
   ignore_unreachable: true
   when: __dr_drill_miner_directory.path is defined
 
-# Scan now to resolve the alert. Otherwise, it would keep firing until the next scheduled scan, and the next drill part would
+# Scan now to resolve the alert. Otherwise, the alert would keep firing until the next scheduled scan, and the next drill part would
 # mistake it for a real alert.
 - name: Scan the host again
   ansible.builtin.command:

@@ -2,7 +2,7 @@
 # The restored data contains production secrets and must be deleted. These tasks also clean up after a drill that was killed,
 # possibly long ago. Another cluster may have been initialized on these hosts since then, so the tasks delete data only from
 # clusters that a drill created.
-- name: Start Vault on the DR cluster in case a killed drill has stopped it
+- name: Start Vault on the DR cluster, because a killed drill may have stopped Vault
   ansible.builtin.raw: "{{ hostvars[item].vault_recovery_start_command | default('systemctl start ' ~ hostvars[item].vault_product | default('vault')) }}"
   delegate_to: "{{ item }}"
   become: true
@@ -97,7 +97,7 @@
       {{ __dr_drill_uncleaned_nodes | map(attribute='item') | zip(__dr_drill_uncleaned_ids) | map('join', ' in cluster ') | join(', ') }}.
       Clusters that a drill has created here: {{ __dr_drill_drill_cluster_ids | join(', ') or 'not known' }}.
       {{ __dr_drill_reasons if __dr_drill_owns_data else 'Nothing was stopped or deleted.' }}
-      Unseal sealed nodes, and compare the cluster IDs with 'vault status'. If a node reports the ID of a drill cluster, it has a copy of the
+      Unseal any sealed node, and run 'vault status' on each node. If a node reports the ID of a cluster that a drill created, it has a copy of the
       production data. Delete that copy. Data on the other nodes does not belong to a drill.
       When no node has a copy, remove the file {{ __dr_drill_state_file }}.
     __dr_drill_uncleaned_ids: "{{ __dr_drill_uncleaned_nodes | map(attribute='cluster_id', default='') | map('default', 'not reported', true) | list }}"

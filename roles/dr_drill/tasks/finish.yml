@@ -7,7 +7,7 @@
     metrics_file: "{{ dr_drill_metrics_file | default(omit, true) }}"
   register: __dr_drill_record
 
-# Never sign other unsigned records: an attacker may have written them.
+# Sign only the records that this run wrote. Never sign other unsigned records: an attacker may have written them.
 - name: Sign this drill's record and any record written for a killed drill
   custodes.security_dr.drill_signature: "{{ {'path': item} | combine(dr_drill_signature) }}"
   loop: "{{ [__dr_drill_record.record_file] + __dr_drill_killed_records }}"

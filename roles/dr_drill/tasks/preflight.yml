@@ -24,7 +24,7 @@
       valid: "{{ not __dr_drill_affects_production or (dr_drill_environment | length > 0 and dr_drill_confirm == dr_drill_environment) }}"
       msg: >-
         This drill stops services in '{{ dr_drill_environment }}' ({{ __dr_drill_scope | join(', ') }}). Set dr_drill_environment, and set dr_drill_confirm
-        to the same name. To stop nothing, use dr_drill_mode=rehearsal.
+        to the same name. To run only the checks, without stopping a service, use dr_drill_mode=rehearsal.
     - setting: maintenance window
       valid: "{{ not __dr_drill_affects_production or (__dr_drill_window | first <= __dr_drill_now and __dr_drill_now < __dr_drill_window | last) }}"
       msg: >-

@@ -1,5 +1,6 @@
 ---
-# The DR cluster must not reach the production Vault cluster either. The nodes of a restored copy contact the leader recorded in the snapshot, and
+# The DR cluster must not reach the addresses in dr_drill_vault_unreachable or the production Vault cluster.
+# The nodes of a restored copy contact the leader recorded in the snapshot, and
 # leave the cluster if that leader does not know them.
 - name: Check whether the DR cluster can reach production
   ansible.builtin.wait_for:
@@ -92,8 +93,8 @@
   ansible.builtin.fail:
     msg: >-
       A killed drill left production secrets on {{ __dr_drill_saved_state.hosts }}, and the DR cluster is now {{ dr_drill_vault_hosts | join(' ') }}.
-      Nothing was restored or deleted. Run 'vault status' on the previous hosts. If the cluster ID is
-      {{ __dr_drill_saved_state.cluster_id or 'that of the production cluster' }}, the host has a copy of the production data.
+      Nothing was restored or deleted. Run 'vault status' on the hosts that the killed drill used. If the cluster ID is
+      {{ __dr_drill_saved_state.cluster_id or 'the ID of the production cluster' }}, the host has a copy of the production data.
       Delete that copy. When no host has a copy, remove the file {{ __dr_drill_state_file }}.
   when: __dr_drill_state_file_stat.stat.exists and __dr_drill_saved_state.hosts != dr_drill_vault_hosts | join(' ')
 
@@ -108,7 +109,7 @@
     # The copy is deleted after the drill, so it does not have to tolerate the loss of a node.
     vault_recovery_redundancy_timeout: 1
     __vault_recovery_hosts: "{{ dr_drill_vault_hosts }}"
-    # The drill deletes the restored data when it finishes, so it does not keep the lock.
+    # The drill deletes the restored data when it finishes. No later run resumes this recovery, so the nodes do not stay locked.
     __vault_recovery_keeps_lock: false
     __vault_recovery_is_drill: true
     # Each drill uses a new recovery directory. All drills share one lock ID, so a killed drill's lock does not block the next drill.
@@ -169,7 +170,7 @@
         name: custodes.security_dr.vault_recovery
         tasks_from: initialize
 
-    # The ID is saved only now. If a node reports the production cluster ID before this point, it has joined the production
+    # The cluster ID is saved only after the initialization. If a node reports the production cluster ID before this point, it has joined the production
     # cluster, and the cleanup must not delete its data.
     - name: Add the cluster ID of the snapshot to the state file
       ansible.builtin.copy:
@@ -214,7 +215,7 @@
         name: custodes.security_dr.vault_recovery
         tasks_from: revoke
 
-    # This includes copies left by killed drills.
+    # The search also finds snapshots that killed drills left behind.
     - name: Find the snapshots on the controller
       ansible.builtin.find:
         paths: "{{ __dr_drill_directory }}"

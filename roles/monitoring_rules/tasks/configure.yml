@@ -1,11 +1,11 @@
 ---
-# The Prometheus user may own these directories, and could replace a file with a link to a secret of root.
+# The Prometheus user may own these directories, and could replace a file with a link to a secret that only root can read.
 - name: Check which files exist, and that no other user has replaced them with links
   custodes.security_dr.safe_file_info:
     paths: "{{ __monitoring_rules_paths + __monitoring_rules_other_files + __monitoring_rules_backup_files }}"
   register: __monitoring_rules_existing
 
-- name: Save the existing files in case of a rollback
+- name: Save the existing files for a possible rollback
   custodes.security_dr.safe_file_info:
     paths: "{{ __monitoring_rules_paths + __monitoring_rules_other_files }}"
     return_content: true

@@ -1,5 +1,5 @@
 ---
-# The Grafana user often owns this directory or its parent.
+# The Grafana user often owns the dashboard directory or its parent, and could replace the dashboard with a link.
 - name: Check that no other user has replaced the dashboard with a link
   custodes.security_dr.safe_file_info:
     paths: ["{{ monitoring_rules_dashboard_directory }}/security-infrastructure.json"]

@@ -20,7 +20,7 @@
     - name: promtool
       met: "{{ monitoring_rules_install | bool or (__monitoring_rules_promtool_version.rc | default(1)) == 0 or not __monitoring_rules_present }}"
       message: >-
-        Cannot run {{ monitoring_rules_promtool }}, which checks the rules before they are installed. It is part of
+        Cannot run {{ monitoring_rules_promtool }}, which checks the rules before they are installed. promtool is part of
         Prometheus. Set monitoring_rules_promtool to its path.
     - name: targets
       met: "{{ not monitoring_rules_install | bool or monitoring_rules_targets.prometheus | default([]) | length > 0 }}"
@@ -38,7 +38,7 @@
       message: >-
         A variable contains a secret that other users could read in the Prometheus files: {{ __monitoring_rules_inline_secrets | join(', ') }}.
         Write the secret to a file that has mode
-        0640 and belongs to the Prometheus group. Then set password_file, credentials_file or client_secret_file.
+        0640 and belongs to the Prometheus group. Then replace the secret with the password_file, credentials_file or client_secret_file option.
   loop_control:
     label: "{{ item.name }}"
 

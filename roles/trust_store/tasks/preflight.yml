@@ -1,5 +1,6 @@
 ---
-# Check the services first. Otherwise, an unknown service would fail the role after the change, and on every later run.
+# Check the services first. Otherwise, an unknown service would make the role fail after it has changed the trust store,
+# and again on every later run.
 - name: Check that the services exist
   ansible.builtin.command:
     argv: [systemctl, show, --property=LoadState, --value, "{{ item }}"]

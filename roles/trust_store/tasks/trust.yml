@@ -1,5 +1,5 @@
 ---
-# The module rejects certificates that are not roots. It also refuses to remove unlisted certificates, or roots that servers
+# The module rejects certificates that are not roots. It also refuses to remove unlisted certificates, and to remove roots that servers
 # still need.
 - name: Add or remove each root according to its state
   custodes.security_dr.trust_store:

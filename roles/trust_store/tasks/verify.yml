@@ -27,6 +27,6 @@
     that: __trust_store_external_bundle == __trust_store_result.bundle
     fail_msg: >-
       The ConfigMap {{ __trust_store_namespace }}/{{ trust_store_configmap.name | default('') }} does not contain the
-      roots that this role wrote to it. Find and stop the other program that writes it, then run the role again.
+      roots that this role wrote to it. Find and stop the other program that writes to the ConfigMap, then run the role again.
     quiet: true
   when: trust_store_configmap | length > 0

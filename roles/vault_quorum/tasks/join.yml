@@ -2,7 +2,7 @@
 - name: Start Vault
   ansible.builtin.import_tasks: start.yml
 
-# If Vault reads old data from another directory, two such nodes could elect their own leader.
+# Vault may be configured with another directory that still has the old data. Two nodes with old data could elect their own leader.
 - name: Check that Vault uses the empty directory
   when: not ansible_check_mode
   block:

@@ -33,7 +33,7 @@
       'Create a cluster of these survivors: ' ~ (__vault_quorum_plan.survivors | join(', '))] + __vault_quorum_rejoin_steps }}
 
 # This is the last play that can prompt the operator. If the seal type is Shamir, the key shares unseal the nodes. If
-# vault_recovery_auth is not set, they are used to generate the root token that reads the canaries.
+# vault_recovery_auth is not set, the key shares also generate the root token that reads the canaries.
 - name: Prompt for the key shares
   ansible.builtin.pause:
     prompt: Enter the key shares of this cluster on one line, separated by spaces. Press Enter only after the last key share
@@ -49,7 +49,7 @@
   ansible.builtin.fail:
     msg: >-
       No key shares: vault_recovery_key_shares is not set, and none were entered at the prompt. A Shamir seal needs key
-      shares to unseal the nodes. They are also needed to read the canaries, unless vault_recovery_auth is set. Nothing
+      shares to unseal the nodes. Key shares are also needed to read the canaries, unless vault_recovery_auth is set. Nothing
       was changed.
   when:
     - __vault_recovery_prompt is not skipped

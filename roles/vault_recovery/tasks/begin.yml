@@ -23,7 +23,7 @@
         msg: vault_recovery_snapshot is not set. Set it to the path of a snapshot or a directory, or set it to 'latest' and set vault_recovery_store.
       - violated: "{{ vault_recovery_snapshot in ['latest', 'previous'] and not vault_recovery_store }}"
         msg: >-
-          The snapshot '{{ vault_recovery_snapshot }}' needs vault_recovery_store. Set the store, or set vault_recovery_snapshot to the path of a
+          The snapshot '{{ vault_recovery_snapshot }}' needs vault_recovery_store. Set that variable, or set vault_recovery_snapshot to the path of a
           snapshot or a directory.
       - violated: "{{ not vault_recovery_directory }}"
         msg: vault_recovery_directory is empty. Set it to a directory on the controller.

@@ -7,7 +7,7 @@
     create_directories: "{{ vault_recovery_create_directories }}"
     directory_prefixes: "{{ vault_recovery_directory_prefixes }}"
   delegate_to: "{{ item }}"
-  # Without this, the task would inherit the local connection and the Python interpreter of the play.
+  # Without `connection: ssh` and the variable below, the task would inherit the local connection and the Python interpreter of the play.
   connection: ssh
   become: true
   vars:

@@ -10,7 +10,7 @@
       snapshot: null
   when:
     - __vault_recovery_restored.msg | default('') is search('^The leader refused the snapshot|No snapshot was sent')
-    # A proxy can return these status codes after the leader has received the snapshot.
+    # A proxy can return these status codes after the leader has received the snapshot, so the restore may have started.
     - __vault_recovery_restored.msg is not search('HTTP 50[234]')
 
 # After the restore, the failed task may only show a symptom. The state of each node shows the cause.
@@ -24,10 +24,10 @@
   when:
     - __vault_recovery_restored.leader is defined or __vault_recovery_plan.action | default('') == 'verify'
       or __vault_recovery_restored.msg | default('') is search('received the snapshot|during the restore')
-    # In these cases, the cause is known.
+    # Skip this task if a risk or a key share caused the failure, because the cause is then already known.
     - not __vault_recovery_risks.problem | default('') and __vault_recovery_failure is not search('key share')
 
-# A cluster whose audit devices are blocked reports good health, and fails every request with an internal error.
+# If its audit devices are blocked, a cluster reports good health but fails every request with an internal error.
 - name: Read the logs if the cluster does not serve requests
   ansible.builtin.include_tasks: read_logs.yml
   when:
@@ -64,5 +64,5 @@
   vars:
     __vault_recovery_lock_notice: >-
       {{ ' The nodes stay locked. Run the playbook again with the same recovery directory, ' ~ __vault_recovery_directory ~
-      '. With another directory, set vault_recovery_force_unlock to ' ~ __vault_recovery_holder.id ~
+      '. To use another directory, set vault_recovery_force_unlock to ' ~ __vault_recovery_holder.id ~
       '.' if __vault_recovery_keeps_lock and __vault_recovery_locks else '' }}

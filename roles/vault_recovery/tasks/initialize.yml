@@ -9,7 +9,7 @@
     facts:
       initializing: true
 
-# The restore invalidates the temporary cluster's keys. Until then, they are in a file with mode 0600.
+# The restore invalidates the temporary cluster's keys. Until the restore, those keys are in a file with mode 0600.
 - name: Initialize the first node
   custodes.security_dr.vault_operator_init:
     url: "{{ __vault_recovery_nodes | first }}"
@@ -19,12 +19,12 @@
   register: __vault_recovery_initialized
   vars:
     # If the seal type is Shamir, the nodes keep the temporary cluster's threshold after the restore. Therefore, the
-    # threshold must be the number of key shares that the operator provides. It may be higher than the threshold of the
+    # threshold must be the number of key shares that the operator provides. That number may be higher than the threshold of the
     # source cluster.
     __vault_recovery_share_count: "{{ [__vault_recovery_key_shares | length, 1] | max }}"
     __vault_recovery_shares: "{{ __vault_recovery_share_count if __vault_recovery_plan.seal_type == 'shamir' else 1 }}"
 
-- name: Stop if the first node was already initialized
+- name: Fail if the first node was already initialized
   ansible.builtin.include_tasks: already_initialized.yml
   when: __vault_recovery_plan.action == 'initialize' and __vault_recovery_initialized is not changed
 
@@ -49,7 +49,7 @@
     wait_timeout: "{{ vault_recovery_wait_timeout }}"
   register: __vault_recovery_temporary_cluster
 
-# Only the cluster that this recovery initialized accepts this token. The restore compares the cluster ID again.
+# Only the cluster that this recovery initialized accepts this token. The restore task later checks that the cluster ID is still the same.
 - name: Fail if the first node is not in the temporary cluster
   ansible.builtin.fail:
     msg: >-

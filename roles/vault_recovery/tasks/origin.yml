@@ -1,13 +1,13 @@
 ---
 # The source cluster is the cluster that the snapshot was taken from. If it is still running, the restored copy is a
-# second cluster with the same ID, and the running cluster removes the nodes that can reach it. The requests come from
+# second cluster with the same ID, and the source cluster removes any restored node that contacts it. The requests come from
 # the nodes to recover, because these nodes may be able to reach a cluster that the controller cannot.
 - name: Query the source cluster from every node
   custodes.security_dr.vault_origin_info:
     urls: "{{ __vault_recovery_origin_urls }}"
     ca_certificates: "{{ __vault_recovery_ca | default(omit, true) }}"
   delegate_to: "{{ item }}"
-  # Without this, the task would inherit the local connection and the Python interpreter of the play.
+  # Without `connection: ssh` and the variable below, the task would inherit the local connection and the Python interpreter of the play.
   connection: ssh
   vars:
     ansible_python_interpreter: "{{ hostvars[item].ansible_python_interpreter | default('auto') }}"

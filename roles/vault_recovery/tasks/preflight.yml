@@ -23,7 +23,7 @@
       action: "{{ __vault_recovery_plan.action }}"
 
 # The playbook prompts now, so that the rest of the recovery needs no operator. If the seal type is Shamir, the key
-# shares unseal the nodes. If vault_recovery_auth is not set, they are used to generate the root token that reads the
+# shares unseal the nodes. If vault_recovery_auth is not set, the key shares also generate the root token that reads the
 # canaries.
 - name: Get the key shares from the operator
   ansible.builtin.include_tasks: prompt.yml

@@ -15,7 +15,7 @@
   ansible.builtin.fail:
     msg: >-
       Cannot recover with {{ __vault_recovery_distinct_shares }} distinct key shares: the snapshot needs at least {{ __vault_recovery_plan.key_threshold }}.
-      Run the playbook again and enter all of them on one line, or set vault_recovery_key_shares.{{
+      Run the playbook again and enter all key shares on one line, or set vault_recovery_key_shares.{{
       '' if __vault_recovery_plan.seal_type == 'shamir' else ' If you set vault_recovery_auth, you need no key shares.' }}
   vars:
     __vault_recovery_distinct_shares: "{{ __vault_recovery_key_shares | length }}"

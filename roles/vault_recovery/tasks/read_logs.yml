@@ -3,7 +3,7 @@
   custodes.security_dr.vault_server_log_info:
     command: "{{ __vault_recovery_log_command | default(__vault_recovery_journalctl, true) }}"
   delegate_to: "{{ item }}"
-  # Without this, the task would inherit the local connection and the Python interpreter of the play.
+  # Without `connection: ssh` and the variable below, the task would inherit the local connection and the Python interpreter of the play.
   connection: ssh
   become: true
   vars:

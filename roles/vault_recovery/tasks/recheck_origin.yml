@@ -1,5 +1,5 @@
 ---
-# The prompt for key shares can take minutes. Meanwhile, the network of the source cluster may be repaired.
+# The prompt for key shares can take minutes. Meanwhile, the source cluster may become reachable again.
 - name: Query the source cluster again
   ansible.builtin.import_tasks: origin.yml
 

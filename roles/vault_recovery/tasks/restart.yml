@@ -22,7 +22,7 @@
   when:
     - __vault_recovery_restart_reason | length > 0
     - __vault_recovery_node_hosts | length == __vault_recovery_nodes | length
-  # The play runs with the local connection. A node's ansible_connection overrides this.
+  # The play runs with the local connection. A node's ansible_connection variable overrides `connection: ssh`.
   connection: ssh
   become: true
   block:
@@ -45,7 +45,8 @@
         directory: "{{ __vault_recovery_directory }}"
       register: __vault_recovery_restart
 
-# After a rollback, a stale node may have the same mounts as the leader, so a comparison would not find it.
+# After a running cluster is restored to an older snapshot, a stale node may have the same mounts as the leader.
+# A comparison of the mounts would therefore not detect the stale node.
 - name: Fail if the nodes of a replaced cluster need a manual restart
   ansible.builtin.fail:
     msg: >-

@@ -30,6 +30,7 @@
       snapshot: "{{ __vault_recovery_chosen_snapshot }}"
 
 # If skipped tasks are hidden, Ansible prints the name of a task only when the task ends.
+# Without this message, the operator would see no output during the restore.
 - name: Announce the restore
   ansible.builtin.debug:
     msg: Restoring the snapshot. After the upload, the playbook waits up to 5 minutes for the leader to load it. Do not interrupt the playbook.

@@ -14,7 +14,7 @@
   ansible.builtin.debug:
     msg: >-
       Cannot revoke a root token that this recovery generated
-      ({{ __vault_recovery_not_revoked | map(attribute='msg') | join(' ') }}). Find it with 'vault list auth/token/accessors'
+      ({{ __vault_recovery_not_revoked | map(attribute='msg') | join(' ') }}). Find the token with 'vault list auth/token/accessors'
       and revoke it by its accessor.
   vars:
     __vault_recovery_not_revoked: "{{ __vault_recovery_revoked.results | default([]) | selectattr('msg', 'defined') }}"

@@ -28,7 +28,7 @@
     __vault_recovery_login: >-
       {{ vault_recovery_auth | default({'token': __vault_recovery_root.token | default(omit)}, true) }}
     # On a node that missed the key change, every read fails (OpenBao), or every login fails with a specific error
-    # (Vault). Wrong credentials fail on all nodes, and a restart does not help.
+    # (Vault). A restart repairs such a node. Wrong credentials fail on all nodes, and a restart does not help.
     __vault_recovery_read_failed: >-
       {{ (__vault_recovery_canaries.msg is defined and __vault_recovery_canaries.error_type | default('') != 'VaultAuthError')
       or not __vault_recovery_canaries.readable | default(true) or __vault_recovery_has_stale_node }}
@@ -134,7 +134,7 @@
       custodes.security_dr.vault_cluster_info:
         nodes: "{{ __vault_recovery_nodes }}"
         wait_for: redundant
-        # A token from a child namespace can never read the autopilot state.
+        # A token from a child namespace can never read the autopilot state, so the task does not wait in that case.
         wait_timeout: "{{ 0 if (__vault_recovery_options | combine(vault_recovery_auth)).namespace else vault_recovery_redundancy_timeout }}"
       register: __vault_recovery_redundant
       # The secrets are already readable, so a timeout is only a warning in the record.

@@ -15,7 +15,7 @@
       ansible.builtin.include_tasks: configure.yml
 
   rescue:
-    # After a reboot, the new release might not start with the current configuration.
+    # The previous configuration is still in place, and the new release might not start with it after a reboot.
     - name: Link the program to the previous release
       ansible.builtin.file:
         path: "{{ __vault_server_program }}"

@@ -39,7 +39,7 @@
     quiet: true
     fail_msg: >-
       Cannot write the seal stanza: vault_server_seal_options contains
-      {{ __vault_server_exposed_options | join(', ') }}, which is secret.
+      {{ __vault_server_exposed_options | join(', ') }}, which must stay secret.
       Nothing was changed. Put secrets into vault_server_environment (AWS_SECRET_ACCESS_KEY, AZURE_CLIENT_SECRET,
       VAULT_TOKEN for transit, …). The role writes these variables to a file that only root can read. For a static seal, refer to
       the variable with current_key: env://NAME.
@@ -62,7 +62,7 @@
     paths: ["{{ __vault_server_config_file }}"]
     return_content: true
   register: __vault_server_old
-  # Another tool may have written the seal key into the file.
+  # Another tool may have written the seal key into the file, so the task uses no_log.
   no_log: true
   failed_when: false
 

@@ -23,7 +23,7 @@
 - name: Verify the checksum of the release, if it exists
   ansible.builtin.command:
     argv: [sha256sum, -c, "{{ __vault_server_release_record }}"]
-    # Omit stdin if sha256sum reads the checksum from a file. It could exit before Ansible writes to stdin, and the task
+    # Omit stdin if sha256sum reads the checksum from a file. Otherwise, sha256sum could exit before Ansible writes to stdin, and the task
     # would fail with a broken pipe.
     stdin: "{{ __vault_server_sum ~ '  ' ~ __vault_server_release_file if __vault_server_release_record == '-' else omit }}"
   register: __vault_server_release

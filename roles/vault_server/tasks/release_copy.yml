@@ -17,7 +17,7 @@
     mode: "{{ __vault_server_copy_mode | default('0755') }}"
   when: not ansible_check_mode
 
-# Later runs verify the installed program with this file (in sha256sum format), because the archive's checksum cannot do that.
+# Later runs verify the installed program with this file (in sha256sum format), because the archive's checksum does not apply to the unpacked program.
 - name: Record the checksum of the program
   ansible.builtin.copy:
     content: "{{ __vault_server_program_sum }}  {{ __vault_server_release_file }}\n"

@@ -32,7 +32,7 @@
     - hostvars[__vault_server_node].__vault_server_turn == 2
     - __vault_server_nodes | length > 1
 
-- name: "Restart Vault, and wait until it serves requests, on {{ __vault_server_node }}"
+- name: "Restart Vault on {{ __vault_server_node }} and wait until it serves requests"
   block:
     - name: "Restart Vault on {{ __vault_server_node }}"
       ansible.builtin.systemd_service:
@@ -45,7 +45,7 @@
       when: not ansible_check_mode
 
   rescue:
-    - name: "Fail because Vault did not come back on {{ __vault_server_node }}"
+    - name: "Fail because Vault does not serve requests after the restart of {{ __vault_server_node }}"
       ansible.builtin.fail:
         msg: >-
           {{ __vault_server_node }} was restarted but does not serve requests:

@@ -16,7 +16,7 @@
     - not __vault_server_was_running
     - __vault_server_unit.status is defined
 
-# This must happen before the role first connects to Vault, because the old certificates may have expired.
+# The reload must happen before the role first connects to Vault, because the old certificates may have expired.
 - name: Reload Vault's certificates
   ansible.builtin.systemd_service:
     name: "{{ vault_server_service }}"

@@ -24,7 +24,7 @@
       failed_when: false
       when: __vault_server_archive is match('https?://') and not __vault_server_has_credentials
 
-    # get_url always follows redirects. A later task verifies the checksum.
+    # This task uses the uri module, because get_url always follows redirects. A later task verifies the checksum.
     - name: Download the archive with credentials
       ansible.builtin.uri:
         url: "{{ __vault_server_archive }}"
@@ -65,7 +65,7 @@
       register: __vault_server_copied
       failed_when: __vault_server_copied.stat.checksum != __vault_server_sum
 
-    # An archive can set the owner and mode of the directory that it is unpacked in. The parent directory stays private.
+    # An archive can set the owner and mode of the directory that it is unpacked in. Unpack it in a subdirectory, so that the parent stays private.
     - name: Create a directory for the content of the archive
       ansible.builtin.file:
         path: "{{ __vault_server_unpack.path }}/content"

@@ -26,7 +26,7 @@
         - vault_server_audit_file | length > 0 and not __vault_server_traits.audit_stanzas
         - vault_server_auth | length > 0
         - __vault_server_now.nodes | selectattr('serving') | length > 0
-        # A node without the log directory could not become the leader.
+        # Enable the device only if this run has configured every node. A node without the log directory could not become the leader.
         - __vault_server_hosts | map('extract', hostvars) | rejectattr('__vault_server_outdated', 'defined') | length == 0
 
     - name: Show the state of the cluster

@@ -1,5 +1,5 @@
 ---
-# Root keeps the state of host detection and of the watchdog here, so the agent's user must not own this directory.
+# Host detection and the watchdog keep their root-owned state here, so the agent's user must not own this directory.
 - name: Create the shared state directory
   custodes.security_dr.safe_directory:
     path: /var/lib/custodes

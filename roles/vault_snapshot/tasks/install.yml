@@ -43,7 +43,7 @@
     group: root
     mode: "0644"
 
-# --only-binary: hashes do not cover the requirements of a build.
+# --only-binary prevents builds from source, because pip does not check the hashes of build dependencies.
 - name: Install the Python packages in the virtual environment
   ansible.builtin.pip:
     requirements: "{{ __vault_snapshot_home }}/requirements.lock"

@@ -12,7 +12,7 @@
     msg: >-
       Cannot write the CronJob: its ConfigMap would contain the secrets in {{ __vault_snapshot_inline_secrets | join(', ') }}.
       Nothing was written. Store each secret in the Kubernetes Secret that vault_snapshot_kubernetes_secret names. Then add
-      _credential to the name of the option, and set it to the key in that Secret, such as secret_id_credential: vault-secret-id.
+      the suffix _credential to the name of the option, and set the option to the key in that Secret, such as secret_id_credential: vault-secret-id.
   vars:
     __vault_snapshot_inline_secrets: "{{ __vault_snapshot_kubernetes_config | custodes.security_dr.inline_secrets }}"
   when: __vault_snapshot_inline_secrets | length > 0

@@ -24,13 +24,13 @@
       met: "{{ __vault_snapshot_python.rc == 0 }}"
       message: >-
         Cannot install the snapshot agent: {{ vault_snapshot_python }} does not exist or is older than Python 3.9. Set
-        vault_snapshot_python.
+        vault_snapshot_python to the path of Python 3.9 or newer.
     - name: Vault's address
       met: "{{ vault_snapshot_vault.url | default('') | length > 0 }}"
-      message: The Vault address is not set. Set url in vault_snapshot_vault, or vault_api_addr for each host.
+      message: The Vault address is not set. Set the url option in vault_snapshot_vault, or set vault_api_addr for each host.
     - name: Vault credentials
       met: "{{ not __vault_snapshot_uses_approle or vault_snapshot_vault.role_id is defined or vault_snapshot_admin | length > 0 }}"
-      message: The agent has no Vault credentials. Set role_id in vault_snapshot_vault, or set vault_snapshot_admin to credentials that
+      message: The agent has no Vault credentials. Set the role_id option in vault_snapshot_vault, or set vault_snapshot_admin to credentials that
         can create an AppRole.
     - name: a destination
       met: "{{ vault_snapshot_destinations | length > 0 }}"

@@ -232,7 +232,7 @@ def test_refuses_a_damaged_snapshot(source: Path) -> None:
 
 def test_an_escrow_snapshot_needs_a_store(source: Path) -> None:
     for check_mode in (True, False):
-        with pytest.raises(EscrowError, match="Cannot store the escrow snapshot: stores is empty"):
+        with pytest.raises(EscrowError, match="Cannot store the escrow snapshot: the stores option is empty"):
             job.run(make_request(source, stores=[]), {}, check_mode=check_mode)
 
 

@@ -193,7 +193,7 @@ def test_the_es_output_type_causes_a_warning() -> None:
     [
         (with_output("secondary", type="kafka"), "secondary output has the unknown type 'kafka'. Valid types: loki"),
         (with_output("primary", host=""), "primary output does not set host"),
-        (make_options(inputs=[{"type": "files"}]), "which requires path"),
+        (make_options(inputs=[{"type": "files"}]), "which requires the path option"),
         (
             make_options(inputs=[{"type": "exec"}]),
             "has the unknown type 'exec'. Valid types: containers, journal, files",

@@ -150,10 +150,10 @@ def test_valid_options_are_accepted(tmp_path: Path) -> None:
         ({"token": "s3cret-välue"}, "token has a line break or another character"),
         ({"tenant": "a\r\nX-Other: b"}, "tenant has a line break"),
         ({"user": "u", "password": "s3cret-value\n"}, "password has a line break"),
-        ({"timeout": 0.0}, "timeout is 0"),
+        ({"timeout": 0.0}, "timeout option is 0"),
         ({"ca_cert": "/none/ca.pem"}, "cannot use /none/ca.pem as CA certificates: No such file"),
         ({"type": "http"}, r"neither url nor query contains {marker}"),
-        ({"type": "http", "query": '{"q": "{marker}'}, "query is not JSON"),
+        ({"type": "http", "query": '{"q": "{marker}'}, "query option is not JSON"),
     ],
 )
 def test_invalid_options_are_refused_immediately(changed: dict[str, Any], message: str) -> None:
@@ -169,7 +169,7 @@ def test_ca_file_without_a_certificate_is_rejected(tmp_path: Path) -> None:
 
 def test_duplicate_names_missing_backends_and_invalid_markers() -> None:
     assert "Two backends are named one" in get_check_error(LOKI, LOKI)
-    assert "backends is empty" in get_check_error()
+    assert "backends option is empty" in get_check_error()
     assert "is not a valid marker" in get_check_error(LOKI, marker="a` or `b")
 
 

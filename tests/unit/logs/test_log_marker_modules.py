@@ -69,7 +69,7 @@ def test_the_default_is_the_journal(capsys: pytest.CaptureFixture[str], monkeypa
     ("given", "message"),
     [
         ({"marker": "x` or `"}, "is not a valid marker"),
-        ({"backends": []}, "backends is empty"),
+        ({"backends": []}, "backends option is empty"),
         ({"backends": [{"name": "x", "type": "loki", "url": "loki"}]}, "url must have the form"),
     ],
 )

@@ -84,7 +84,7 @@ def test_rotates_the_spire_authority(spire: tuple[str, str, str], capsys: Captur
 
 def test_missing_name_fails(capsys: Capture) -> None:
     run = Runner(capsys, "ca_issuer", provider="spire", spire_server="/nowhere/spire-server")
-    assert "The option name is missing" in run.fails(state="active")["msg"]
+    assert "The name option is missing" in run.fails(state="active")["msg"]
 
 
 def test_missing_program_fails(capsys: Capture) -> None:

@@ -127,7 +127,7 @@ class TestSecret:
         assert clock.slept == []
 
     def test_fails_without_a_path(self, run: Runner, vault: FakeVault) -> None:
-        assert "path is empty" in run.fails(path=[])["msg"]
+        assert "the path option is empty" in run.fails(path=[])["msg"]
         assert vault.seen == []
 
     def test_returns_values_only_with_no_log(self, run: Runner, vault: FakeVault) -> None:

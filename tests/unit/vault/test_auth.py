@@ -195,7 +195,7 @@ class TestKubernetes:
 
     def test_fails_outside_of_a_pod(self, vault: FakeVault, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(auth, "KUBERNETES_JWT", "/no/token")
-        with pytest.raises(VaultConfigError, match=r"service account token of this pod \(or set jwt\) at /no/token"):
+        with pytest.raises(VaultConfigError, match=r"account token of this pod \(or set the jwt option\) at /no/token"):
             auth.authenticate(vault.client(), {"auth_method": "kubernetes", "role_id": "dr"}, {})
 
 

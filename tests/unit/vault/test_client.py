@@ -244,7 +244,7 @@ class TestResponses:
 
     def test_status_fails_for_http_on_an_https_port(self, vault: FakeVault) -> None:
         vault.on("GET", "sys/health", b"Client sent an HTTP request to an HTTPS server.\n", 400)
-        with pytest.raises(VaultConfigError, match="Use https:// in url"):
+        with pytest.raises(VaultConfigError, match="Use https:// in the url option"):
             vault.client("http://vault-1:8200").status("sys/health")
 
     @pytest.mark.parametrize(("status", "message"), [(404, ""), (403, "permission denied"), (503, "Vault is sealed")])

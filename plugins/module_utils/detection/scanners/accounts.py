@@ -82,7 +82,7 @@ def parse(text: str) -> list[Account]:
         number = _NUMBER.match(fields[2]) if len(fields) > 3 and not line.startswith("#") else None
         if number is None:
             continue
-        # Python refuses to parse thousands of digits, including zeros; the C library accepts them.
+        # Shorten the number first. The C library accepts thousands of digits (even leading zeros), but Python does not.
         uid = int(number["sign"] + (number["digits"].lstrip("0")[:20] or "0")) % 2**32
         home = fields[5] if len(fields) > 5 else ""
         accounts.append(Account(fields[0], uid, home if home.startswith("/") and "\0" not in home else "/"))

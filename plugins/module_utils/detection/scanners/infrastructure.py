@@ -193,7 +193,7 @@ def scan(
         try:
             thread.start()
         except RuntimeError:
-            # An overloaded host may have no free thread. Checking in sequence is better than not checking.
+            # An overloaded host may have no free thread. In that case, check the target in this thread.
             work()
         else:
             threads.append(thread)

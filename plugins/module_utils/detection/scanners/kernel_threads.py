@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Recognize kernel thread names. Intruders give these names to their processes, because people ignore them in ps."""
+"""Recognize kernel thread names. Intruders use these names for processes, because people overlook them in ps output."""
 
 from __future__ import annotations
 

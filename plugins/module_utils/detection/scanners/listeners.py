@@ -240,7 +240,7 @@ class _OwnerChecker:
         except (OSError, KeyError, IndexError):
             return "an unknown program", set(), {"pid": int(pid)}
         location = self._proc.get_path_scope(pid)
-        # After an update the same program still runs from the deleted file.
+        # Remove the suffix " (deleted)": after an update, the same program still runs from the deleted file.
         name = program[: -len(" (deleted)")] if program.endswith(" (deleted)") else program
         users = {self._proc.get_user_name(uid), str(uid)}
         return f"{location}: {name}" if location else name, users, {"pid": int(pid), **self._proc.describe(pid)}

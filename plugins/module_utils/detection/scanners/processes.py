@@ -331,7 +331,7 @@ class _ProcessScanner:
         for problem in problems:
             self.add_blind_spot(problem)
         for pid in other_pids[: self._options.max_namespaces]:
-            # If this cannot be read, the process and its network namespace no longer exist.
+            # Ignore read errors: they mean that the process and its network namespace no longer exist.
             sockets += self._proc.list_connections(self._options.ports, f"{pid}/net")[0]
         if len(other_pids) > self._options.max_namespaces:
             self.add_blind_spot("Too many containers have connections. Raise processes.network_namespaces.")
@@ -392,7 +392,7 @@ def _get_title(command: bytes) -> str:
 
 
 def _get_invoked_name(title: str) -> str:
-    # A process title may end with user input, such as an account name: "postgres: xmrig".
+    # Use only the first word, because a title may end with user input, such as the account name in "postgres: xmrig".
     return title.split(None, 1)[0].rpartition("/")[2] if title.strip() else ""
 
 

@@ -91,7 +91,12 @@ def scan(reader: Reader) -> Inventory:
 def _list_unit_directories(reader: Reader) -> list[str]:
     homes = reader.run_once(accounts.read).homes
     sessions = [f"{path}/{name}" for path in _list_sessions(reader) for name in SESSION_DIRECTORIES]
-    return [*SYSTEM_DIRECTORIES, *USER_DIRECTORIES, *(f"{home.rstrip('/')}/{name}" for home in homes for name in HOME_DIRECTORIES), *sessions]
+    return [
+        *SYSTEM_DIRECTORIES,
+        *USER_DIRECTORIES,
+        *(f"{home.rstrip('/')}/{name}" for home in homes for name in HOME_DIRECTORIES),
+        *sessions,
+    ]
 
 
 def _list_sessions(reader: Reader) -> list[str]:
@@ -104,7 +109,7 @@ def _scan_subdirectory(reader: Reader, inventory: Inventory, path: str, unit: st
     directory, entries = reader.list_directory(inventory, path)
     if kind == "d":
         return [_UnitFile(entry, directory, unit, follow=True) for entry in entries if entry.name.endswith(".conf")]
-    # systemd uses only the name of such a link, and loads the unit with that name.
+    # In .wants, .requires and .upholds, systemd uses only the name of a link, and loads the unit with that name.
     return [_UnitFile(entry, directory, entry.name, follow=False) for entry in entries]
 
 

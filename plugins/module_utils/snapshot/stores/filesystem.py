@@ -104,7 +104,7 @@ class FilesystemStore:
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:
         path = self._path(name)
         try:
-            # A recovery must be able to read a mounted store whatever its owners are, so only the file is checked.
+            # Check only the file, not its directories: a recovery must be able to read a mounted store with any owner.
             file = open(path, "rb", opener=_open_regular)  # noqa: SIM115 - closed below
         except FileNotFoundError as error:
             raise StoreError(
@@ -146,7 +146,7 @@ class FilesystemStore:
             ) from error
 
     def clean(self, older_than: timedelta) -> list[str]:  # noqa: ARG002 - Store interface
-        """Remove partial files of any age. A lock on the file shows that a process is still writing to it."""
+        """Remove partial files of any age. Keep a locked file, because a process is still writing to it."""
         partial = sorted(self._directory.glob(f".*{SUFFIX}*.partial"))
         return [f"unfinished file {path}" for path in partial if remove_unless_in_use(path)]
 
@@ -193,7 +193,7 @@ class FilesystemStore:
             ) from error
 
     def _check_parent(self) -> None:
-        # Do not create the parent. It may be a missing mount, and mounting it later would hide the snapshots.
+        # Do not create the parent. Its file system may not be mounted yet, and a later mount would hide the snapshots.
         if not self._directory.parent.is_dir():
             raise StoreError(
                 f"Cannot use the directory {self._directory}: {self._directory.parent} does not exist. Mount or create "

@@ -60,7 +60,7 @@ class S3Store:
     @contextmanager
     def writer(self, name: str) -> Iterator[Upload]:
         key = self._key(name)
-        # If the key exists, it sorts first among the keys with this prefix.
+        # One result is enough: if the key exists, it is the first of the keys with this prefix.
         try:
             response = self._bucket.send("list_objects_v2", f"upload {name}", Prefix=key, MaxKeys=1)
         except S3Error as error:

@@ -295,7 +295,7 @@ def _get_advice(operation: str, code: str, status: int, reason: str) -> str:
         return "Enable object lock for the bucket, or remove object_lock_mode and object_lock_days."
     if operation == "delete_object" and ("protectedbyobjectlock" in words or "wormprotected" in words):
         return (
-            "Object lock protects the object: wait until the lock expires, and set a retention that is longer than "
+            "Object lock protects the object: wait until the lock expires, and set retention.max_age_days higher than "
             "object_lock_days."
         )
     return _ADVICE.get(code, "")
@@ -306,7 +306,7 @@ def _get_tls_advice(reason: str) -> str:
     if "NO_CERTIFICATE_OR_CRL_FOUND" in reason or "Is a directory" in reason:
         return "Set ca_cert to a PEM file that contains CA certificates."
     explanation = explain_certificate_error(reason) or ""
-    # These settings make the AWS CLI work on the same host, so the operator does not expect this error.
+    # The AWS CLI uses these settings and may work on the same host, so explain why this client fails.
     note = "AWS_CA_BUNDLE, REQUESTS_CA_BUNDLE and ca_bundle are ignored. " if "ca_cert" in explanation else ""
     return note + explanation[:1].upper() + explanation[1:]
 
@@ -315,7 +315,10 @@ def _get_no_response_advice(error: Exception) -> str:
     """Return the next step, or an empty string if the error is not recognized."""
     name = type(error).__name__
     if name in ("NoCredentialsError", "PartialCredentialsError"):
-        return "Set access_key and secret_key, profile, or AWS_ACCESS_KEY_ID, or assign a role to this host."
+        return (
+            "Set the access_key and secret_key options, the profile option, or the AWS_ACCESS_KEY_ID environment "
+            "variable. Alternatively, assign a role to this host."
+        )
     if name == "SSLError":
         return _get_tls_advice(str(error))
     if name == "ProxyConnectionError":

@@ -61,7 +61,7 @@ def _compare_encryption(requested: Mapping[str, Any], head: Mapping[str, Any]) -
     key, reported_key = requested.get("SSEKMSKeyId", ""), head.get("SSEKMSKeyId") or "none"
     if wanted and reported != wanted and not reported.startswith("aws:kms"):
         yield f"server_side_encryption is {wanted}, but the service reports {reported}"
-    # The service reports the ARN of the key, which contains the key ID but not an alias.
+    # An alias cannot be compared, because the service reports the key's ARN, which contains only the key ID.
     elif key and "alias/" not in key and not reported_key.endswith(key.rpartition("/")[2]):
         yield f"kms_key_id is {key}, but the service reports {reported_key}"
 
@@ -69,7 +69,7 @@ def _compare_encryption(requested: Mapping[str, Any], head: Mapping[str, Any]) -
 def _read_lock(bucket: Bucket, name: str, head: Mapping[str, Any]) -> Mapping[str, Any]:
     if head.get("ObjectLockMode"):
         return {"Mode": head["ObjectLockMode"], "RetainUntilDate": head.get("ObjectLockRetainUntilDate")}
-    # HEAD also omits an existing lock if the credentials may not read it. This request shows the difference.
+    # HEAD omits the lock if there is none, or if the credentials may not read it. This request shows which is the case.
     try:
         response = bucket.send("get_object_retention", f"check the object lock of {name}", Key=bucket.prefix + name)
     except S3Error as error:

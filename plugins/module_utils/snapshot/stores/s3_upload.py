@@ -123,7 +123,7 @@ class Upload:
         except S3Error as error:
             if self._algorithm in ("md5", "none") or not _may_reject_checksum(error):
                 raise
-            # The service has accepted the checksum of each part, but not the list of these checksums.
+            # The service accepted each part's checksum, but rejects the list of checksums. Retry without the list.
             self._complete("none", written)
         return written
 
@@ -217,8 +217,8 @@ def put_object(bucket: Bucket, key: str, action: str, body: BytesIO, attributes:
 def _negotiate(bucket: Bucket, send: Callable[[str], _Result]) -> _Result:
     """Call `send` with each allowed checksum algorithm until the service accepts one.
 
-    Every upload negotiates with its real requests, because a service can accept an algorithm for a single request
-    and reject it for a multipart upload.
+    Each upload tries the algorithms again with its own requests, because a service can accept an algorithm for a
+    single request and reject it for a multipart upload.
     """
     option = bucket.options.get("checksum") or "auto"
     if option != "auto":
@@ -263,7 +263,8 @@ def is_stored(bucket: Bucket, key: str, action: str, written: UploadedObject) ->
     # The checksum may end with a dash and the part count.
     if reported.split("-")[0] == expected:
         return True
-    # An ETag is not always an MD5, and a CRC may cover the whole object instead of the checksums of its parts.
+    # Only a SHA-256 mismatch proves damage. An ETag is not always an MD5, and a CRC may cover the whole object
+    # instead of the checksums of its parts.
     return False if written.algorithm == "sha256" else None
 
 
