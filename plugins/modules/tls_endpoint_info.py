@@ -84,7 +84,7 @@ options:
 """
 
 EXAMPLES = r"""
-- name: Verify that clients accept all certificates for at least two weeks
+- name: Verify that each certificate is trusted and valid for at least two more weeks
   custodes.security_dr.tls_endpoint_info:
     endpoints:
       - {host: vault.example.com, port: 8200}

@@ -77,7 +77,7 @@ other_holder:
   type: dict
   sample: {id: 5d0c1f7a, user: alice, host: ops-1, since: "2026-11-24T03:00:00+00:00", directory: /home/alice/recovery}
 problem:
-  description: Reason why the host cannot be locked. Empty if it is locked.
+  description: Reason why the lock could not be acquired. Empty if this run holds the lock.
   returned: success
   type: str
   sample: ""

@@ -342,7 +342,7 @@ def render_metrics(records: Sequence[tuple[str, Mapping[str, Any]]]) -> str:
         [
             (
                 "last_passed_timestamp_seconds",
-                "End of the last drill in which the part passed.",
+                "Unix time of the last drill that passed this part.",
                 [({"part": name}, finished_at) for name, finished_at in last_passed.items()] or [({}, 0)],
             ),
             (

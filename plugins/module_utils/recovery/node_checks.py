@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check that a node has the audit targets, the plugins and the seal key that a snapshot needs.
+"""Check that a node has the audit log destinations, the plugins and the seal key that a snapshot needs.
 
 Paths and addresses come from a manifest and are not trusted. The checks run as the server's user. They do not write to
 these paths or send data to these addresses.

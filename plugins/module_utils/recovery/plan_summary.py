@@ -66,7 +66,7 @@ def _describe_snapshot(snapshot: Mapping[str, Any], now: datetime) -> Iterator[s
         yield f"Taken: {taken_at}, {_format_age(taken_at, now)} ago. Data written since then will be lost."
     if snapshot.get("verified") is False:
         yield "Check mode does not download the snapshot. If it is damaged, the recovery uses an older one."
-        yield "The facts below are from the manifest. The recovery reads them from the snapshot."
+        yield "In check mode, these values are from the manifest. A real recovery reads them from the snapshot."
     megabytes = (snapshot.get("size") or (snapshot.get("manifest") or {}).get("size") or 0) / 1e6
     if megabytes > READ_TIMEOUT:
         yield (

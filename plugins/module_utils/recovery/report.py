@@ -192,7 +192,7 @@ def _build_verdict_rows(record: Mapping[str, Any]) -> list[tuple[str, str]]:
     rows += [("ACTION REQUIRED", action) for action in actions]
     rows += [("Not checked", subject) for subject in record["postcheck"]["unchecked"]]
     if record["status"] == RECOVERED and snapshot["path"]:
-        rows.append(("Security", "The restore has undone all revocations and rekeys since the snapshot. Repeat them."))
+        rows.append(("Security", "Revocations and rekeys made after the snapshot are lost. Repeat them."))
     if record["safety_snapshot"]:
         rows.append(("Safety snapshot of the replaced cluster", record["safety_snapshot"]))
     rows += [(f"Rejected snapshot {item['path']}", item["problem"]) for item in record["rejected_snapshots"]]

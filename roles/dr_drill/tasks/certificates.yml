@@ -1,5 +1,5 @@
 ---
-- name: Stop the CA (a rehearsal only checks the commands)
+- name: Stop the CA (in a rehearsal, check the commands but do not run them)
   ansible.builtin.include_tasks: fault.yml
   vars:
     __dr_drill_state: injected

@@ -4,7 +4,7 @@
   register: __dr_drill_receiver_check
   failed_when: __dr_drill_receiver_check.msg is defined or __dr_drill_receiver_check.problem | default('') | length > 0
 
-- name: Disconnect the host from its log store (a rehearsal only checks the commands)
+- name: Disconnect the host from its log store (in a rehearsal, check the commands but do not run them)
   ansible.builtin.include_tasks: fault.yml
   vars:
     __dr_drill_state: injected

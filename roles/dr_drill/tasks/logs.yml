@@ -1,5 +1,5 @@
 ---
-- name: Stop the primary log backend (a rehearsal only checks the commands)
+- name: Stop the primary log backend (in a rehearsal, check the commands but do not run them)
   ansible.builtin.include_tasks: fault.yml
   vars:
     __dr_drill_state: injected

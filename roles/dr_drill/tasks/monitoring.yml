@@ -25,7 +25,7 @@
       Wait until the alert has resolved, and delete old alerts from the receiver.
   when: __dr_drill_already_firing.alerts | length > 0 or __dr_drill_earlier_alert.arrived
 
-- name: Stop the primary Prometheus server (a rehearsal only checks the commands)
+- name: Stop the primary Prometheus server (in a rehearsal, check the commands but do not run them)
   ansible.builtin.include_tasks: fault.yml
   vars:
     __dr_drill_state: injected

@@ -78,7 +78,7 @@
         tasks_from: plan
         rolespec_validate: false
 
-    - name: Check the DR cluster's audit targets, plugins and keys
+    - name: Check the DR cluster's audit log destinations, plugins and keys
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: check_risks

@@ -1,5 +1,5 @@
 ---
-- name: Check the audit targets, plugins and seal key on every node
+- name: Check the audit log destinations, plugins and seal key on every node
   custodes.security_dr.vault_recovery_node_check:
     snapshot: "{{ __vault_recovery_chosen_snapshot }}"
     service: "{{ hostvars[item].vault_recovery_service | default(vault_recovery_service) | default(omit, true) }}"
