@@ -33,3 +33,6 @@ minor_changes:
     snapshot to Vault, unless ``vault_recovery_allow_other_product`` is set.
   - >-
     vault_recovery - reads the key share threshold from the snapshot. If you provide too few key shares, it fails before it initializes a node.
+  - >-
+    vault_recovery - if a node misses the restored keys, the role detects it after seconds instead of minutes. If the nodes are not in the
+    inventory, it asks you to restart Vault.

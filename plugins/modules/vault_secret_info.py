@@ -61,7 +61,8 @@ options:
   wait_timeout:
     description:
       - Seconds to keep retrying while the server is unavailable. Set it to V(0) to disable retries.
-      - The module retries an unreadable secret for at most ten seconds. It retries a refused login only once.
+      - The module retries an unreadable secret or a decryption error for at most ten seconds. It retries a refused
+        login only once.
     type: float
     default: 0.0
 """
@@ -148,7 +149,7 @@ def main() -> None:
             )
         if not (module.params["path"] or module.params["compare_nodes"]):
             raise VaultConfigError("Cannot read secrets: the path option is empty. Specify at least one secret.")
-        start_time, failed_logins = time.monotonic(), 0
+        start_time, failed_logins, undecryptable_since = time.monotonic(), 0, float("inf")
         while True:
             timed_out = time.monotonic() >= start_time + module.params["wait_timeout"]
             try:
@@ -157,7 +158,11 @@ def main() -> None:
                 raise
             except VaultError as error:
                 failed_logins += isinstance(error, VaultAuthError)
-                if timed_out or failed_logins > LOGIN_RETRIES:
+                # A node that missed the keys of a restored snapshot fails like this until it restarts.
+                if "decryption failed" in str(error):
+                    undecryptable_since = min(undecryptable_since, time.monotonic())
+                is_permanent = time.monotonic() >= undecryptable_since + UNREADABLE_RETRY_SECONDS
+                if timed_out or is_permanent or failed_logins > LOGIN_RETRIES:
                     raise
             else:
                 passed = result["readable"] and not result["stale_nodes"]

@@ -40,7 +40,7 @@ def explain_failure(problem: str, snapshot: Mapping[str, Any] | None, logs: Sequ
             f"time, or create one from the key shares with the playbook custodes.security_dr.recover_vault_login. "
             f"See docs/runbooks/disasters/vault-login-lost.md. Symptom: {problem}"
         )
-    if not logs:
+    if not logs or "failed to load the restored keys" in problem:
         return problem
     for cause in ADVICE:
         if log := next((log for log in logs if log.get("cause") == cause), None):

@@ -194,6 +194,8 @@ def wait_for(
         elapsed, stale = monotonic() - start_time, _has_stale_node(state)
         if elapsed >= timeout or (elapsed >= KEY_RELOAD_TIMEOUT and stale):
             advice = "Read the logs of these nodes, fix the cause, and run this again."
+            if _report_stale_keys(state):
+                advice = "Waiting does not help."
             if leader := _find_unreachable_leader(state):
                 advice = (
                     f"The nodes cannot reach their leader {leader}. Read the leader's log. If Vault is hung there, "

@@ -18,6 +18,16 @@
     - __vault_recovery_plan.seal_type | default('shamir') != 'shamir'
     - __vault_recovery_plan.action == 'verify' or __vault_recovery_read_failed | default(false)
 
+- name: Fail if a node missed the restored keys and needs a manual restart
+  ansible.builtin.fail:
+    msg: >-
+      The recovery is not complete: the snapshot is restored, but a node missed the restored keys because of a race
+      condition in Vault. The playbook cannot restart nodes that are not in the inventory. Stop Vault on all nodes, then
+      start it on all nodes. Do not delete their data. Details: {{ __vault_recovery_key_check.msg }}
+  when:
+    - __vault_recovery_key_check.error_type | default('') == 'VaultMissedRestoreError'
+    - __vault_recovery_node_hosts | length < __vault_recovery_nodes | length
+
 - name: Restart Vault on every node if the restore requires it
   when:
     - __vault_recovery_restart_reason | length > 0

@@ -166,6 +166,15 @@ class TestSecret:
         assert run.fails(wait_timeout=60)["error_type"] == "VaultAuthError"
         assert sum(clock.slept) == run.module.UNREADABLE_RETRY_SECONDS + 3
 
+    def test_does_not_wait_long_for_a_node_that_cannot_decrypt(
+        self, run: Runner, vault: FakeVault, clock: Clock
+    ) -> None:
+        vault.on(
+            "GET", "sys/internal/ui/mounts", errors("decryption failed: cipher: message authentication failed"), 500
+        )
+        assert "decryption failed" in run.fails(nodes=[URL, OTHER], compare_nodes=True, wait_timeout=120)["msg"]
+        assert sum(clock.slept) == pytest.approx(run.module.UNREADABLE_RETRY_SECONDS, abs=1)
+
     def test_retries_a_refused_login_only_once_to_avoid_a_user_lockout(
         self, run: Runner, vault: FakeVault, clock: Clock
     ) -> None:

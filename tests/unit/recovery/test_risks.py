@@ -166,3 +166,8 @@ def test_check_that_hangs_times_out(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_recovery_stops_unless_an_audit_device_works(other_device: str | None, stops: bool) -> None:
     hosts = {"n1": {"audit_devices": ["refused", other_device], "creatable_directories": []}}
     assert find_risks(recorded(audit_devices=[{}, {}]), hosts, {}, NOW)[0].stops is stops
+
+
+def test_missed_keys_are_not_explained_with_guesses() -> None:
+    problem = "https://vault-3:8200 failed to load the restored keys and cannot decrypt its data."
+    assert explain_failure(problem, KMS, [{"item": "the nodes"}]) == problem
