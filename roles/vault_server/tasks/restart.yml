@@ -32,7 +32,7 @@
     - hostvars[__vault_server_node].__vault_server_turn == 2
     - __vault_server_nodes | length > 1
 
-- name: "Restart Vault on {{ __vault_server_node }} and wait until it serves requests"
+- name: "Restart Vault and wait until it serves requests on {{ __vault_server_node }}"
   block:
     - name: "Restart Vault on {{ __vault_server_node }}"
       ansible.builtin.systemd_service:
