@@ -149,28 +149,32 @@ def main() -> None:
             )
         if not (module.params["path"] or module.params["compare_nodes"]):
             raise VaultConfigError("Cannot read secrets: the path option is empty. Specify at least one secret.")
-        start_time, failed_logins, undecryptable_since = time.monotonic(), 0, float("inf")
-        while True:
-            timed_out = time.monotonic() >= start_time + module.params["wait_timeout"]
-            try:
-                result = _read_secrets(module)
-            except VaultConfigError:
-                raise
-            except VaultError as error:
-                failed_logins += isinstance(error, VaultAuthError)
-                # A node that missed the keys of a restored snapshot fails like this until it restarts.
-                if "decryption failed" in str(error):
-                    undecryptable_since = min(undecryptable_since, time.monotonic())
-                is_permanent = time.monotonic() >= undecryptable_since + UNREADABLE_RETRY_SECONDS
-                if timed_out or is_permanent or failed_logins > LOGIN_RETRIES:
-                    raise
-            else:
-                passed = result["readable"] and not result["stale_nodes"]
-                if passed or timed_out or time.monotonic() >= start_time + UNREADABLE_RETRY_SECONDS:
-                    return result
-            time.sleep(3 if failed_logins else 0.25)
+        return _read_with_retries(module)
 
     module.run(action)
+
+
+def _read_with_retries(module: SecurityDrModule) -> dict[str, object]:
+    start_time, failed_logins, undecryptable_since = time.monotonic(), 0, float("inf")
+    while True:
+        timed_out = time.monotonic() >= start_time + module.params["wait_timeout"]
+        try:
+            result = _read_secrets(module)
+        except VaultConfigError:
+            raise
+        except VaultError as error:
+            failed_logins += isinstance(error, VaultAuthError)
+            # A node that missed the keys of a restored snapshot fails like this until it restarts.
+            if "decryption failed" in str(error):
+                undecryptable_since = min(undecryptable_since, time.monotonic())
+            is_permanent = time.monotonic() >= undecryptable_since + UNREADABLE_RETRY_SECONDS
+            if timed_out or is_permanent or failed_logins > LOGIN_RETRIES:
+                raise
+        else:
+            passed = result["readable"] and not result["stale_nodes"]
+            if passed or timed_out or time.monotonic() >= start_time + UNREADABLE_RETRY_SECONDS:
+                return result
+        time.sleep(3 if failed_logins else 0.25)
 
 
 def _read_secrets(module: SecurityDrModule) -> dict[str, object]:
