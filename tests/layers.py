@@ -294,7 +294,7 @@ def _start(layer: str, command: Command, *, marked: bool, polite: bool) -> tuple
         "LC_ALL": "C.UTF-8",
         "MYPYPATH": f"{ROOT / '.venv' / 'collections'}{os.pathsep}{TESTS}",
         # mypy compares the content of each file with its cache, so all checkouts can share one.
-        "MYPY_CACHE_DIR": str(cache_directory() / "mypy"),
+        **({"MYPY_CACHE_DIR": str(cache_directory() / "mypy")} if layer == "lint" else {}),
         # Keeps the files of the tools out of the developer's ~/.ansible.
         "ANSIBLE_HOME": str(ROOT / ".venv" / "ansible-home"),
         "LAB_PORT_RANGE": str(PORT_RANGES.get(layer, 10)),
