@@ -64,7 +64,7 @@ def _lint() -> list[Command]:
         ["ruff", "check", "."],
         ["ruff", "format", "--check", "."],
         ["mypy", *(f"--package={name}" for name in packages), *(f"--module={name}" for name in modules)],
-        ["ansible-lint"],
+        [PYTHON, "-m", "tools.ansible_lint"],
         ["antsibull-changelog", "lint"],
         [PYTHON, "-m", "tools.reference", "--check"],
         [PYTHON, "-m", "tools.artefact"],

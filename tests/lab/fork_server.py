@@ -91,6 +91,7 @@ def _load_ansible() -> None:
     cli.init_plugin_loader = lambda _paths: None
     for plugins, names in (
         (loader.callback_loader, "default"),
+        (loader.connection_loader, "local"),
         (loader.inventory_loader, "auto host_list ini script toml yaml"),
         (loader.lookup_loader, "env file template vars"),
         (loader.shell_loader, "sh"),
@@ -103,7 +104,8 @@ def _load_ansible() -> None:
     for name in ("bool", "from_json", "difference", "urlsplit", f"{_COLLECTION}.resolved"):
         loader.filter_loader.get(name)
     loader.test_loader.get("failed")
-    list(loader.callback_loader.all(class_only=True))
+    for kind in ("become", "callback", "connection", "shell", "vars"):
+        list(getattr(loader, f"{kind}_loader").all(class_only=True))
     if os.environ.get("LAB_LOCAL_MODULES"):
         _import_module_utils()
 

@@ -98,6 +98,11 @@ def load_bytecode(loader: Any, name: str) -> CodeType | None:
     return code
 
 
+def share_tagged_strings() -> None:
+    """Make deepcopy share Ansible's strings. They are immutable, and copying them takes most of a role's load time."""
+    _AnsibleTaggedStr.__deepcopy__ = lambda text, _memo: text
+
+
 def _cached(key: object, compute: Callable[[], Any]) -> Any:
     """Return the result of `compute`, from a file if any process has computed it for this key before."""
     file = _CACHE / hashlib.sha256(ascii(key).encode()).hexdigest()
@@ -151,7 +156,6 @@ class CallbackModule(CallbackBase):  # type: ignore[misc]
             module_common.recursive_finder = _only_module
         module_common._compile_module_ast = _parse_imports
         AnsibleEnvironment.compile = _compile_template
-        # Strings are immutable, but copying their tags takes most of the time to load a role.
-        _AnsibleTaggedStr.__deepcopy__ = lambda text, _memo: text
+        share_tagged_strings()
         # A garbage collection in a fork would copy every memory page that contains an object.
         gc.freeze()
