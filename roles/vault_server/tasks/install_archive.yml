@@ -9,7 +9,7 @@
     - name: Download and unpack the archive if the release is missing or modified
       ansible.builtin.include_tasks: unpack.yml
       when:
-        - __vault_server_release.rc != 0
+        - not __vault_server_release_intact
         - not ansible_check_mode
 
     - name: Activate the release from the archive

@@ -43,7 +43,7 @@
         __vault_server_program_sum: "{{ __vault_server_sum }}"
         # Another user could replace a program on the host with a link to a secret. Keep the copy private until it is verified.
         __vault_server_copy_mode: "{{ '0700' if vault_server_binary_on_host | bool else '0755' }}"
-      when: __vault_server_release.rc != 0
+      when: not __vault_server_release_intact
 
     - name: Allow all users to run the verified program
       ansible.builtin.file:

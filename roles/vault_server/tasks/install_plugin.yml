@@ -13,7 +13,7 @@
     - name: Download and unpack the plugin if it is missing or modified
       ansible.builtin.include_tasks: unpack.yml
       when:
-        - __vault_server_release.rc != 0
+        - not __vault_server_release_intact
         - not ansible_check_mode
 
     - name: Read the checksum of the plugin for the configuration

@@ -20,13 +20,17 @@
       as a directory in /usr/local/lib.
   when: __vault_server_release_writable | length > 0
 
-- name: Verify the checksum of the release, if it exists
-  ansible.builtin.command:
-    argv: [sha256sum, -c, "{{ __vault_server_release_record }}"]
-    # Omit stdin if sha256sum reads the checksum from a file. Otherwise, sha256sum could exit before Ansible writes to stdin, and the task
-    # would fail with a broken pipe.
-    stdin: "{{ __vault_server_sum ~ '  ' ~ __vault_server_release_file if __vault_server_release_record == '-' else omit }}"
+# The stat module uses the SHA instructions of the CPU, so it is several times faster than Debian's sha256sum.
+- name: Read the checksum of the release, if it exists
+  ansible.builtin.stat:
+    path: "{{ __vault_server_release_file }}"
+    checksum_algorithm: sha256
+    follow: true
   register: __vault_server_release
-  changed_when: false
+
+- name: Read the recorded checksum of the release, if it exists
+  ansible.builtin.slurp:
+    src: "{{ __vault_server_release_file }}.sha256"
+  register: __vault_server_release_record
   failed_when: false
-  check_mode: false
+  when: __vault_server_archive | length > 0

@@ -27,8 +27,18 @@
     mode: "0644"
   when: not ansible_check_mode
 
-- name: Verify the checksum of the copied program
-  ansible.builtin.command:
-    argv: [sha256sum, -c, "{{ __vault_server_release_file }}.sha256"]
-  changed_when: false
+- name: Read the checksum of the copied program
+  ansible.builtin.stat:
+    path: "{{ __vault_server_release_file }}"
+    checksum_algorithm: sha256
+  register: __vault_server_release_copy
   when: not ansible_check_mode
+
+- name: Fail if the copied program has the wrong checksum
+  ansible.builtin.fail:
+    msg: >-
+      Cannot install {{ __vault_server_source }}: its copy {{ __vault_server_release_file }} does not have the checksum
+      {{ __vault_server_program_sum }}. The copy was not activated. Find out why the file changed, then run the playbook again.
+  when:
+    - not ansible_check_mode
+    - __vault_server_release_copy.stat.checksum | default('') != __vault_server_program_sum

@@ -71,9 +71,11 @@ __vault_server_archive_member: "{{ __vault_server_traits.command }}"
 __vault_server_directory_option: vault_server_releases_directory
 # Each plugin version has its own file name, so the configuration of a running node stays valid.
 __vault_server_plugin_command: "{{ vault_server_kms_plugin.command | basename }}-{{ vault_server_kms_plugin.checksum[7:19] }}"
-# Input for sha256sum. The checksum of an archive does not verify the program in it. The role therefore records the program's
-# checksum when it unpacks the archive.
-__vault_server_release_record: "{{ __vault_server_release_file ~ '.sha256' if __vault_server_archive else '-' }}"
+# The checksum of an archive does not verify the program in it. The role therefore records the program's checksum when it
+# unpacks the archive.
+__vault_server_release_sum: >-
+  {{ __vault_server_release_record.content | default('') | b64decode | split(' ') | first if __vault_server_archive else __vault_server_sum }}
+__vault_server_release_intact: "{{ __vault_server_release.stat.checksum is defined and __vault_server_release.stat.checksum == __vault_server_release_sum }}"
 # Lines of namei output (mode, owner, group, name) with paths that another user could replace. A link has no mode. On Debian,
 # the group staff has write access to /usr/local and is as trusted as root.
 __vault_server_release_writable: >-
