@@ -1,5 +1,6 @@
 ---
 # Each file is one scenario from the operator's point of view. They run in this order and depend on each other.
+# Both hosts report the intruder, which shows that they can share a webhook. One host is enough for the later failures.
 - name: Verify that a clean host has no findings
   ansible.builtin.import_playbook: verify/clean_host.yml
 

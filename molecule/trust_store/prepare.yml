@@ -9,10 +9,13 @@
       changed_when: true
 
     - name: Copy certificates of both roots to the application, each with its key
-      ansible.builtin.copy:
-        content: "{{ lookup('ansible.builtin.file', item.cert) }}\n{{ lookup('ansible.builtin.file', item.key) }}\n"
-        dest: "/etc/app/{{ item.root }}.pem"
-        mode: "0600"
+      ansible.builtin.raw: |
+        umask 077
+        cat > /etc/app/{{ item.root }}.pem <<'END'
+        {{ lookup('ansible.builtin.file', item.cert) }}
+        {{ lookup('ansible.builtin.file', item.key) }}
+        END
+      changed_when: true
       loop:
         - {root: old, cert: "{{ lab_old_cert_file }}", key: "{{ lab_old_key_file }}"}
         - {root: new, cert: "{{ lab_new_cert_file }}", key: "{{ lab_new_key_file }}"}
@@ -28,3 +31,12 @@
         systemctl daemon-reload
         systemctl start www www-new
       changed_when: true
+
+    - name: Create a bundle with both roots for the endpoint scan
+      ansible.builtin.copy:
+        content: "{{ root_old.content }}\n{{ root_new.content }}\n"
+        dest: "{{ lab_directory }}/both.pem"
+        mode: "0644"
+      delegate_to: localhost
+      become: false
+      run_once: true

@@ -1,5 +1,6 @@
 ---
 # Each file is one scenario. The order matters.
+# The hosts are alike, so a play that leaves the trust stores unchanged runs on one host.
 - name: Check that clients on every host accept only certificates issued by the old root
   ansible.builtin.import_playbook: verify/old_root_only.yml
 

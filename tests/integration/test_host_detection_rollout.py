@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
-from lab.playbook import ansible_playbook
+from lab.playbook import FEWER_FORKS, ansible_playbook
 
 ROOT = Path(__file__).resolve().parents[2]
 SIMULATED_ACTION = """\
@@ -86,6 +86,7 @@ class Fleet:
             str(self.playbook),
         ]
         environment = {
+            **FEWER_FORKS,
             "PATH": "/usr/bin:/bin",
             "HOME": str(self.directory),
             "LC_ALL": "C.UTF-8",

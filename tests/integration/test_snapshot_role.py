@@ -106,7 +106,9 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
         variables = {
             "vault_snapshot_admin": {"token": keys["root_token"], "ca_cert": str(authority.ca_file)},
         }
-        site = Site(hosts, Playbook(variables, directory / "run", inventory, DEPLOY, FEWER_FORKS), client, keys)
+        # The role then gathers the few facts that it needs. In the Molecule scenario, the play gathers all facts.
+        environment = {**FEWER_FORKS, "ANSIBLE_GATHERING": "explicit"}
+        site = Site(hosts, Playbook(variables, directory / "run", inventory, DEPLOY, environment), client, keys)
         site.unseal()
         yield site
 
@@ -172,33 +174,10 @@ def test_first_run_takes_a_verified_snapshot_and_the_second_changes_nothing(
     assert verify_file(copy).index > 0
     assert 'vault_snapshot_last_run_result{result="success"} 1' in site.run("cat", METRICS)
     assert site.run("stat", "-c", "%a %U", METRICS).split() == ["644", "custodes-snapshot"]
-    for arguments in ([], ["--check", "--diff"]):
-        rerun = site.converge(*arguments, **packages)
+    for rerun in (site.converge(**packages), site.converge("--check", "--diff")):
         assert rerun.rc == 0, rerun.output
         assert "changed=0" in rerun.output, rerun.output
     assert site.snapshots() == [name]
-
-
-def test_timer_takes_the_next_snapshot(site: Site) -> None:
-    assert site.show("custodes-snapshot.timer", "UnitFileState") == "enabled"
-    before = site.snapshots()
-    # The role does not change an existing directory of node_exporter.
-    site.run("install", "-d", "-g", "adm", "-m", "0775", "/var/lib/node-metrics")
-    finished = site.converge(
-        vault_snapshot_on_calendar="*-*-* *:*:00/5",
-        vault_snapshot_verify=False,
-        vault_snapshot_metrics_directory="/var/lib/node-metrics",
-    )
-    assert finished.rc == 0, finished.output
-    wait_for("the timer has taken a snapshot", lambda: len(site.snapshots()) > len(before), 60)
-    # If a run takes more than five seconds, the timer starts the next one immediately.
-    site.run("systemctl", "stop", "custodes-snapshot.timer")
-    wait_for("the service has ended", lambda: site.show(SERVICE, "ActiveState") == "inactive")
-    assert site.show(SERVICE, "Result") == "success"
-    assert "vault_snapshot_last_success" in site.run("cat", "/var/lib/node-metrics/vault_snapshot.prom")
-    assert site.run("stat", "-c", "%a %G", "/var/lib/node-metrics").split() == ["775", "adm"]
-    finished = site.converge()
-    assert finished.rc == 0, finished.output
 
 
 def test_only_root_can_read_the_secret_and_the_service_is_sandboxed(site: Site) -> None:
@@ -279,6 +258,28 @@ def test_cronjob_has_the_same_agent_and_configuration(site: Site, tmp_path: Path
     (container,) = pod["containers"]
     assert {mount["name"] for mount in container["volumeMounts"]} == {volume["name"] for volume in pod["volumes"]}
     assert len(config["binaryData"]["custodes"]) < 1_000_000, "larger than the limit of a ConfigMap"
+
+
+def test_timer_takes_the_next_snapshot(site: Site) -> None:
+    assert site.show("custodes-snapshot.timer", "UnitFileState") == "enabled"
+    before = site.snapshots()
+    # The role does not change an existing directory of node_exporter.
+    site.run("install", "-d", "-g", "adm", "-m", "0775", "/var/lib/node-metrics")
+    finished = site.converge(
+        vault_snapshot_on_calendar="*-*-* *:*:00/5",
+        vault_snapshot_verify=False,
+        vault_snapshot_metrics_directory="/var/lib/node-metrics",
+    )
+    assert finished.rc == 0, finished.output
+    wait_for("the timer has taken a snapshot", lambda: len(site.snapshots()) > len(before), 60)
+    # If a run takes more than five seconds, the timer starts the next one immediately.
+    site.run("systemctl", "stop", "custodes-snapshot.timer")
+    wait_for("the service has ended", lambda: site.show(SERVICE, "ActiveState") == "inactive")
+    assert site.show(SERVICE, "Result") == "success"
+    assert "vault_snapshot_last_success" in site.run("cat", "/var/lib/node-metrics/vault_snapshot.prom")
+    assert site.run("stat", "-c", "%a %G", "/var/lib/node-metrics").split() == ["775", "adm"]
+    finished = site.converge()
+    assert finished.rc == 0, finished.output
 
 
 def members(agent: bytes) -> dict[str, bytes]:

@@ -49,10 +49,18 @@ apt-get update -qq
 apt-get install --download-only --yes -qq --no-install-recommends -o Dir::Cache::archives=/debs "$@"
 cd /debs
 for deb in *.deb; do
+    # Debian's xz takes seconds to decompress, on every host in every run.
+    dpkg-deb --raw-extract "$deb" /tmp/"$deb"
+    dpkg-deb -Zzstd -z3 --build /tmp/"$deb" "$deb" > /dev/null
     dpkg-deb -f "$deb"
     printf 'Filename: ./%s\\nSize: %s\\n' "$deb" "$(stat -c %s "$deb")"
     printf 'SHA256: %s\\n\\n' "$(sha256sum < "$deb" | cut -c1-64)"
 done > Packages
+"""
+_BUILD_VENV = """
+python3 -m venv /opt/custodes/venv
+/opt/custodes/venv/bin/pip install --quiet --no-index /wheels/*.whl
+tar -C / -cf /out/venv.tar opt/custodes/venv
 """
 _FILES = {
     f"etc/sudoers.d/{USER}": f"{USER} ALL=(ALL) NOPASSWD: ALL\n",
@@ -158,6 +166,8 @@ class Hosts:
             "ansible_host": host.address,
             "ansible_user": USER,
             "ansible_ssh_private_key_file": str(self.key_file),
+            # Ansible's default adds compression, which only costs CPU time because the hosts are local.
+            "ansible_ssh_args": "-o ControlMaster=auto -o ControlPersist=60s",
             "ansible_ssh_common_args": "-o UserKnownHostsFile=/dev/null -o StrictHostKeyChecking=no -o LogLevel=ERROR",
             "ansible_python_interpreter": "/usr/bin/python3",
         }
@@ -200,13 +210,30 @@ def wheels() -> Path:
     return directory
 
 
+def agent_venv() -> Path:
+    """Return a tar archive of the snapshot agent's virtual environment, to unpack in the root directory of a host.
+
+    The archive is created on first use. Raises LabError.
+    """
+    image, index = host_image(), wheels()
+    wanted = hashlib.sha256(json.dumps([image, index.name, _BUILD_VENV]).encode()).hexdigest()[:16]
+    directory = cache_directory() / f"venv-{wanted}"
+    with locked("hosts-venv"):
+        if not directory.exists():
+            unfinished = Path(tempfile.mkdtemp(prefix="venv-", dir=cache_directory()))
+            volumes = (f"--volume={index}:/wheels:ro", f"--volume={unfinished}:/out", "--security-opt=label=disable")
+            podman("run", "--rm", "--network=none", *volumes, image, "sh", "-ec", _BUILD_VENV)
+            unfinished.rename(directory)
+    return directory / "venv.tar"
+
+
 def debs(*packages: str) -> Path:
     """Return a flat repository of Debian packages and their missing dependencies. Download them on first use.
 
     A host uses it with ``deb [trusted=yes] file:/MOUNT/POINT ./``. Raises LabError.
     """
     image = host_image()
-    wanted = hashlib.sha256(json.dumps([image, *packages]).encode()).hexdigest()[:16]
+    wanted = hashlib.sha256(json.dumps([image, _DOWNLOAD, *packages]).encode()).hexdigest()[:16]
     directory = cache_directory() / f"debs-{wanted}"
     with locked("hosts-debs"):
         if not directory.exists():

@@ -28,7 +28,7 @@ from typing import Any
 
 from .binaries import loki_binary, vault_binary
 from .fluent_bit import WHERE_FROM, fluent_bit_binary, portable_fluent_bit
-from .hosts import Hosts, debs, sweep, wheels
+from .hosts import Hosts, agent_venv, debs, sweep, wheels
 from .lab import Lab
 from .loki import loki_config
 from .pki import Authority, write_private
@@ -60,11 +60,10 @@ class Scenario:
 
 
 def _vault_mounts(directory: Path) -> Mapping[Path, str]:
-    """Mount Vault, and wheels that pip on the hosts uses instead of a package index."""
+    """Mount Vault, the agent's virtual environment, and wheels that pip uses instead of a package index."""
     config = directory / "pip.conf"
     config.write_text("[global]\nno-index = true\nfind-links = /srv/wheels\n")
-    index = wheels()
-    return {vault_binary(): _PROGRAM, index: "/srv/wheels", config: "/etc/pip.conf"}
+    return {vault_binary(): _PROGRAM, agent_venv(): "/srv/venv.tar", wheels(): "/srv/wheels", config: "/etc/pip.conf"}
 
 
 def vault_inventory(hosts: Hosts, lab: Lab, directory: Path) -> Inventory:

@@ -21,6 +21,8 @@ import requests
 
 _ROUND_SECONDS = 0.2
 _MAX_WATCH_SECONDS = 900.0
+_ROUNDS_PER_READ = 5
+"""A restart is short, so every round checks the health. A read costs Vault more, and gaps count in seconds."""
 
 
 def _can_read(session: requests.Session, node: str, secret: str) -> bool:
@@ -58,7 +60,8 @@ def watch(nodes: list[str], ca_file: str, token: str, secret: str, stop_file: Pa
     with ThreadPoolExecutor(max_workers=2 * len(nodes)) as pool:
         while not stop_file.exists() and time.monotonic() - start_time < _MAX_WATCH_SECONDS:
             down = pool.map(lambda node: _is_down(session, node), nodes)
-            reads = list(pool.map(lambda node: _can_read(session, node, secret), nodes))
+            readers = nodes if rounds % _ROUNDS_PER_READ == 0 else []
+            reads = list(pool.map(lambda node: _can_read(session, node, secret), readers))
             now, stopped = time.monotonic(), [node for node, is_down in zip(nodes, down) if is_down]
             gap = max(gap, now - last_success)
             if any(reads):

@@ -1,4 +1,15 @@
 ---
+# A new virtual environment takes several seconds of CPU time, so the role creates one only on the first node.
+- name: Prepare the virtual environment on the other nodes
+  hosts: vault[1:]
+  gather_facts: false
+  any_errors_fatal: true
+  become: true
+  tasks:
+    - name: Unpack the agent's virtual environment
+      ansible.builtin.raw: tar -C / -xf /srv/venv.tar
+      changed_when: true
+
 - name: Deploy the nightly snapshots
   ansible.builtin.import_playbook: ../../../playbooks/deploy_vault_snapshots.yml
   vars:

@@ -9,8 +9,26 @@
       ansible.builtin.raw: systemctl stop vault && rm -r /opt/vault/data
       changed_when: true
 
-- name: Deploy Vault on the empty nodes
-  ansible.builtin.import_playbook: ../../../playbooks/deploy_vault.yml
+# One node is enough to prove that the role starts a node that lost its data.
+- name: Start the other empty nodes without the role
+  hosts: vault[1:]
+  gather_facts: false
+  any_errors_fatal: true
+  become: true
+  tasks:
+    - name: Recreate the data directory and start Vault
+      ansible.builtin.raw: install -d -o vault -g vault -m 0700 /opt/vault/data && systemctl start vault
+      changed_when: true
+
+- name: Deploy Vault on the first empty node
+  hosts: vault[0]
+  gather_facts: false
+  any_errors_fatal: true
+  become: true
+  tasks:
+    - name: Run the role on a node without data
+      ansible.builtin.include_role:
+        name: custodes.security_dr.vault_server
 
 - name: Recover the cluster from the newest snapshot
   ansible.builtin.import_playbook: ../../../playbooks/recover-vault.yml

@@ -52,6 +52,7 @@
       register: first
       delegate_to: localhost
       become: false
+      run_once: true
 
     - name: Verify that the webhook received the token
       ansible.builtin.assert:

@@ -6,12 +6,11 @@
   become: true
   tasks:
     - name: Stop the timer, so that only these tasks start scans
-      ansible.builtin.systemd_service:
-        name: custodes-detection.timer
-        state: stopped
+      ansible.builtin.raw: systemctl stop custodes-detection.timer
+      changed_when: true
 
-    - name: Run ten scans
-      ansible.builtin.raw: for number in 0 1 2 3 4 5 6 7 8 9; do systemctl start custodes-detection.service || exit; done
+    - name: Run ten scans on the first host, and one scan on the other
+      ansible.builtin.raw: for number in $(seq {{ 10 if inventory_hostname == 'app-1' else 1 }}); do systemctl start custodes-detection.service || exit; done
       changed_when: true
 
     - name: Verify that the only finding is the new baseline

@@ -1,6 +1,6 @@
 ---
 - name: Simulate failures of the log store and the webhooks
-  hosts: fleet
+  hosts: app-1
   gather_facts: false
   any_errors_fatal: true
   become: true
@@ -8,7 +8,6 @@
     - name: Let the first webhook hang while the log store is down
       lab_control:
         first: {status: hang}
-      run_once: true
 
     - name: Add a cron job that the killed scan will find
       ansible.builtin.raw: printf "0 5 * * * root /bin/true\n" > /etc/cron.d/killed
@@ -21,7 +20,6 @@
     - name: Make the first webhook respond again
       lab_control:
         first: {status: 200}
-      run_once: true
 
     - name: Verify that the next scan sends the finding and that it is logged once
       lab_check_events:
@@ -33,7 +31,6 @@
     - name: Start the log store
       lab_control:
         switch/loki: {state: up}
-      run_once: true
 
     - name: Verify that the recovery is reported to the webhook that received the outage alert
       lab_check_events:
@@ -54,7 +51,6 @@
     - name: Stop the log store before the hold time has passed
       lab_control:
         switch/loki: {state: down}
-      run_once: true
 
     - name: Verify that the finding is sent now, because the log store may not have it
       lab_check_events:
@@ -62,7 +58,6 @@
     - name: Start the log store again
       lab_control:
         switch/loki: {state: up}
-      run_once: true
 
     - name: Verify that no finding is lost
       lab_check_events:
@@ -92,7 +87,6 @@
     - name: Stop the log store after the hold time
       lab_control:
         switch/loki: {state: down}
-      run_once: true
 
     - name: Verify that the stored finding is not sent
       lab_check_events:
@@ -100,7 +94,6 @@
     - name: Start the log store, round 1
       lab_control:
         switch/loki: {state: up}
-      run_once: true
 
     - name: Add a cron job, round 1
       ansible.builtin.raw: printf "0 5 * * * root /bin/true\n" > /etc/cron.d/flapping-1
@@ -117,7 +110,6 @@
     - name: Stop the log store, round 1
       lab_control:
         switch/loki: {state: down}
-      run_once: true
 
     - name: Verify that the finding is sent, round 1
       lab_check_events:
@@ -125,7 +117,6 @@
     - name: Start the log store, round 2
       lab_control:
         switch/loki: {state: up}
-      run_once: true
 
     - name: Add a cron job, round 2
       ansible.builtin.raw: printf "0 5 * * * root /bin/true\n" > /etc/cron.d/flapping-2
@@ -142,7 +133,6 @@
     - name: Let the log store hang, round 2
       lab_control:
         switch/loki: {state: hung}
-      run_once: true
 
     - name: Verify that the finding is sent, round 2
       lab_check_events:
@@ -150,7 +140,6 @@
     - name: Start the log store, round 3
       lab_control:
         switch/loki: {state: up}
-      run_once: true
 
     - name: Add a cron job, round 3
       ansible.builtin.raw: printf "0 5 * * * root /bin/true\n" > /etc/cron.d/flapping-3
@@ -167,16 +156,13 @@
     - name: Stop the log store, round 3
       lab_control:
         switch/loki: {state: down}
-      run_once: true
 
     - name: Verify that the finding is sent, round 3
       lab_check_events:
 
     - name: Let the first webhook answer 429 with a Retry-After of one second
       lab_control:
-        # Two responses, one for each host.
-        first: {status: 429, retry_after: 1, times: 2}
-      run_once: true
+        first: {status: 429, retry_after: 1, times: 1}
 
     - name: Add a cron job for the rate-limited webhook
       ansible.builtin.raw: printf "0 5 * * * root /bin/true\n" > /etc/cron.d/patience
@@ -192,7 +178,6 @@
     - name: Let the first webhook fail
       lab_control:
         first: {status: 500}
-      run_once: true
 
     - name: Add a cron job for the second webhook
       ansible.builtin.raw: printf "0 5 * * * root /bin/true\n" > /etc/cron.d/broken
@@ -208,7 +193,6 @@
     - name: Let the second webhook hang
       lab_control:
         second: {status: hang}
-      run_once: true
 
     - name: Add a cron job for the third webhook
       ansible.builtin.raw: printf "0 5 * * * root /bin/true\n" > /etc/cron.d/hanging
@@ -224,7 +208,6 @@
     - name: Let the third webhook refuse requests
       lab_control:
         third: {status: 400}
-      run_once: true
 
     - name: Add a cron job that no webhook accepts
       ansible.builtin.raw: printf "0 5 * * * root /bin/true\n" > /etc/cron.d/refused

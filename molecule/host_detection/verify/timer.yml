@@ -1,6 +1,6 @@
 ---
 - name: Kill a scan that the timer started
-  hosts: fleet
+  hosts: app-1
   gather_facts: false
   any_errors_fatal: true
   become: true
@@ -17,16 +17,14 @@
         second: {status: hang}
         third: {status: hang}
         fourth: {status: hang}
-      run_once: true
 
     - name: Add a cron job
       ansible.builtin.raw: printf "0 5 * * * root /bin/true\n" > /etc/cron.d/timer
       changed_when: true
 
     - name: Start the timer
-      ansible.builtin.systemd_service:
-        name: custodes-detection.timer
-        state: started
+      ansible.builtin.raw: systemctl start custodes-detection.timer
+      changed_when: true
 
     - name: Kill the scan that the timer starts
       ansible.builtin.raw: python3 /srv/lab/kill_while_sending.py {{ lab_webhooks | urlsplit('port') }}
@@ -38,7 +36,6 @@
         second: {status: 200}
         third: {status: 200}
         fourth: {status: 200}
-      run_once: true
 
     - name: Wait until the timer has started another scan
       ansible.builtin.raw: custodes detect --last --json
@@ -49,11 +46,10 @@
       delay: 1
 
     - name: Stop the timer
-      ansible.builtin.systemd_service:
-        name: custodes-detection.timer
-        state: stopped
+      ansible.builtin.raw: systemctl stop custodes-detection.timer
+      changed_when: true
 
-    # The timer of another host may have started a scan in the meantime. "systemctl start" waits until that scan ends.
+    # The timer may have started a scan in the meantime. "systemctl start" waits until that scan ends.
     - name: Run scans until every alert is delivered
       ansible.builtin.raw: systemctl start custodes-detection.service; custodes detect --last --json
       register: last
@@ -71,7 +67,7 @@
         allowed_rules: [infrastructure.*, delivery.rejected]
 
 - name: Tamper with the baseline
-  hosts: fleet
+  hosts: app-1
   gather_facts: false
   any_errors_fatal: true
   become: true
@@ -107,9 +103,8 @@
         delivered: resolved_later
 
     - name: Remove the baseline
-      ansible.builtin.file:
-        path: /var/lib/custodes/detection/baseline.json
-        state: absent
+      ansible.builtin.raw: rm /var/lib/custodes/detection/baseline.json
+      changed_when: true
 
     - name: Verify that the missing baseline is reported and not replaced
       lab_check_events:

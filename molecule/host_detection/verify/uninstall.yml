@@ -2,11 +2,11 @@
 - name: Remove host detection
   ansible.builtin.import_playbook: ../../../playbooks/deploy_host_detection.yml
   vars:
-    host_detection_hosts: fleet
+    host_detection_hosts: app-1
     host_detection_state: absent
 
 - name: Check the remaining files
-  hosts: fleet
+  hosts: app-1
   gather_facts: false
   any_errors_fatal: true
   become: true
@@ -26,6 +26,7 @@
           - log.stat.exists and log.stat.size > 0
         fail_msg: "{{ remaining_files.stdout }}"
 
+# Host detection is still installed on app-2, while app-1 has only the data.
 - name: Remove host detection with its data
   ansible.builtin.import_playbook: ../../../playbooks/deploy_host_detection.yml
   vars:

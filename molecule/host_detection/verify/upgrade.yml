@@ -1,13 +1,13 @@
 ---
 - name: Record the state before the upgrade
-  hosts: fleet
+  hosts: app-1
   gather_facts: false
   any_errors_fatal: true
   become: true
   tasks:
-    - name: Read the baseline
-      ansible.builtin.slurp:
-        src: /var/lib/custodes/detection/baseline.json
+    - name: Read the checksum of the baseline
+      ansible.builtin.raw: sha256sum /var/lib/custodes/detection/baseline.json
+      changed_when: false
       register: baseline_before
 
     - name: Make every webhook accept requests again
@@ -15,12 +15,11 @@
         first: {status: 200}
         second: {status: 200}
         third: {status: 200}
-      run_once: true
 
 - name: Deploy an additional webhook and a faster timer
   ansible.builtin.import_playbook: ../../../playbooks/deploy_host_detection.yml
   vars:
-    host_detection_hosts: fleet
+    host_detection_hosts: app-1
     host_detection_on_calendar: "*:*:0/5"
     host_detection_randomized_delay: 0s
     host_detection_delivery:
@@ -30,26 +29,25 @@
       destinations: "{{ lab_destinations + lab_more_destinations }}"
 
 - name: Check the state after the upgrade
-  hosts: fleet
+  hosts: app-1
   gather_facts: false
   any_errors_fatal: true
   become: true
   tasks:
     - name: Stop the timer
-      ansible.builtin.systemd_service:
-        name: custodes-detection.timer
-        state: stopped
+      ansible.builtin.raw: systemctl stop custodes-detection.timer
+      changed_when: true
 
     - name: Verify that the queued events were kept and are delivered now
       lab_check_events:
         # Allow findings about the systemd units that the upgrade changed.
         allowed_rules: [infrastructure.*, delivery.rejected, persistence.unit, schedule.timer]
 
-    - name: Read the baseline again
-      ansible.builtin.slurp:
-        src: /var/lib/custodes/detection/baseline.json
+    - name: Read the checksum of the baseline again
+      ansible.builtin.raw: sha256sum /var/lib/custodes/detection/baseline.json
+      changed_when: false
       register: baseline_after
 
     - name: Verify that the baseline is unchanged
       ansible.builtin.assert:
-        that: baseline_after.content == baseline_before.content
+        that: baseline_after.stdout == baseline_before.stdout

@@ -32,9 +32,9 @@
 
     - name: Wait until the rollback timer has started the service again
       ansible.builtin.raw: |
-        for attempt in $(seq 450); do
+        for attempt in $(seq 90); do
           if systemctl --quiet is-active drilled.service; then exit 0; fi
-          sleep 0.2
+          sleep 1
         done
         exit 1
       changed_when: false

@@ -4,6 +4,8 @@
   gather_facts: false
   become: true
   vars:
+    # The deployment has tested the detection of the package manager, which gathers facts in every run.
+    ansible_package_use: ansible.builtin.apt
     cases:
       - {name: an invalid interval, role: monitoring_rules, config: {global: {scrape_interval: often}}, error: not a valid duration}
       - {name: an invalid label, role: monitoring_rules, labels: {no-label: x}, error: no-label}

@@ -1,13 +1,4 @@
 ---
-- name: Create a bundle with both roots
-  ansible.builtin.copy:
-    content: "{{ root_old.content }}\n{{ root_new.content }}\n"
-    dest: "{{ lab_directory }}/both.pem"
-    mode: "0644"
-  delegate_to: localhost
-  become: false
-  run_once: true
-
 - name: Find the root CA of every endpoint
   custodes.security_dr.tls_endpoint_info:
     endpoints:

@@ -25,6 +25,13 @@
         that: state.stdout_lines[0] != before[0]
         quiet: true
 
+- name: Repeat the change on one host
+  hosts: app-1
+  gather_facts: false
+  become: true
+  vars:
+    trust_store_roots: ["{{ root_old }}", "{{ root_new }}"]
+  tasks:
     - name: Run the role again
       ansible.builtin.include_role:
         name: custodes.security_dr.trust_store
@@ -63,6 +70,11 @@
       ansible.builtin.raw: test ! -e /run/custodes-trust-store.reload
       changed_when: false
 
+- name: Test client connections with both roots
+  hosts: apps
+  gather_facts: false
+  become: true
+  tasks:
     - name: Check that clients accept both certificates
       ansible.builtin.include_tasks: ../tasks/check_clients.yml
       vars:

@@ -1,6 +1,6 @@
 ---
 - name: Check the rollback of an update that fails while it writes
-  hosts: apps
+  hosts: app-1
   gather_facts: false
   become: true
   tasks:

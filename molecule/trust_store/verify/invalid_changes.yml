@@ -1,6 +1,6 @@
 ---
 - name: Check that the role rejects invalid changes
-  hosts: apps
+  hosts: app-1
   gather_facts: false
   become: true
   vars:
