@@ -10,7 +10,9 @@ import re
 import sys
 import time
 from collections.abc import Iterator
+from contextlib import contextmanager
 from datetime import datetime, timedelta
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -32,8 +34,20 @@ AFTER_INJECTION_TASK = "Fail if the fault was not injected"
 def site(lab: Lab) -> Iterator[DrillLab]:
     site = DrillLab(lab)
     site.env = FORKED_MODULES
+    for node in site.dr.nodes:
+        node.pause()
     yield site
     site.stop()
+
+
+@pytest.fixture
+def dr_cluster(site: DrillLab) -> Iterator[None]:
+    """Resume the DR cluster for one test. Its empty nodes use CPU time, because they keep trying to join each other."""
+    for node in site.dr.nodes:
+        node.resume()
+    yield
+    for node in site.dr.nodes:
+        node.pause()
 
 
 def read_newest_record(directory: Path) -> dict[str, Any]:
@@ -52,6 +66,7 @@ def join_findings(record: dict[str, Any]) -> str:
     return " ".join(finding["text"] for finding in record["findings"])
 
 
+@pytest.mark.usefixtures("dr_cluster")
 def test_rehearsal_stops_nothing_and_passes(site: DrillLab, tmp_path: Path) -> None:
     run = site.playbook(dr_drill_records=str(tmp_path)).run()
     assert run.rc == 0, run.output
@@ -63,22 +78,26 @@ def test_rehearsal_stops_nothing_and_passes(site: DrillLab, tmp_path: Path) -> N
     assert site.lab.receiver.arrived("emergency") == []
 
 
-@pytest.mark.parametrize("part", ["logs", "certificates", "host_detection", "monitoring"])
-def test_killed_drill_is_rolled_back_and_recorded(site: DrillLab, tmp_path: Path, part: str) -> None:
-    if part not in site.parts:
+@pytest.mark.parametrize("parts", [["logs", "certificates"], ["host_detection"], ["monitoring"]], ids="-".join)
+def test_killed_drill_is_rolled_back_and_recorded(site: DrillLab, tmp_path: Path, parts: list[str]) -> None:
+    if not set(parts) <= set(site.parts):
         pytest.skip(" ".join(site.left_out))
-    run = site.drill_playbook(dr_drill_records=str(tmp_path), dr_drill_rollback_after=20).start("--tags", part)
-    run.wait_for_task(AFTER_INJECTION_TASK)
-    run.kill_all()
-    url = site.variables[f"dr_drill_{part}_fault"]["commands"]["check"][-1]
-    wait_for("the rollback timer has run", lambda: _is_responding(site, url), 120)
+    for part in parts:
+        run = site.drill_playbook(dr_drill_records=str(tmp_path), dr_drill_rollback_after=20).start("--tags", part)
+        run.wait_for_task(AFTER_INJECTION_TASK)
+        run.kill_all()
+    for part in parts:
+        fault = site.variables[f"dr_drill_{part}_fault"]
+        timer_file = Path(fault["directory"], f"{part.replace('_', '-')}.rolled-back")
+        wait_for("the rollback timer has run", timer_file.exists, 120)
+        wait_for("the service responds", partial(_is_responding, site, fault["commands"]["check"][-1]))
     # Otherwise, the next drill would abort because of this alert.
     wait_for("the alert has resolved", lambda: not _fetch_alerts(site, "PrometheusDown"), 300)
     rerun = site.playbook(dr_drill_records=str(tmp_path)).run("--tags", "alerting")
     assert rerun.rc == 0, rerun.output
-    killed = chain.read_records(tmp_path)[0][1]
-    assert (killed["outcome"], killed["verdict"]) == ("aborted", "failed")
-    assert [(part_record["name"], part_record["verdict"]) for part_record in killed["parts"]] == [(part, "aborted")]
+    for part, (_name, killed) in zip(parts, chain.read_records(tmp_path)[:-1], strict=True):
+        assert (killed["outcome"], killed["verdict"]) == ("aborted", "failed")
+        assert [(result["name"], result["verdict"]) for result in killed["parts"]] == [(part, "aborted")]
 
 
 def _fetch_alerts(site: DrillLab, name: str) -> list[dict[str, Any]]:
@@ -97,7 +116,25 @@ def _is_responding(site: DrillLab, url: str) -> bool:
             return False
 
 
-def test_killed_restore_is_cleaned_up_by_the_next_drill(site: DrillLab, tmp_path: Path) -> None:
+@contextmanager
+def _damaged_newest_snapshot(site: DrillLab) -> Iterator[str]:
+    """Add a damaged snapshot to the store that is newer than the valid one. Yield its name."""
+    content = bytearray(site.snapshot.read_bytes())
+    content[len(content) // 2] ^= 0xFF
+    manifest = json.loads(site.snapshot.with_name(f"{site.snapshot.name}.json").read_text())
+    taken_at = datetime.strptime(site.snapshot.stem.rpartition("-")[2] + "+0000", "%Y%m%dT%H%M%SZ%z")
+    name, s3 = f"drill-prod-{taken_at + timedelta(minutes=1):%Y%m%dT%H%M%SZ}.snap", site.lab.moto.s3()
+    s3.put_object(Bucket=BUCKET, Key=name, Body=bytes(content))
+    s3.put_object(Bucket=BUCKET, Key=f"{name}.json", Body=json.dumps({**manifest, "name": name}).encode())
+    try:
+        yield name
+    finally:
+        for key in (name, f"{name}.json"):
+            s3.delete_object(Bucket=BUCKET, Key=key)
+
+
+@pytest.mark.usefixtures("dr_cluster")
+def test_next_drill_cleans_up_a_killed_restore_and_skips_a_damaged_snapshot(site: DrillLab, tmp_path: Path) -> None:
     run = site.drill_playbook(dr_drill_records=str(tmp_path)).start("--tags", "vault")
     run.wait_for_task("Wait for the Raft peers and restore the snapshot on the leader")
     run.kill_all()
@@ -109,8 +146,11 @@ def test_killed_restore_is_cleaned_up_by_the_next_drill(site: DrillLab, tmp_path
     other = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
     assert "left production secrets on another-1 another-2, and the DR cluster is" in other.flat_output
     mark.write_text(content)
-    rerun = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
+    # One restore checks both cases, because a restore is the most expensive part of a drill.
+    with _damaged_newest_snapshot(site) as damaged:
+        rerun = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
     assert rerun.rc == 0, rerun.output
+    assert f"Snapshot {damaged} cannot be used" in join_findings(read_newest_record(tmp_path))
     outcomes = [
         (record["mode"], record["outcome"], record["verdict"]) for _name, record in chain.read_records(tmp_path)
     ]
@@ -138,6 +178,7 @@ def test_records_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
         {**site.variables, "dr_drill_records": str(records), "dr_drill_verify_signature": signer},
         tmp_path / "verify",
         name="playbooks/verify_drill_records.yml",
+        env=FEWER_FORKS,
     )
     valid_run = verify.run()
     assert valid_run.rc == 0, valid_run.output
@@ -160,16 +201,22 @@ def test_records_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
     assert "There are no drill records" in verify.run(dr_drill_records=str(tmp_path / "another")).flat_output
 
 
-def test_failed_part_does_not_stop_the_others(site: DrillLab, tmp_path: Path) -> None:
+def test_next_part_runs_after_a_failed_part_and_its_alerts(site: DrillLab, tmp_path: Path) -> None:
     wrong_backend = {**site.variables["dr_drill_logs_secondary"], "query": '{job="another"}'}
     overrides = {
         "dr_drill_logs_secondary": wrong_backend,
         "dr_drill_logs_objective": 2,
         "dr_drill_finding_owner": "bob",
     }
-    run = site.drill_playbook(dr_drill_records=str(tmp_path), **overrides).run("--tags", "logs,alerting")
+    running = site.drill_playbook(dr_drill_records=str(tmp_path), **overrides).start("--tags", "logs,alerting")
+    running.wait_for_task(AFTER_INJECTION_TASK)
+    ends_at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 15))
+    alert = {"labels": {"alertname": "LokiNotReady", "severity": "critical"}, "endsAt": ends_at}
+    assert requests.post(f"{site.alertmanager.url}/api/v2/alerts", json=[alert], timeout=5).ok
+    run = running.finish()
     assert run.rc == 2
     record = read_newest_record(tmp_path)
+    assert find_part(record, "alerting")["started_at"][:19] >= ends_at[:19], "the drill waits for its own alerts"
     assert (record["outcome"], record["verdict"]) == ("completed", "failed")
     assert [part["verdict"] for part in record["parts"]] == ["failed", "passed"]
     assert re.search(r"secondary did not return the line \S+ within 2 seconds", join_findings(record))
@@ -187,45 +234,23 @@ def test_failed_part_does_not_stop_the_others(site: DrillLab, tmp_path: Path) ->
     assert len(record["findings"]) == 1, "the previous drill's finding must be reused, although the log line differs"
 
 
-def test_alert_does_not_arrive(site: DrillLab, tmp_path: Path) -> None:
-    wrong_receiver = {"type": "webhook", "url": f"{site.lab.receiver.http}/control/nothing"}
-    overrides = {"dr_drill_receiver": wrong_receiver, "dr_drill_alerting_objective": 2}
-    run = site.drill_playbook(dr_drill_records=str(tmp_path), **overrides).run("--tags", "alerting")
-    assert run.rc == 2
-    assert "DR_DRILL_TEST did not arrive at the webhook receiver within 2 s" in join_findings(
-        read_newest_record(tmp_path)
-    )
-
-
-def test_fault_without_effect_fails_the_part(site: DrillLab, tmp_path: Path) -> None:
+def test_fault_without_effect_and_lost_alert_fail_their_parts(site: DrillLab, tmp_path: Path) -> None:
     fault = site.variables["dr_drill_logs_fault"]
-    harmless = {**fault, "commands": {**fault["commands"], "inject": ["true"]}}
-    run = site.drill_playbook(dr_drill_records=str(tmp_path), dr_drill_logs_fault=harmless, dr_drill_fault_wait=1).run(
-        "--tags", "logs"
-    )
+    overrides = {
+        "dr_drill_logs_fault": {**fault, "commands": {**fault["commands"], "inject": ["true"]}},
+        "dr_drill_fault_wait": 1,
+        "dr_drill_receiver": {"type": "webhook", "url": f"{site.lab.receiver.http}/control/nothing"},
+        "dr_drill_alerting_objective": 2,
+    }
+    run = site.drill_playbook(dr_drill_records=str(tmp_path), **overrides).run("--tags", "logs,alerting")
     assert run.rc == 2
-    assert "The fault had no effect and was rolled back" in join_findings(read_newest_record(tmp_path))
-
-
-def test_damaged_newest_snapshot(site: DrillLab, tmp_path: Path) -> None:
-    content = bytearray(site.snapshot.read_bytes())
-    content[len(content) // 2] ^= 0xFF
-    manifest = json.loads(site.snapshot.with_name(f"{site.snapshot.name}.json").read_text())
-    taken_at = datetime.strptime(site.snapshot.stem.rpartition("-")[2] + "+0000", "%Y%m%dT%H%M%SZ%z")
-    name, s3 = f"drill-prod-{taken_at + timedelta(minutes=1):%Y%m%dT%H%M%SZ}.snap", site.lab.moto.s3()
-    s3.put_object(Bucket=BUCKET, Key=name, Body=bytes(content))
-    s3.put_object(Bucket=BUCKET, Key=f"{name}.json", Body=json.dumps({**manifest, "name": name}).encode())
-    try:
-        run = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
-    finally:
-        for key in (name, f"{name}.json"):
-            s3.delete_object(Bucket=BUCKET, Key=key)
-    assert run.rc == 0, run.output
     record = read_newest_record(tmp_path)
-    assert record["verdict"] == "passed"
-    assert f"Snapshot {name} cannot be used" in join_findings(record)
+    assert [part["verdict"] for part in record["parts"]] == ["failed", "failed"]
+    assert "The fault had no effect and was rolled back" in join_findings(record)
+    assert "DR_DRILL_TEST did not arrive at the webhook receiver within 2 s" in join_findings(record)
 
 
+@pytest.mark.usefixtures("dr_cluster")
 def test_no_restore_if_the_dr_cluster_is_not_isolated(site: DrillLab, tmp_path: Path) -> None:
     port = int(site.alertmanager.address.rpartition(":")[2])
     overrides = {"dr_drill_vault_unreachable": [{"host": "127.0.0.1", "port": port}]}
@@ -237,6 +262,7 @@ def test_no_restore_if_the_dr_cluster_is_not_isolated(site: DrillLab, tmp_path: 
     assert [node.health() for node in site.dr.nodes] == [501, 501, 501]
 
 
+@pytest.mark.usefixtures("dr_cluster")
 def test_no_restore_if_the_dr_cluster_is_not_empty(site: DrillLab, tmp_path: Path) -> None:
     site.dr.initialize(shares=1, threshold=1, wait_voters=False)
     try:
@@ -287,20 +313,7 @@ def test_real_alert_aborts_the_drill(site: DrillLab, tmp_path: Path) -> None:
     assert [(part["name"], part["verdict"], part["fault"]) for part in record["parts"]] == [("logs", "skipped", None)]
 
 
-def test_drill_waits_until_its_own_alerts_resolve(site: DrillLab, tmp_path: Path) -> None:
-    run = site.drill_playbook(dr_drill_records=str(tmp_path)).start("--tags", "logs,alerting")
-    run.wait_for_task(AFTER_INJECTION_TASK)
-    ends_at = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 15))
-    alert = {"labels": {"alertname": "LokiNotReady", "severity": "critical"}, "endsAt": ends_at}
-    assert requests.post(f"{site.alertmanager.url}/api/v2/alerts", json=[alert], timeout=5).ok
-    finished = run.finish()
-    assert finished.rc == 0, finished.output
-    logs, alerting = read_newest_record(tmp_path)["parts"]
-    assert (logs["verdict"], alerting["verdict"]) == ("passed", "passed")
-    assert alerting["started_at"][:19] >= ends_at[:19]
-
-
-def test_second_drill_is_refused(site: DrillLab, tmp_path: Path) -> None:
+def test_no_drill_starts_during_another_or_after_tampering(site: DrillLab, tmp_path: Path) -> None:
     first = site.playbook(dr_drill_records=str(tmp_path)).start("--tags", "alerting")
     first.wait_for_task("Check whether a real alert is firing")
     first.pause()
@@ -309,6 +322,12 @@ def test_second_drill_is_refused(site: DrillLab, tmp_path: Path) -> None:
     assert f"Another drill is running: ansible-playbook with process id {first.pid}" in second.flat_output
     first.resume()
     assert first.finish().rc == 0
+
+    (file,) = tmp_path.glob("drill-*.json")
+    file.write_text(file.read_text().replace('"alice"', '"mallory"'))
+    run = site.playbook(dr_drill_records=str(tmp_path)).run("--tags", "alerting")
+    assert run.rc == 2
+    assert f"{file.name} was modified after it was written" in run.flat_output
 
 
 @pytest.mark.parametrize(
@@ -335,16 +354,8 @@ def test_invalid_settings(site: DrillLab, tmp_path: Path, changed: dict[str, Any
     assert not directory.exists()
 
 
-def test_no_drill_starts_after_tampering(site: DrillLab, tmp_path: Path) -> None:
-    assert site.playbook(dr_drill_records=str(tmp_path)).run("--tags", "alerting").rc == 0
-    (file,) = tmp_path.glob("drill-*.json")
-    file.write_text(file.read_text().replace('"alice"', '"mallory"'))
-    run = site.playbook(dr_drill_records=str(tmp_path)).run("--tags", "alerting")
-    assert run.rc == 2
-    assert f"{file.name} was modified after it was written" in run.flat_output
-
-
 # This must be the last test. The alert about the primary Prometheus server keeps firing and would abort other drills.
+@pytest.mark.usefixtures("dr_cluster")
 def test_all_parts(site: DrillLab, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     # This drill runs every module from its AnsiballZ payload, as in production.
     site.env = FEWER_FORKS

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import subprocess
 from collections.abc import Iterator
@@ -14,6 +15,7 @@ from pathlib import Path
 import pytest
 import yaml
 from lab.debian import debian_program
+from lab.processes import Server
 
 ROOT = Path(__file__).resolve().parents[2]
 RULES = sorted((ROOT / "roles").glob("*/files/*.rules.yml"))
@@ -26,7 +28,9 @@ def promtool() -> str:
 
 
 def run(*command: str) -> None:
-    result = subprocess.run(command, capture_output=True, text=True, check=False)
+    # For each test, promtool preallocates a file of 128 MiB. That is slow if TMPDIR is a file system in memory.
+    environment = {name: value for name, value in os.environ.items() if name != "TMPDIR"} | Server.base_env
+    result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stdout + result.stderr
 
 
@@ -41,7 +45,7 @@ def test_the_rules_are_valid(promtool: str, file: Path) -> None:
 
 
 def split(file: Path, directory: Path) -> Iterator[Path]:
-    """Write each test of a file to its own file, with only the alerts that it names.
+    """Write each test of a file to its own file, with only the alerts that it names and their recording rules.
 
     promtool evaluates every rule at every step. Evaluating the other alerts would take 80% of its run time.
     """
@@ -52,8 +56,11 @@ def split(file: Path, directory: Path) -> Iterator[Path]:
     for number, test in enumerate(tests["tests"]):
         assert set(test) == {"name", "interval", "input_series", "alert_rule_test"}, test["name"]
         alert_names = {case["alertname"] for case in test["alert_rule_test"]}
-        rules = [rule for rule in group["rules"] if rule.get("alert", "") in {"", *alert_names}]
-        assert alert_names <= {rule.get("alert") for rule in rules}, test["name"]
+        alerts = [rule for rule in group["rules"] if rule.get("alert") in alert_names]
+        assert alert_names == {rule["alert"] for rule in alerts}, test["name"]
+        records = [rule for rule in group["rules"] if "record" in rule]
+        uses_records = any(rule["record"] in json.dumps(alerts) for rule in records)
+        rules = [rule for rule in group["rules"] if rule in alerts or (uses_records and rule in records)]
         (directory / f"{number}.rules.yml").write_text(json.dumps({"groups": [{**group, "rules": rules}]}))
         test_file = directory / f"{number}.test.yml"
         test_file.write_text(json.dumps({**tests, "rule_files": [f"{number}.rules.yml"], "tests": [test]}))

@@ -11,6 +11,7 @@ from __future__ import annotations
 import contextlib
 import functools
 import io
+import itertools
 import json
 import os
 import re
@@ -20,7 +21,7 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
 from unittest import mock
 
 import yaml
@@ -36,6 +37,7 @@ _COMMANDS, _CONSOLE = ("", "bash", "sh"), "console"
 _PROMPT = re.compile(r"^\s*[$#] (?=\S)")
 _INLINE = re.compile(r"`([^`]+)`")
 _SEPARATORS = {"|", "||", "&&", ";", "&"}
+_SUBCOMMAND = re.compile(r"[a-z][a-z0-9-]*")
 _VARIABLE = re.compile(r"\b[a-z][a-z0-9]*(?:_[a-z0-9]+)+\b")
 
 # Programs that are not checked, and the reason.
@@ -157,6 +159,8 @@ def problems(text: str) -> list[str]:
 @functools.cache
 def _run(*command: str) -> tuple[int, str]:
     environment = {**os.environ, "LC_ALL": "C.UTF-8", "NO_COLOR": "1", "ANSIBLE_NOCOLOR": "1", "PAGER": "cat"}
+    # A Go program that only prints its help needs no garbage collection.
+    environment |= {"GOGC": "off", "GOMAXPROCS": "1"}
     result = subprocess.run(
         command, cwd=ROOT, env=environment, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False
     )
@@ -276,14 +280,26 @@ def _named_tags(arguments: Sequence[str]) -> Iterator[str]:
         yield from value.split(",")
 
 
+@functools.cache
+def _modules_in_pages() -> frozenset[str]:
+    """Return the modules of all ad hoc commands, so that ansible-doc starts only once for them."""
+    pattern = re.compile(rf" -m ({re.escape(COLLECTION)}\w+)")
+    return frozenset(module for page in pages() for module in pattern.findall(page.read_text()))
+
+
+def _read_module_docs(*modules: str) -> dict[str, Any]:
+    """Return the documentation of those modules that exist."""
+    code, output = _run(_ansible("ansible-doc"), "--json", *modules)
+    start = output.find("{")
+    return json.JSONDecoder().raw_decode(output, start)[0] if code == 0 and start >= 0 else {}
+
+
 def _check_adhoc(arguments: Sequence[str]) -> Iterator[str]:
     """Check `ansible HOSTS -m MODULE -a OPTIONS`: the module and its options, with ansible-doc."""
     for module in _values(arguments, "-m", "--module-name"):
-        code, output = _run(_ansible("ansible-doc"), "--json", module)
-        start = output.find("{")
-        documented = json.JSONDecoder().raw_decode(output, start)[0] if code == 0 and start >= 0 else {}
+        documented = _read_module_docs(*sorted({module, *_modules_in_pages()}))
         if module not in documented:
-            yield f"no module {module}: {output.strip()}"
+            yield f"no module {module}, or ansible-doc cannot read the documentation of a module"
             continue
         options = documented[module]["doc"].get("options", {})
         known = {name for option, spec in options.items() for name in (option, *spec.get("aliases", ()))}
@@ -319,7 +335,9 @@ def _make_subcommand_check(program: Callable[[], str], help_flag: str) -> Callab
         path = program()
         words = [argument for argument in arguments if not argument.startswith("-")]
         asks_for_help = help_flag in arguments
-        for length in range(len(words), -1, -1):
+        # Each attempt starts the program, so skip paths, values and placeholders, which are never subcommands.
+        candidates = list(itertools.takewhile(_SUBCOMMAND.fullmatch, words))
+        for length in range(len(candidates), -1, -1):
             _code, output = _run(path, *words[:length], help_flag)
             usage = " ".join([Path(path).name, *words[:length]])
             match = re.search(rf"^usage: {re.escape(usage)}(?: |$)(.*)", output, re.IGNORECASE | re.MULTILINE)

@@ -45,12 +45,24 @@ from .seed import seed
 DR_DRILL = "playbooks/dr_drill.yml"
 RULES = ROOT / "roles" / "monitoring_rules" / "files" / "monitoring-health.rules.yml"
 BUCKET = "drill-snapshots"
-_SWITCH_SCRIPT = (
-    "import sys, urllib.request as u; u.urlopen(u.Request(sys.argv[1], sys.argv[2].encode(), method='PUT'))"
-)
-_PROBE_SCRIPT = (
-    "import ssl, sys, urllib.request as u; u.urlopen(sys.argv[1], timeout=3, context=ssl._create_unverified_context())"
-)
+# Send a GET request, or a PUT request with a body. A drill runs this script often, and importing urllib would take most
+# of its time.
+_REQUEST_SCRIPT = r"""
+import socket, sys
+url, body = [*sys.argv[1:], ""][:2]
+scheme, _, address, path = url.split("/", 3)
+connection = socket.socket()
+connection.settimeout(None if body else 3)
+host, port = address.encode().split(b":")
+connection.connect((host, int(port)))
+if scheme == "https:":
+    import ssl
+    connection = ssl._create_unverified_context().wrap_socket(connection)
+method = "PUT" if body else "GET"
+connection.sendall(f"{method} /{path} HTTP/1.0\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+response = connection.makefile("rb").read()
+sys.exit(None if response.split()[1].startswith(b"2") else response.decode())
+"""
 _RENEW_SCRIPT = """
 import json, os, sys, hvac
 config = json.load(open(sys.argv[1]))
@@ -155,7 +167,10 @@ class DrillLab:
     def _fault(self, name: str, url: str, become: Callable[[str], None]) -> dict[str, Any]:
         """Return a fault with commands that stop and start a server of the lab, as systemctl does on a host."""
         self.lab.receiver.switches[name] = become
-        switch = [sys.executable, "-c", _SWITCH_SCRIPT, f"{self.lab.receiver.http}/control/switch/{name}"]
+        script = self.directory / "request.py"
+        script.write_text(_REQUEST_SCRIPT)
+        request = [sys.executable, "-IS", str(script)]
+        switch = [*request, f"{self.lab.receiver.http}/control/switch/{name}"]
         return {
             "host": "site",
             "become": False,
@@ -163,7 +178,7 @@ class DrillLab:
             "commands": {
                 "inject": [*switch, '{"state": "down"}'],
                 "rollback": [*switch, '{"state": "up"}'],
-                "check": [sys.executable, "-c", _PROBE_SCRIPT, url],
+                "check": [*request, url],
             },
         }
 
