@@ -26,6 +26,7 @@ from lab.playbook import (
     RESTART,
     RESTART_STANDBYS,
     ROOT,
+    Finished,
     Origin,
     Playbook,
     ansible_playbook,
@@ -226,10 +227,9 @@ def test_node_that_missed_the_key_change_is_reported_even_if_it_serves_requests(
     assert wait_until(clients, "serving", 60).leader_address == cluster.leader().address
 
 
-@pytest.mark.vault
-def test_node_that_missed_the_key_change_is_restarted(lost: Origin, tmp_path: Path) -> None:
+def recover_while_a_node_is_down(lost: Origin, playbook: Playbook) -> Finished:
+    """Run the playbook, and make the last node miss the key change of the restore."""
     late_node = lost.cluster.nodes[2]
-    playbook = lost.playbook(tmp_path, login=lost.seed.recovery)
     playbook.env = FORKED_MODULES
     run = playbook.start()
     run.wait_for_task("Record the start of the restore")
@@ -239,7 +239,24 @@ def test_node_that_missed_the_key_change_is_restarted(lost: Origin, tmp_path: Pa
     run.resume()
     wait_for("the restored cluster serves the origin's secret", lambda: has_origin_data(lost))
     late_node.start()
-    finished = run.finish(600)
+    return run.finish(600)
+
+
+@pytest.mark.vault
+def test_missed_key_change_without_an_inventory_asks_for_a_restart(lost: Origin, tmp_path: Path) -> None:
+    nodes = {"vault_recovery_nodes": lost.cluster.addresses, "vault_recovery_ca_cert": str(lost.cluster.ca_file)}
+    playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **nodes, **SKIP_REDUNDANCY_WAIT)
+    playbook.inventory = None
+    stopped = recover_while_a_node_is_down(lost, playbook)
+    assert stopped.rc == 2, stopped.output
+    assert "Stop Vault on all nodes, then start it on all nodes" in stopped.record["problem"]
+    assert "not recognized" not in stopped.record["problem"]
+
+
+@pytest.mark.vault
+def test_node_that_missed_the_key_change_is_restarted(lost: Origin, tmp_path: Path) -> None:
+    playbook = lost.playbook(tmp_path, login=lost.seed.recovery)
+    finished = recover_while_a_node_is_down(lost, playbook)
     if finished.rc != 0 and RESTART in [step["name"] for step in finished.record["steps"]]:
         # The same race can still leave the node stale or disconnected. The fix in the error message recovers it.
         restart_all(lost)
