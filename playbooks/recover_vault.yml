@@ -124,7 +124,7 @@
                 rolespec_validate: false
               when: __vault_recovery_plan.seal_type == 'shamir' or vault_recovery_canaries | length == 0
 
-            - name: Step 6 - Read the canaries on every node and wait for fault tolerance
+            - name: Step 6 - Read the canaries on every node and wait until the cluster is fault-tolerant
               ansible.builtin.import_role:
                 name: custodes.security_dr.vault_recovery
                 tasks_from: verify

@@ -143,7 +143,7 @@
         name: custodes.security_dr.vault_quorum
         tasks_from: join
 
-- name: Step 7 - Read the canaries on every node, wait for fault tolerance, and write the record
+- name: Step 7 - Read the canaries on every node, wait until the cluster is fault-tolerant, and write the record
   hosts: localhost
   strategy: ansible.builtin.linear
   connection: local

@@ -30,7 +30,7 @@ STEPS = [
 
 
 @dataclass(frozen=True)
-class Loss:
+class QuorumLoss:
     """A cluster of three voters that loses two nodes. It has a secret that is not in any snapshot.
 
     Attributes:
@@ -46,7 +46,7 @@ class Loss:
         """Return the names of the nodes' hosts in the inventory."""
         return [f"vault-{self.origin.cluster.nodes.index(node) + 1}" for node in nodes]
 
-    def lose(self) -> None:
+    def destroy_nodes(self) -> None:
         """Kill two of the nodes and delete their data. The hosts stay, with empty data directories."""
         for node in self.lost:
             node.kill()
@@ -117,31 +117,31 @@ class Loss:
         assert (state["healthy"], state["failure_tolerance"], len(state["voters"])) == (True, 1, 3)
 
 
-def start(lab: Lab, name: str, *, awskms: bool) -> Loss:
+def start(lab: Lab, name: str, *, awskms: bool) -> QuorumLoss:
     origin = make_origin(lab, name, awskms=awskms, wait_voters=True, database=False)
     client = origin.cluster.client(token=origin.root_token)
     client.secrets.kv.v1.create_or_update_secret("dr/last", {"written": "before the loss"}, mount_point="kv1")
     leader = origin.cluster.leader()
     survivor, other = (node for node in origin.cluster.nodes if node is not leader)
-    return Loss(origin, survivor, (other, leader))
+    return QuorumLoss(origin, survivor, (other, leader))
 
 
 @pytest.fixture(scope="module")
-def unsealed_by_kms(lab: Lab) -> Iterator[Loss]:
+def kms_cluster(lab: Lab) -> Iterator[QuorumLoss]:
     loss = start(lab, "quorum", awskms=True)
     yield loss
     loss.origin.cluster.stop()
 
 
 @pytest.fixture(scope="module")
-def shamir(lab: Lab) -> Iterator[Loss]:
+def shamir(lab: Lab) -> Iterator[QuorumLoss]:
     loss = start(lab, "quorum-shamir", awskms=False)
     yield loss
     loss.origin.cluster.stop()
 
 
-def test_nodes_that_return_after_the_preflight_are_not_stopped(unsealed_by_kms: Loss, tmp_path: Path) -> None:
-    loss, cluster = unsealed_by_kms, unsealed_by_kms.origin.cluster
+def test_nodes_that_return_after_the_preflight_are_not_stopped(kms_cluster: QuorumLoss, tmp_path: Path) -> None:
+    loss, cluster = kms_cluster, kms_cluster.origin.cluster
     pid = loss.survivor.pid
     for node in loss.lost:
         node.kill()
@@ -163,9 +163,9 @@ def test_nodes_that_return_after_the_preflight_are_not_stopped(unsealed_by_kms: 
 
 
 def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_nodes(
-    unsealed_by_kms: Loss, ansible: Ansible, tmp_path: Path
+    kms_cluster: QuorumLoss, ansible: Ansible, tmp_path: Path
 ) -> None:
-    loss, (first_lost, second_lost) = unsealed_by_kms, unsealed_by_kms.lost
+    loss, (first_lost, second_lost) = kms_cluster, kms_cluster.lost
     pid = loss.survivor.pid
     first_lost.stop()
     loss.origin.cluster.wait_active()
@@ -198,9 +198,9 @@ def test_the_recovery_is_refused_unless_the_operator_names_exactly_the_lost_node
 
 
 @pytest.mark.both_products
-def test_recover_after_the_loss_of_two_nodes_and_their_data(unsealed_by_kms: Loss, tmp_path: Path) -> None:
-    loss, origin = unsealed_by_kms, unsealed_by_kms.origin
-    loss.lose()
+def test_recover_after_the_loss_of_two_nodes_and_their_data(kms_cluster: QuorumLoss, tmp_path: Path) -> None:
+    loss, origin = kms_cluster, kms_cluster.origin
+    loss.destroy_nodes()
     run = loss.playbook(tmp_path, *loss.lost)
     result = run.run()
     assert result.rc == 0, result.output
@@ -216,7 +216,7 @@ def test_recover_after_the_loss_of_two_nodes_and_their_data(unsealed_by_kms: Los
     assert "Every node is serving requests. There is nothing to recover." in rerun.flat_output
 
 
-def test_a_sealed_majority_has_not_lost_the_quorum(shamir: Loss, ansible: Ansible) -> None:
+def test_a_sealed_majority_has_not_lost_the_quorum(shamir: QuorumLoss, ansible: Ansible) -> None:
     cluster, lost = shamir.origin.cluster, shamir.lost[0]
     # Two nodes are running, but the controller reaches neither their API nor their hosts.
     message = shamir.run_preflight(ansible, *shamir.lost, unreachable=shamir.lost)["msg"]
@@ -234,7 +234,7 @@ def test_a_sealed_majority_has_not_lost_the_quorum(shamir: Loss, ansible: Ansibl
     assert f"A majority of the 3 voters is alive ({sealed_summary})" in shamir.run_preflight(ansible, lost)["msg"]
 
 
-def test_recovery_resumes_after_a_kill_at_every_step(shamir: Loss, ansible: Ansible, tmp_path: Path) -> None:
+def test_recovery_resumes_after_a_kill_at_every_step(shamir: QuorumLoss, ansible: Ansible, tmp_path: Path) -> None:
     cluster = shamir.origin.cluster
     cluster.start()
     cluster.unseal_all(shamir.origin.keys[: shamir.origin.threshold])

@@ -107,7 +107,7 @@ def render_markdown(records: Records, problems: Sequence[str], today: str) -> st
     lines += [
         "## All drills and rehearsals",
         "",
-        "| start | mode | outcome | verdict | parts that did not pass |",
+        "| start | mode | run status | verdict | parts that did not pass |",
         "| --- | --- | --- | --- | --- |",
     ]
     for _name, entry in reversed(records):

@@ -76,12 +76,12 @@ def lock_cluster(
         reasons.append(str(error))
     if not reasons:
         return {"store": False}
-    source = "a controller without SSH access to the nodes" if nodes_locked else "another controller"
+    source = "A controller without SSH access to the nodes" if nodes_locked else "Another controller"
     explanation = "; ".join(reason.rstrip(".") for reason in reasons)
     advice = "The recovery continues. Make sure that no other operator starts a second recovery."
     return {
         "store": False,
-        "warnings": [f"Cannot lock the cluster against a recovery from {source}: {explanation}. {advice}"],
+        "warnings": [f"The lock is incomplete: {explanation}. {source} could still start a recovery. {advice}"],
     }
 
 

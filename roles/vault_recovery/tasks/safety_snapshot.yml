@@ -10,7 +10,7 @@
   when: vault_recovery_target_token | length == 0
 
 # no_log also hides the reason for the failure.
-- name: Fail if Vault generated no root token for the cluster to replace
+- name: Fail if the root token for the safety snapshot was not generated
   ansible.builtin.fail:
     msg: "{{ __vault_recovery_target_root.msg }}"
   when:

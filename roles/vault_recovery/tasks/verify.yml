@@ -10,7 +10,7 @@
   when: vault_recovery_auth | length == 0
 
 # no_log also hides the reason for the failure.
-- name: Fail if Vault generated no root token to read the canaries
+- name: Fail if the root token for reading the canaries was not generated
   ansible.builtin.fail:
     msg: "{{ __vault_recovery_root.msg }}"
   when:

@@ -47,7 +47,7 @@ def is_change_by_name(call: ast.Call, imported: dict[str, str]) -> bool:
 
 
 def find_unexplained_changes(source: str) -> list[int]:
-    """Return the lines that change a file by name and have no reason in the line above."""
+    """Return the lines that modify a file through its path, unless a comment above them explains why."""
     nodes, lines = list(ast.walk(ast.parse(source))), ["", *source.splitlines()]
     imported = {}
     for node in nodes:
