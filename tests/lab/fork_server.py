@@ -104,7 +104,7 @@ def _load_ansible() -> None:
     for name in ("bool", "from_json", "difference", "urlsplit", f"{_COLLECTION}.resolved"):
         loader.filter_loader.get(name)
     loader.test_loader.get("failed")
-    for kind in ("become", "callback", "connection", "shell", "vars"):
+    for kind in ("become", "callback", "connection", "shell"):
         list(getattr(loader, f"{kind}_loader").all(class_only=True))
     if os.environ.get("LAB_LOCAL_MODULES"):
         _import_module_utils()
