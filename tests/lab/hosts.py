@@ -180,9 +180,12 @@ class Hosts:
         # AppArmor's profile for containers denies all mounts, and SELinux denies the read-only volumes.
         rights += ["--security-opt=apparmor=unconfined", "--security-opt=label=disable"]
         network = ["--network", self._run, "--network-alias", name, "--hostname", name]
+        # Without systemd, podman puts all containers into one cgroup. Together, they then get as little CPU time as one
+        # session of the other tests, and a scan of 0.3 s takes 10 s.
+        cgroup = [] if Path("/run/systemd/system").exists() else ["--cgroup-parent=/"]
         container = podman(
             *("run", "--detach", "--name", f"{self._run}-{name}", "--label", f"{_LABEL}={self._owner}"),
-            *(*network, *rights, *volumes, image),
+            *(*network, *cgroup, *rights, *volumes, image),
         ).strip()
         (container_info,) = json.loads(podman("inspect", container))
         return Host(name, container, container_info["NetworkSettings"]["Networks"][self._run]["IPAddress"])

@@ -31,7 +31,8 @@ def main(port: int, *, start: bool) -> int:
         if time.monotonic() > deadline:
             sys.stderr.write(f"nothing was sent to port {port} in {TIMEOUT_SECONDS} s\n")
             return 1
-        time.sleep(0.02)
+        # Reading the TCP table takes milliseconds. More frequent reads would starve the scan, which runs with nice.
+        time.sleep(0.1)
     # By then, the service has sent the request and is waiting for the response.
     time.sleep(0.5)
     subprocess.run(["systemctl", "kill", "--signal=SIGKILL", SERVICE], check=True)
