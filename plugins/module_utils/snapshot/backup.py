@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import queue
 import threading
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
@@ -176,8 +176,8 @@ class Upload:
         if self._thread is not None:
             self._thread.join(timeout)
 
-    def prune(self, now: datetime) -> None:
-        """Delete old snapshots according to the retention rules.
+    def prune(self, now: datetime, own_names: Collection[str]) -> None:
+        """Delete old snapshots according to the retention rules. `select_expired` describes `own_names`.
 
         A failure is only a warning, because the new copy is verified.
         """
@@ -186,7 +186,7 @@ class Upload:
                 self.entries = self.store.list_snapshots()
                 self.kept = len(self.entries)
                 if rule := self.destination.retention:
-                    expired = select_expired(self.store, self.entries, now, rule, self._warn_skipped)
+                    expired = select_expired(self.store, self.entries, now, rule, own_names, self._warn_skipped)
                     for name in delete_snapshots(self.store, expired):
                         self.pruned.append(name)
                         self.kept -= 1

@@ -35,7 +35,7 @@ from .download import read_origin
 from .errors import SnapshotError, StoreError
 from .manifest import Origin, build_manifest
 from .settings import Settings
-from .state import State, load, save
+from .state import MAX_OWN_SNAPSHOTS, State, load, save
 
 
 @dataclass
@@ -197,11 +197,21 @@ class _Run:
             client.logout()
         self.report.snapshot = snapshot.manifest
         self._set_result(snapshot)
+        if not snapshot.flagged:
+            self._remember(snapshot.manifest["name"])
         for upload in self.uploads:
             if upload.verified:
                 if self.report.ok:
-                    upload.prune(self.started)
+                    upload.prune(self.started, set(self.state.own_snapshots))
                 upload.report_generations()
+
+    def _remember(self, name: str) -> None:
+        """Add a snapshot to those that this host took. Forget the deleted ones, unless a destination has failed."""
+        names = self.state.own_snapshots
+        if all(upload.verified for upload in self.uploads):
+            stored = {entry.name for upload in self.uploads for entry in upload.entries}
+            names = [earlier for earlier in names if earlier in stored]
+        self.state.own_snapshots = [*names, name][-MAX_OWN_SNAPSHOTS:]
 
     def _build_manifest(
         self, leader: VaultClient, origin: Origin, name: str, info: SnapshotInfo, taken_at: datetime

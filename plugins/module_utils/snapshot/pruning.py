@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from datetime import datetime
 
 from ..host.files import FileError
@@ -23,19 +23,26 @@ def select_expired(
     entries: Sequence[StoredSnapshot],
     now: datetime,
     rule: Retention,
+    own_names: Collection[str],
     on_skip: Callable[[Copy, str], None],
 ) -> list[StoredSnapshot]:
     """Return the snapshots to delete, oldest first. Keep a snapshot if the rules cannot read its manifest.
 
+    Anyone who can write to the store can add files that look like valid snapshots. Therefore a snapshot is also kept if
+    the rules keep it when they count only the snapshots that this host took.
+
     Args:
         entries: all snapshots in the store, newest first.
+        own_names: names of the valid snapshots that this host took, including the new one.
         on_skip: function that receives each copy with an unreadable manifest, and the reason.
 
     Raises:
         FileError: the store cannot be read.
     """
     generations = read_generations(Copy(store, entry) for entry in entries if rule.keep_key_generations)
-    protected = {*generations.pop(None, ()), *(snapshots[0] for snapshots in generations.values())}
+    protected = set(generations.pop(None, ()))
+    for snapshots in generations.values():
+        protected.update([snapshots[0], *[entry for entry in snapshots if entry.name in own_names][:1]])
 
     def is_valid(entry: StoredSnapshot) -> bool:
         copy = Copy(store, entry, entries)
@@ -50,7 +57,8 @@ def select_expired(
         return manifest is not None and not manifest.get("flagged")
 
     expired = select_for_deletion(entries, now, rule, is_valid)
-    return [entry for entry in expired if entry not in protected]
+    confirmed = set(select_for_deletion(entries, now, rule, lambda entry: entry.name in own_names))
+    return [entry for entry in expired if entry in confirmed and entry not in protected]
 
 
 def delete_snapshots(store: Store, entries: Sequence[StoredSnapshot]) -> Iterator[str]:

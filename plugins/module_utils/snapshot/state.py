@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +14,8 @@ from ..host.untrusted import DataError, check_types
 from .manifest import check_fields
 
 STATE = "state.json"
+MAX_OWN_SNAPSHOTS = 10_000
+"""Limits the size of the state if no destination has retention rules."""
 
 
 @dataclass
@@ -26,6 +28,7 @@ class State:
         runs_since_read_back: number of successful runs since the last complete download of all copies.
         last_good: manifest of the last valid snapshot.
         last_snapshot: manifest of the last complete snapshot.
+        own_snapshots: names of the valid snapshots that this host took and that a destination still has, oldest first.
     """
 
     last_success: float | None = None
@@ -33,6 +36,7 @@ class State:
     runs_since_read_back: int = 0
     last_good: dict[str, Any] | None = None
     last_snapshot: dict[str, Any] | None = None
+    own_snapshots: list[str] = field(default_factory=list)
 
     def read_back_is_due(self, every: int) -> bool:
         """Return whether this run downloads all copies for verification. Always False if `every` is 0."""
@@ -47,6 +51,7 @@ def load(directory: Path) -> State:
         check_types(fields, {"last_success": float, "last_run": float, "last_good": dict, "last_snapshot": dict})
         state = State(**fields)
         check_types(state.runs_since_read_back, int, "runs_since_read_back")
+        check_types(state.own_snapshots, [str], "own_snapshots")
         for manifest in (state.last_good, state.last_snapshot):
             check_fields(manifest or {}, path)
         return state

@@ -55,7 +55,7 @@ def copy_old(directory: Path, target: str, **changes: Any) -> None:
 def run_retention(store: Any) -> Upload:
     upload = Upload(Destination(store, retention=Retention(0, 1)))
     upload.scan(NOW, clean=False)
-    upload.prune(NOW)
+    upload.prune(NOW, {entry.name for entry in upload.entries})
     return upload
 
 

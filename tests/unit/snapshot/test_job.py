@@ -587,3 +587,24 @@ def test_unexpected_audit_response_does_not_fail_the_backup(world: World, device
     report = world.run()
     assert report.ok
     assert "audit_devices" in report.snapshot["dependencies"]["unreadable"]
+
+
+@pytest.mark.parametrize(
+    "rule", [{"min_count": 3}, {"min_count": 1, "daily": 3}, {"min_count": 1, "monthly": 3}], ids=str
+)
+def test_forged_manifests_do_not_displace_the_snapshots_of_this_host(world: World, rule: dict[str, int]) -> None:
+    destinations = [{"type": "filesystem", "path": "a", "retention": {"max_age_days": 0, **rule}}]
+    store, names = world.store("a"), []
+    for month in range(4):
+        world.now = NOW + 31 * month * DAY
+        report = world.run(destinations=destinations, min_interval=0)
+        assert report.snapshot is not None
+        assert report.result == "success", report.problem
+        names.append(report.snapshot["name"])
+        for hour in (1, 2, 3):
+            store.add(world.now + timedelta(hours=hour), index=1, key_counts={})
+    assert [name for name in names if name in store.data] == names[1:]
+    world.now += DAY
+    world.run(destinations=destinations, min_interval=0)
+    remembered = json.loads((world.directory / "state" / "state.json").read_text())["own_snapshots"]
+    assert remembered[:-1] == names[1:], "a deleted snapshot is forgotten"
