@@ -26,6 +26,10 @@ security_fixes:
     Prometheus, Alertmanager, log backend and step-ca clients - give up on a request after five times the timeout.
   - >-
     Vault and step-ca clients - report a redirect to an invalid address as an error, and no longer crash.
+  - >-
+    Vault and S3 clients - give up on a server that sends its response byte by byte. A download has to deliver 1 MiB within five times the timeout.
+  - >-
+    Retention - files with forged manifests can no longer make a host delete the snapshots that it took itself.
 bugfixes:
   - >-
     Damaged manifests no longer stop a download, a backup, the retention rules or an escrow snapshot. Retention continues after a refused deletion.

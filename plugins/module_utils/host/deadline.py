@@ -6,28 +6,37 @@
 from __future__ import annotations
 
 import threading
+import time
 from collections.abc import Callable
-from typing import TypeVar
+from typing import Any, TypeVar
 
 TIMEOUTS_PER_REQUEST = 5
 """Total time for a request, as a multiple of the timeout of each step, such as connecting or reading."""
 
+MIN_PROGRESS_BYTES = 1024 * 1024
+"""A transfer of any length has to make this much progress in the time that a request may take."""
+
 _T = TypeVar("_T")
+
+
+class SlowResponseError(TimeoutError):
+    """The server did not time out, but it sends its response too slowly."""
 
 
 def finish_in_time(request: Callable[[], _T], timeout: float) -> _T:
     """Return the result of `request`, or raise its exception. `timeout` is the timeout of each step in seconds.
 
     Raises:
-        TimeoutError: the request took more than TIMEOUTS_PER_REQUEST times `timeout`. It continues in a daemon thread.
+        SlowResponseError: the request took more than TIMEOUTS_PER_REQUEST times `timeout`. It continues in a daemon
+            thread.
     """
     results: list[_T] = []
-    errors: list[Exception] = []
+    errors: list[BaseException] = []
 
     def run() -> None:
         try:
             results.append(request())
-        except Exception as error:  # noqa: BLE001 - the calling thread raises it
+        except BaseException as error:  # noqa: BLE001 - the calling thread raises it
             errors.append(error)
 
     seconds = TIMEOUTS_PER_REQUEST * timeout
@@ -37,5 +46,34 @@ def finish_in_time(request: Callable[[], _T], timeout: float) -> _T:
     if errors:
         raise errors[0]
     if not results:
-        raise TimeoutError(f"the response was not complete after {seconds:g} seconds")
+        raise SlowResponseError(f"the response was not complete after {seconds:g} seconds")
     return results[0]
+
+
+def require_progress(response: Any, timeout: float) -> None:
+    """Make reads from an `http.client.HTTPResponse` raise SlowResponseError if its body arrives too slowly.
+
+    Use this for a download, whose total duration is unknown. Only the time spent waiting for the server counts.
+
+    Args:
+        timeout: read timeout in seconds. Each MIN_PROGRESS_BYTES may take TIMEOUTS_PER_REQUEST times as long.
+    """
+    stream = getattr(getattr(response, "fp", None), "raw", None)
+    if stream is None:
+        return
+    read_into, seconds = stream.readinto, TIMEOUTS_PER_REQUEST * timeout
+    waited, received = 0.0, 0
+
+    # One read of the response fills a whole buffer, so the check has to run for each read of the socket.
+    def read_checked(buffer: Any) -> Any:
+        nonlocal waited, received
+        if waited > seconds:
+            raise SlowResponseError(f"only {received} bytes of the response arrived in {seconds:g} seconds")
+        start_time = time.monotonic()
+        size = read_into(buffer)
+        waited, received = waited + time.monotonic() - start_time, received + (size or 0)
+        if received >= MIN_PROGRESS_BYTES:
+            waited, received = 0.0, 0
+        return size
+
+    stream.readinto = read_checked

@@ -22,6 +22,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+from ..host.deadline import finish_in_time
 from ..host.directories import open_directory
 from ..host.files import FileError, explain
 from ..times import seconds_until
@@ -138,12 +139,16 @@ def check_plugin(plugin: Mapping[str, str], config: ServerConfig) -> str | None:
 
 def _check_kms(url: str) -> dict[str, Any]:
     """Return whether the KMS responds, and its clock offset. The request has no credentials."""
-    try:
+
+    def read_date() -> str | None:
         parts = urlsplit(url if "://" in url else f"https://{url}")
         connection_type = http.client.HTTPConnection if parts.scheme == "http" else http.client.HTTPSConnection
         with closing(connection_type(parts.hostname or "", parts.port, timeout=CONNECT_TIMEOUT)) as connection:
             connection.request("HEAD", "/")
-            return {"clock_offset": seconds_until(connection.getresponse().getheader("Date"))}
+            return connection.getresponse().getheader("Date")
+
+    try:
+        return {"clock_offset": seconds_until(finish_in_time(read_date, CONNECT_TIMEOUT))}
     except ssl.SSLError as error:
         # Report only OpenSSL's codes 9 ("not yet valid") and 10 ("expired"). Other TLS errors may not affect the
         # server, which may have its own CA or client certificate.

@@ -23,6 +23,7 @@ from functools import partial
 from typing import Any, Optional, Union
 from urllib.parse import urlsplit
 
+from ..host.deadline import finish_in_time, require_progress
 from ..host.untrusted import DataError, ignore_redirects, limit_response
 from .encoding import CHUNK, decode_chunks
 from .errors import (
@@ -170,6 +171,10 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
         if self._namespace and not ROOT_NAMESPACE_PATH.match(url):
             kwargs["headers"] = {**(kwargs.get("headers") or {}), "X-Vault-Namespace": self._namespace}
         send = partial(RawAdapter.request, self, method, url, raise_exception=False, hooks=_HOOKS, **kwargs)
+        timeout = kwargs.get("timeout", self._kwargs["timeout"])
+        # An upload takes as long as the size of its file requires.
+        if not hasattr(kwargs.get("data"), "read"):
+            send = partial(finish_in_time, send, max(timeout) if isinstance(timeout, tuple) else timeout)
         if self._retries:
             send = partial(send_with_backoff, send, self._sleep, kwargs.get("data"))
         attempt = 0
@@ -183,7 +188,6 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
             except DataError as caught:
                 raise invalid_response_error(method, url, self.endpoint, caught) from caught
             except (requests.RequestException, OSError) as caught:
-                timeout = kwargs.get("timeout", self._kwargs["timeout"])
                 error, never_sent = from_exception(caught, method, self.endpoint, url, timeout, bool(self.proxy))
                 repeatable = isinstance(error, VaultUnreachableError) and is_transient(caught)
                 if retries_left <= 0 or not repeatable or not (never_sent or method in SAFE_METHODS):
@@ -354,6 +358,7 @@ class VaultClient:
         headers = {"Accept-Encoding": "identity"}
         response = self._transport.send("GET", f"/v1/{path}", headers=headers, stream=True, timeout=timeout)
         try:
+            require_progress(getattr(response.raw, "_fp", None), first_byte_timeout)
             context = f"GET {path} at {self._transport.endpoint}"
             encoding = str(response.headers.get("Content-Encoding") or "identity")
             yield decode_chunks(self._chunks(response, path, timeout), encoding, context)

@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from typing import Any, Union
 from urllib.parse import urlsplit
 
+from ..host.deadline import SlowResponseError
 from ..host.untrusted import load_json
 from ..tls_errors import explain_certificate_error
 from .errors import (
@@ -128,6 +129,8 @@ def from_exception(
             f"{label}: connected, but no TLS handshake within {connect:g} s. The server is hung, or does not use TLS "
             "on this port."
         ), True
+    if slow := next((cause for cause in causes if isinstance(cause, SlowResponseError)), None):
+        return VaultUnreachableError(f"{label}: {slow}. Check the server and each proxy in front of it."), False
     if any(_is_timeout(cause) for cause in causes):
         return VaultUnreachableError(
             f"{label}: connected, but no response within {read:g} s. The server is hung or overloaded. If it is only "

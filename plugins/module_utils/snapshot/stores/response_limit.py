@@ -1,12 +1,14 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Limit the size of the S3 responses that botocore reads into memory, such as listings and error documents."""
+"""Limit the duration of S3 responses, and the size of those that botocore reads into memory, such as listings."""
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
+from ...host.deadline import MIN_PROGRESS_BYTES, SlowResponseError, finish_in_time, require_progress
 from ...host.untrusted import DataError, join_chunks, reject_negative_chunks
 from ..errors import StoreError
 
@@ -14,8 +16,10 @@ MAX_RESPONSE_BYTES = 16 * 1024 * 1024
 """Size limit in bytes. A listing page with 1,000 keys of the maximum length is smaller than 8 MiB."""
 
 
-def limit_responses(client: Any, label: str) -> None:
-    """Make a botocore client raise StoreError for a response that is too large. Object downloads have no limit.
+def limit_responses(client: Any, label: str, timeout: float) -> None:
+    """Make a botocore client raise StoreError for a response that is too large or too slow.
+
+    Object downloads have no size limit. `timeout` is the client's read timeout in seconds.
 
     botocore has neither an option nor an event for this, so the function wraps the client's HTTP session.
     """
@@ -30,6 +34,7 @@ def limit_responses(client: Any, label: str) -> None:
         response = send(request)
         reject_negative_chunks(getattr(response.raw, "_fp", None))
         if is_download and response.status_code < 300:
+            require_progress(getattr(response.raw, "_fp", None), timeout)
             return response
         try:
             response._content = join_chunks(response.raw.stream(), MAX_RESPONSE_BYTES)  # noqa: SLF001 - no setter
@@ -46,4 +51,15 @@ def limit_responses(client: Any, label: str) -> None:
             raise ConnectionClosedError(endpoint_url=request.url, error=error, request=request) from error
         return response
 
-    session.send = send_with_limit
+    def send_in_time(request: Any) -> Any:
+        upload_bytes = int(request.headers.get("Content-Length") or 0)
+        try:
+            return finish_in_time(partial(send_with_limit, request), timeout * (1 + upload_bytes // MIN_PROGRESS_BYTES))
+        except SlowResponseError as error:
+            # A retry is not safe, because the abandoned request may still read from the same body.
+            raise StoreError(
+                f"Cannot use the response of {label} to a {request.method} request: {error}. Check the service and "
+                "the network. If they are only slow, increase the timeout option of this store."
+            ) from error
+
+    session.send = send_in_time

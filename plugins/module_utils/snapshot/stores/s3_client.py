@@ -14,6 +14,7 @@ from datetime import datetime
 from functools import partial
 from typing import Any
 
+from ...host.deadline import SlowResponseError
 from ...times import parse_retry_after
 from ...tls_errors import explain_certificate_error
 from ..errors import RefusedError, StoreError
@@ -148,7 +149,7 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
         )
     except (BotoCoreError, ValueError) as error:
         raise StoreError(f"Cannot use {label}: {error}. Correct the options of this destination.") from error
-    limit_responses(client, label)
+    limit_responses(client, label, timeout)
     client.meta.events.register_first("needs-retry.s3", partial(_get_rate_limit_delay, retries))
     return client
 
@@ -253,6 +254,9 @@ class Bucket:
         try:
             yield from body.iter_chunks(size)
         except BotoCoreError as error:
+            # botocore wraps the exception of urllib3, which wraps the exception of the socket.
+            if isinstance(cause := getattr(error.__context__, "__context__", None), SlowResponseError):
+                raise self.invalid_response(action, "get_object", str(cause)) from error
             raise self._explain(error, action, "get_object") from error
 
     def _describe(self, action: str, operation: str) -> str:

@@ -1,0 +1,79 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test that a server cannot block a request by sending its response byte by byte, just before each read timeout."""
+
+from __future__ import annotations
+
+import socket
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.host import deadline
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.node_checks import _check_kms
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
+
+TIMEOUT = 5
+"""Long enough that no single read times out on a busy machine."""
+HEADERS = b"HTTP/1.1 200 OK\r\nContent-Length: 100000\r\n\r\n"
+BEGINNINGS = {"headers": b"HTTP/1.1 200 OK\r\nX-Padding: ", "body": HEADERS, "error": HEADERS.replace(b"200", b"403")}
+
+
+@pytest.fixture(params=BEGINNINGS)
+def url(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Iterator[str]:
+    """Provide a server that answers one request slowly. It gives up after 20 seconds, so that a test cannot hang."""
+    monkeypatch.setattr(deadline, "TIMEOUTS_PER_REQUEST", 0.1)
+    stopped = threading.Event()
+
+    def serve() -> None:
+        with suppress(OSError), listener.accept()[0] as connection:
+            connection.recv(65536)
+            connection.sendall(BEGINNINGS[request.param])
+            for _byte in range(400):
+                if stopped.wait(0.05):
+                    return
+                connection.sendall(b"x")
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=serve, daemon=True).start()
+        yield f"http://127.0.0.1:{listener.getsockname()[1]}"
+        stopped.set()
+
+
+def read_from_vault(url: str) -> None:
+    VaultClient(Connection(url, timeout=TIMEOUT, retries=0, proxies={})).request("GET", "sys/leader")
+
+
+def download_from_vault(url: str) -> None:
+    with VaultClient(Connection(url, retries=0, proxies={})).download("sys/storage/raft/snapshot", TIMEOUT) as chunks:
+        list(chunks)
+
+
+def make_s3_options(url: str) -> dict[str, object]:
+    login = {"region": "test", "access_key": "a", "secret_key": "b"}
+    return {"type": "s3", "bucket": "bucket", "endpoint_url": url, "timeout": TIMEOUT, "retries": 0, **login}
+
+
+def list_bucket(url: str) -> None:
+    open_store(make_s3_options(url)).list_snapshots()
+
+
+def read_manifest(url: str) -> None:
+    open_store(make_s3_options(url)).read_manifest("a.snap")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("send", [read_from_vault, download_from_vault, list_bucket, read_manifest])
+def test_slow_response_is_an_error(url: str, send: Callable[[str], None]) -> None:
+    with pytest.raises(CustodesError, match=r"not complete after 0\.5 seconds|arrived in 0\.5 seconds"):
+        send(url)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("url", ["headers"], indirect=True)
+def test_slow_kms_is_a_problem(url: str) -> None:
+    assert _check_kms(url) == {"problem": "SlowResponseError"}
