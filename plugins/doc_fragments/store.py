@@ -172,4 +172,10 @@ options:
           - If the service does not report a matching checksum, the module downloads the copy to verify it.
         type: str
         choices: [auto, sha256, crc32, md5, none]
+      part_size_mib:
+        description:
+          - Size of each part of an upload in MiB. The minimum is V(5), and the default is V(8).
+          - S3 allows 10,000 parts, so the default is enough for a snapshot of 78 GiB. An upload keeps three parts in
+            memory.
+        type: int
 """

@@ -15,8 +15,8 @@ description:
     manifest. Then it renames the file and writes the manifest as C(<name>.json). The file has mode 0600.
   - If a copy is invalid or cannot be read, the module tries the copy in the next store, then the previous snapshot.
     RV(rejected) lists the rejected copies.
-  - To download a snapshot that is flagged, or that was not verified after its upload, you must set O(name) to the name
-    of that snapshot. The module then issues a warning.
+  - To download a snapshot that is flagged, that was not verified after its upload, or whose manifest is archived, you
+    must set O(name) to the name of that snapshot. The module then issues a warning.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.store
@@ -48,7 +48,8 @@ options:
     required: true
   candidates:
     description:
-      - Maximum number of snapshots to try, newest first. Flagged snapshots and damaged manifests do not count.
+      - Maximum number of snapshots to try, newest first. Flagged snapshots, damaged manifests and objects in an archive
+        storage class do not count.
     type: int
     default: 3
   seal_type:
@@ -105,7 +106,7 @@ verified:
   type: bool
   sample: true
 manifest:
-  description: Snapshot manifest. V(null) if there is none.
+  description: Snapshot manifest. V(null) if there is none, or if the store refuses to deliver it.
   returned: success
   type: dict
   sample: {cluster_name: prod, vault_version: 1.21.0, seal_type: awskms, index: 4102, flagged: null}

@@ -25,7 +25,7 @@ from .catalog import (
     list_store,
     sort_newest_first,
 )
-from .errors import SnapshotError, StoreError
+from .errors import RefusedError, SnapshotError, StoreError
 from .generations import describe_later_rekey
 from .manifest import manifest_path, read_manifest, remove_stale_manifest, verify
 from .names import SUFFIX, taken_at
@@ -112,7 +112,7 @@ def fetch(
         seal_type: consider only snapshots whose manifest has this seal type.
 
     Raises:
-        SnapshotError: there is no valid candidate. The message lists each copy and the reason.
+        SnapshotError: there is no valid candidate. The message lists the rejected copies and the reasons.
         FileError: no store can be read, or the file cannot be written.
     """
     copies, unreachable = list_copies(stores, name if name.endswith(SUFFIX) else None)
@@ -145,7 +145,7 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
         seal_type: consider only snapshots whose manifest has this seal type.
 
     Raises:
-        SnapshotError: there is no valid candidate. The message lists each one and the reason.
+        SnapshotError: there is no valid candidate. The message lists the rejected ones and the reasons.
     """
     try:
         is_directory, status = path.is_dir(), path.stat()
@@ -202,7 +202,7 @@ def _find_first_usable(
         chosen: copies, in the order in which they are tried.
         load_copy: function that verifies a copy.
         candidates: maximum number of snapshots to try.
-        by_name: the operator requested this snapshot by name, so it is accepted even if it is flagged.
+        by_name: the operator requested this snapshot by name, so it may be flagged or have an archived manifest.
         skip_newest: skip the newest snapshot that is not flagged.
         seal_type: skip snapshots with a different seal type, unless they were requested by name.
     """
@@ -210,14 +210,19 @@ def _find_first_usable(
     tried: set[str] = set()
     other_seals: list[Copy] = []
     skipped = ""
-    for copy in chosen:
+    # A copy whose manifest the store refuses is queued again with that error, behind the copies that can be compared.
+    queue = [(copy, "") for copy in chosen]
+    for copy, refusal in queue:
         name = copy.entry.name
         if name not in tried and len(tried) >= max(candidates, 1):
             break
         try:
             # A file that is specified by path may have a name that is not valid in a store.
-            manifest = copy.compared_manifest() if is_valid_name(name) else None
+            manifest = copy.compared_manifest() if is_valid_name(name) and not refusal else None
         except FileError as error:
+            if by_name and isinstance(error, RefusedError):
+                queue.append((copy, str(error)))
+                continue
             # Damaged manifests do not count as tried. If they did, a few of them would use up all candidates.
             if not affects_one_item(error):
                 tried.add(name)
@@ -237,12 +242,16 @@ def _find_first_usable(
                 continue
             fetched = load_copy(copy, manifest)
         except (FileError, SnapshotError, _RejectedError) as error:
-            tried.add(name)
+            # Archived snapshots do not count as tried, because they may be newer than the copies in another store.
+            if getattr(error.__cause__, "code", None) != "InvalidObjectState":
+                tried.add(name)
             rejected.append(_reject(copy, str(error)))
         except _CannotWriteError as error:
             raise StoreError(str(error)) from error
         else:
             fetched.rejected = rejected
+            if refusal:
+                fetched.warnings = [f"{name} was not compared with its manifest, and may be flagged. {refusal}"]
             return fetched, rejected
     if other_seals:
         rejected.append(
@@ -363,6 +372,10 @@ def _not_found_message(
     name: str, copies: list[Copy], rejected: list[dict[str, str]], unreachable: list[dict[str, str]]
 ) -> str:
     reasons = [f"{entry['name']} in {entry['store']}: {entry['problem']}" for entry in rejected]
+    if len(omitted := reasons[5:-5]) > 1:
+        reasons[5:-5] = [f"{len(omitted)} more copies were rejected"]
+    if not name.endswith(SUFFIX) and any("InvalidObjectState" in entry["problem"] for entry in rejected):
+        reasons.append("if only a manifest is archived, request the snapshot by name")
     reasons += [f"{entry['store']} could not be read: {entry['problem']}" for entry in unreachable]
     if not reasons:
         reasons.append("there is no snapshot that matches" if copies else "there is no snapshot")

@@ -25,6 +25,7 @@ _BACKUP_ONLY_OPTIONS = {
     "object_lock_mode",
     "object_lock_days",
     "storage_class",
+    "part_size_mib",
 }
 
 ANSIBLE_CFG = """\

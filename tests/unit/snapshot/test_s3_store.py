@@ -181,10 +181,45 @@ def test_upload_has_checksums_and_the_configured_attributes(client: Any, stub: S
         stream()
 
 
-def test_ten_thousand_parts_are_enough_for_a_large_vault() -> None:
-    sizes = [s3_upload.part_size(number) for number in range(1, 10_001)]
-    assert sum(sizes) > 350 * 2**30
-    assert min(sizes) >= 5 * MIB
+class PartCounter:
+    """A bucket that records the size of each part."""
+
+    label = "s3://backups"
+
+    def __init__(self, **options: Any) -> None:
+        self.options = {"checksum": "none", **options}
+        self.sizes: list[int] = []
+
+    def send(self, operation: str, action: str, **arguments: Any) -> dict[str, Any]:
+        if operation == "upload_part":
+            self.sizes.append(len(arguments["Body"].read()))
+        return {"UploadId": "id", "ETag": "tag"}
+
+
+def test_all_parts_have_the_same_size_up_to_the_limit(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Cloudflare R2 refuses to complete an upload with parts of different sizes."""
+    monkeypatch.setattr(s3_upload, "PART", 2)
+    bucket: Any = PartCounter()
+    upload = s3_upload.Upload(bucket, "key", "name", {})
+    upload.write(bytes(20_000))
+    upload.finish()
+
+    assert bucket.sizes == [2] * 10_000
+    with pytest.raises(FileError, match=r"more than 10,000 parts.*Increase part_size_mib"):
+        upload.write(b"x")
+    upload.close()
+
+
+def test_part_size_is_an_option() -> None:
+    bucket: Any = PartCounter(part_size_mib=5)
+    upload = s3_upload.Upload(bucket, "key", "name", {})
+    upload.write(bytes(6 * MIB))
+    upload.finish()
+    upload.close()
+
+    assert bucket.sizes == [5 * MIB, MIB]
+    with pytest.raises(FileError, match=r"sets part_size_mib to 4\. The minimum is 5"):
+        open_store({**OPTIONS, "type": "s3", "part_size_mib": 4})
 
 
 def test_parts_have_the_same_size_for_any_block_size(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -81,6 +81,6 @@ def _check_s3(options: Mapping[str, Any]) -> None:
             raise StoreError(f"{subject} needs {' and '.join(pair)} together. Set both or neither.")
     if "kms_key_id" in options and options.get("server_side_encryption", "aws:kms") != "aws:kms":
         raise StoreError(f"{subject} sets kms_key_id, which requires server_side_encryption aws:kms.")
-    for name, minimum in (("object_lock_days", 1), ("timeout", 1), ("retries", 0)):
+    for name, minimum in (("object_lock_days", 1), ("timeout", 1), ("retries", 0), ("part_size_mib", 5)):
         if options.get(name, minimum) < minimum:
             raise StoreError(f"{subject} sets {name} to {options[name]}. The minimum is {minimum}.")

@@ -35,6 +35,7 @@ OPTIONS: dict[str, dict[str, dict[str, Any]]] = {
         "object_lock_days": {"type": "int"},
         "on_missing_protection": {"type": "str", "choices": ["fail", "warn"]},
         "checksum": {"type": "str", "choices": ["auto", "sha256", "crc32", "md5", "none"]},
+        "part_size_mib": {"type": "int"},
     },
 }
 """Options by type of store."""

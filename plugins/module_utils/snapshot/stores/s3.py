@@ -14,17 +14,21 @@ from typing import Any
 from urllib.parse import quote, urlencode
 
 from ...times import seconds_until
-from ..errors import StoreError
+from ..errors import ManifestError, StoreError
 from ..manifest import MAX_LENGTH, parse_manifest
 from ..names import taken_at
 from .base import LOCK, MANIFEST_SUFFIX, StoredSnapshot, check_name, is_valid_name, sort_newest_first
-from .s3_client import Bucket, S3Error
+from .s3_client import Bucket, S3Error, S3RefusedError
 from .s3_listing import list_pages
 from .s3_preflight import check_bucket
 from .s3_protection import check_object
 from .s3_upload import Upload, UploadedObject, is_stored, put_object
 
 _CHUNK = 1024 * 1024
+
+
+class ArchivedManifestError(S3RefusedError, ManifestError):
+    """A manifest is in an archive storage class. The other snapshots in its store are not affected."""
 
 
 def _utc_now() -> datetime:
@@ -163,6 +167,8 @@ class S3Store:
         except S3Error as error:
             if error.code == "NoSuchKey" or (error.status == 403 and name in self._without_manifest):
                 return None
+            if error.code == "InvalidObjectState":
+                raise ArchivedManifestError(str(error), error.code, error.status, recognized=True) from None
             raise
         data = bytearray()
         try:

@@ -20,10 +20,9 @@ from ..errors import StoreError
 from .s3_client import Bucket, S3Error
 
 PART = 8 * 2**20
-"""Size of a part in bytes. Each upload has three parts in memory, and there can be several uploads."""
+"""Default size of a part in bytes. Each upload has three parts in memory, and there can be several uploads."""
 
-_SMALL_PART_COUNT = 5000
-_LARGE_PART_FACTOR = 8
+_MAX_PARTS = 10_000
 _PARALLEL_UPLOADS = 2
 
 _CHECKSUM_FIELDS = {"sha256": "ChecksumSHA256", "crc32": "ChecksumCRC32", "md5": "ContentMD5", "none": ""}
@@ -68,11 +67,6 @@ class _Part:
         return {"PartNumber": self.number, "ETag": self.tag, **checksum}
 
 
-def part_size(number: int) -> int:
-    """Return the size of a part. S3 allows 10,000 parts. Later parts are larger, so 350 GiB fit in total."""
-    return PART if number <= _SMALL_PART_COUNT else PART * _LARGE_PART_FACTOR
-
-
 class Upload:
     """Collect data and send it in parts, or in a single request if it fits into one part."""
 
@@ -89,6 +83,8 @@ class Upload:
         self._key = key
         self._action = f"upload {name}"
         self._attributes = attributes
+        # The size never changes during an upload, because Cloudflare R2 refuses parts of different sizes.
+        self._part_size: int = (bucket.options.get("part_size_mib") or 0) * 2**20 or PART
         self._part = BytesIO()
         self._number = 1
         self._size = 0
@@ -100,9 +96,15 @@ class Upload:
 
     def write(self, data: bytes) -> None:
         """Write the next bytes. Wait while two parts are being sent. Raise StoreError if a part failed."""
+        limit = _MAX_PARTS * self._part_size
+        if self._size + len(data) > limit:
+            raise StoreError(
+                f"Cannot {self._action} in {self._bucket.label}: it is larger than {limit / 2**30:.1f} GiB, and S3 "
+                f"does not allow more than {_MAX_PARTS:,} parts. Nothing was stored. Increase part_size_mib."
+            )
         rest = memoryview(data)
         while rest:
-            free_bytes = part_size(self._number) - self._part.tell()
+            free_bytes = self._part_size - self._part.tell()
             if not free_bytes:
                 self._send_part()
                 continue
