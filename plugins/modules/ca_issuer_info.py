@@ -60,6 +60,9 @@ issuers:
       for a revoked issuer. It is V(trusted) for a root whose private key this certificate authority does not have, and
       V(old) for the previous SPIRE authority.
     - C(certificate) and its fields are null if the SPIRE bundle does not contain the certificate.
+    - If a certificate is invalid, C(certificate) and its fields are null, C(error) contains the reason, and the module
+      warns. C(id) is empty if only the certificate identifies the issuer. C(state) can be V(unknown) if the module
+      cannot read a Vault issuer.
   returned: success
   type: list
   elements: dict
@@ -73,6 +76,7 @@ issuers:
       not_after: "2036-11-26T04:00:00+00:00"
       fingerprint_sha256: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
       certificate: "-----BEGIN CERTIFICATE-----..."
+      error: null
 """
 
 from typing import Any
@@ -106,7 +110,11 @@ def main() -> None:
 
     def action() -> dict[str, Any]:
         with open_authority(module) as ca:
-            return {"changed": False, "issuers": ca.describe_issuers()}
+            issuers = ca.describe_issuers()
+        for issuer in issuers:
+            if issuer["error"]:
+                module.warn(f"Cannot read the issuer {issuer['id'] or 'without an ID'}: {issuer['error']}")
+        return {"changed": False, "issuers": issuers}
 
     module.run(action)
 

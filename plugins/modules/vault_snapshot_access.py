@@ -56,6 +56,13 @@ options:
     type: list
     elements: str
     default: []
+  secret_id_cidrs:
+    description:
+      - Networks from which a new secret ID can log in. They must be within O(bound_cidrs), if that option is set.
+      - Unlike O(bound_cidrs), this option restricts neither tokens nor the other secret IDs of the AppRole.
+    type: list
+    elements: str
+    default: []
   secret_id_ttl:
     description:
       - Lifetime of a secret ID in seconds. V(0) means that it does not expire. Backups fail once the secret ID expires.
@@ -71,9 +78,10 @@ options:
   current_secret_id:
     description:
       - Secret ID that is in use. If set, O(new_secret_id) creates a new secret ID only if the current one needs
-        replacement. The current one needs replacement if Vault does not know it, if its lifetime differs from
-        O(secret_id_ttl), or if half of its lifetime has passed.
-      - The module does not destroy this secret ID.
+        replacement. The current one needs replacement if Vault does not know it, or if half of its lifetime has passed.
+        It also needs replacement if it does not match O(secret_id_ttl) or O(secret_id_cidrs).
+      - The module does not destroy this secret ID, but it destroys the secret ID that this one replaced. After you
+        install a new secret ID, run the module again with the new secret ID in this option.
     type: str
 """
 
@@ -127,6 +135,7 @@ def main() -> None:
             "role": {"type": "str"},
             "approle_mount": {"type": "str", "default": "approle"},
             "bound_cidrs": {"type": "list", "elements": "str", "default": []},
+            "secret_id_cidrs": {"type": "list", "elements": "str", "default": [], "no_log": False},
             "secret_id_ttl": {"type": "int", "default": 0, "no_log": False},
             "new_secret_id": {"type": "bool", "default": False, "no_log": False},
             "current_secret_id": {"type": "str", "no_log": True},
@@ -150,6 +159,7 @@ def _grant_access(module: SecurityDrModule, client: VaultClient) -> dict[str, ob
     options, write = module.params, not module.check_mode
     role, mount, ttl = options["role"], options["approle_mount"], options["secret_id_ttl"]
     desired_role = approle.snapshot_role(options["policy"], options["bound_cidrs"], ttl)
+    networks = [approle.parse_network(text, "secret_id_cidrs") for text in options["secret_id_cidrs"]]
     if role:
         approle.check_secret_id_ttl(client, mount, ttl)
     changed = approle.set_policy(client, options["policy"], approle.snapshot_policy(options["recovery_role"]), write)
@@ -159,8 +169,9 @@ def _grant_access(module: SecurityDrModule, client: VaultClient) -> dict[str, ob
     changed |= approle.set_role(client, mount, role, desired_role, write)
     role_id, current = approle.role_id(client, mount, role), options["current_secret_id"]
     metadata = approle.look_up_secret_id(client, mount, role, current) if role_id and current else None
-    creates = options["new_secret_id"] and approle.needs_replacement(metadata, ttl, time.time())
-    secret_id = approle.new_secret_id(client, mount, role) if creates and write else None
+    changed |= approle.destroy_replaced(client, mount, role, metadata or {}, write)
+    creates = options["new_secret_id"] and approle.needs_replacement(metadata, ttl, time.time(), networks)
+    secret_id = approle.new_secret_id(client, mount, role, networks, metadata) if creates and write else None
     if secret_id:
         metadata = approle.look_up_secret_id(client, mount, role, secret_id) if ttl else None
     expiry = parse_time((metadata or {}).get("expiration_time"))

@@ -49,6 +49,7 @@ def test_replaces_a_secret_id_only_if_necessary(node: VaultCluster, access: Runn
     assert not run(permanent["secret_id"], 0)["changed"]
     expiring = run(permanent["secret_id"], DAY)
     log_in(node, access, expiring)
+    assert run(expiring["secret_id"], DAY)["changed"], "the replaced secret ID is destroyed"
     kept = run(expiring["secret_id"], DAY)
     assert (kept["changed"], kept["secret_id"]) == (False, None)
     assert kept["secret_id_expires_at"] == expiring["secret_id_expires_at"]
@@ -78,7 +79,24 @@ def test_bounds_are_enforced_idempotent_and_removable(node: VaultCluster, access
     access.check_and_apply_twice(bound_cidrs=["192.0.2.1/32", "192.0.2.2", "198.51.100.0/24", "2001:DB8::1/128"])
     with pytest.raises(hvac.exceptions.InvalidRequest, match="CIDR"):
         log_in(node, access, login)
-    for networks in (["127.0.0.0/8"], []):
+    for networks in (["127.0.0.0/8"], ["0.0.0.0/0", "::/0"], []):
         access.check_and_apply_twice(bound_cidrs=networks)
         log_in(node, access, login)
     assert "Nothing was changed" in access.fails(bound_cidrs=["vault-1"])["msg"]
+
+
+@pytest.mark.both_products
+def test_destroys_a_replaced_secret_id_once_its_successor_is_in_use(node: VaultCluster, access: Runner) -> None:
+    access.options.update(new_secret_id=True, secret_id_cidrs=["127.0.0.1"])
+    other_host, old = access(no_log=True), access(no_log=True, secret_id_cidrs=[])
+    foreign = access(no_log=True, current_secret_id=old["secret_id"], secret_id_cidrs=["192.0.2.1"])
+    with pytest.raises(hvac.exceptions.InvalidRequest, match="CIDR"):
+        log_in(node, access, foreign)
+    new = access(no_log=True, current_secret_id=old["secret_id"])
+    assert access(no_log=True, current_secret_id=new["secret_id"], check=True)["changed"]
+    log_in(node, access, old)
+    assert [access(no_log=True, current_secret_id=new["secret_id"])["changed"] for _run in range(2)] == [True, False]
+    log_in(node, access, new)
+    log_in(node, access, other_host)
+    with pytest.raises(hvac.exceptions.InvalidRequest, match="invalid"):
+        log_in(node, access, old)

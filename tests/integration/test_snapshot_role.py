@@ -195,6 +195,29 @@ def test_only_root_can_read_the_secret_and_the_service_is_sandboxed(site: Site) 
     assert "OK" in exposure.splitlines()[-1], exposure
 
 
+def test_secret_id_is_bound_and_replaced_only_after_a_login(site: Site) -> None:
+    secret_file, role = "/etc/custodes/credentials/vault-secret-id", "auth/approle/role/vault-snapshot"
+    old = site.run("cat", secret_file).strip()
+
+    def look_up(secret: str) -> Any:
+        return site.vault.write_data(f"{role}/secret-id/lookup", data={"secret_id": secret})
+
+    assert look_up(old)["data"]["cidr_list"] == [f"{site.hosts.host('vault-1').address}/32"]
+    refused = site.converge(vault_snapshot_bound_cidrs=["192.0.2.1"])
+    assert refused.rc != 0
+    assert "Cannot log in to Vault from this host" in refused.flat_output
+    assert site.run("cat", secret_file).strip() == old
+    assert look_up(old)["data"]
+    finished = site.converge(vault_snapshot_only_on_leader=False)
+    assert finished.rc == 0, finished.output
+    assert "works from any address, because" in finished.flat_output
+    assert "never expires, because" in finished.flat_output
+    new = site.run("cat", secret_file).strip()
+    assert not [secret for secret in (old, new) if secret in refused.output + finished.output]
+    assert look_up(new)["data"]
+    assert look_up(old).status_code == 204
+
+
 def test_login_of_the_backup_can_only_take_snapshots(site: Site) -> None:
     config = json.loads(site.run("cat", "/etc/custodes/snapshot.json"))["vault"]
     secret = site.run("cat", "/etc/custodes/credentials/vault-secret-id").strip()

@@ -65,7 +65,7 @@ def test_rejected_requests(server: StepCaServer, client: StepCa, tmp_path: Path)
     with pytest.raises(CaError, match="returned HTTP 40"):
         client.sign(name, create_csr("other-host.example.com"), PROVISIONER, server.password)
     other = StepCaServer(tmp_path / "other")
-    with pytest.raises(CaError, match="Check that ca_cert is the step-ca root certificate"):
+    with pytest.raises(CaError, match="Set ca_cert to the CA that issued it"):
         StepCa(server.url, str(other.root_file)).check_health()
     with pytest.raises(CaError, match="Check that step-ca is running"):
         StepCa("https://127.0.0.1:1").check_health()

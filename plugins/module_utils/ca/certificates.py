@@ -52,6 +52,20 @@ def describe_certificate(pem: str, source: str) -> dict[str, Any]:
     }
 
 
+def describe_missing(error: Optional[Exception] = None) -> dict[str, Any]:
+    """Return the fields of `describe_issuer` for an issuer without a usable certificate."""
+    names = ("certificate", "fingerprint_sha256", "subject", "issuer", "serial", "not_after")
+    return {**dict.fromkeys(names), "error": str(error) if error else None}
+
+
+def describe_issuer(pem: str, source: str) -> dict[str, Any]:
+    """Return the certificate fields and ``error``, so that an invalid certificate does not hide other issuers."""
+    try:
+        return {**describe_certificate(pem, source), "error": None}
+    except CaError as error:
+        return describe_missing(error)
+
+
 def total_lifetime(pem: str, source: str) -> float:
     """Return the total lifetime of a certificate in seconds. Raises CaError."""
     certificate = parse_certificate(pem, source)
@@ -64,6 +78,8 @@ def subject_key_id(pem: str, source: str) -> str:
         extension = parse_certificate(pem, source).extensions.get_extension_for_class(x509.SubjectKeyIdentifier)
     except x509.ExtensionNotFound:
         return ""
+    except (ValueError, TypeError, x509.DuplicateExtension, x509.UnsupportedGeneralNameType) as error:
+        raise CaError(f"{source} returned a certificate with an invalid extension: {error}.") from error
     return extension.value.digest.hex()
 
 

@@ -18,7 +18,7 @@ from typing import Any, Optional
 
 from ..host.untrusted import DataError, load_json
 from .authority import NewRoot
-from .certificates import describe_certificate, subject_key_id, to_pem
+from .certificates import describe_issuer, describe_missing, subject_key_id, to_pem
 from .errors import CaError
 
 Run = Callable[[Sequence[str]], tuple[int, str, str]]
@@ -54,24 +54,36 @@ class Spire:
                 slots[slot] = entry
         return slots
 
-    def bundle(self) -> dict[str, tuple[str, bool]]:
-        """Return (PEM, tainted) for each root that workloads trust, keyed by subject key ID. Raises CaError."""
+    def bundle(self, errors: Optional[list[CaError]] = None) -> dict[str, tuple[str, bool]]:
+        """Return (PEM, tainted) for each root that workloads trust, keyed by subject key ID. Raises CaError.
+
+        If `errors` is given, the error of an invalid root is appended to it instead of being raised.
+        """
         response = self._call("bundle", "show").get("x509_authorities")
         if not isinstance(response, list):
             raise CaError(f"{self._program} bundle show returned no x509_authorities. SPIRE 1.12 or newer is required.")
         roots = {}
         for entry in response:
             try:
-                der = base64.b64decode(entry["asn1"], validate=True)
-            except (KeyError, TypeError, ValueError) as error:
-                raise CaError(f"{self._program} bundle show returned a root without a valid certificate.") from error
-            pem = to_pem(der, "spire-server bundle show")
-            roots[subject_key_id(pem, "spire-server bundle show")] = (pem, bool(entry.get("tainted")))
+                pem = self._decode_root(entry)
+                roots[subject_key_id(pem, "spire-server bundle show")] = (pem, bool(entry.get("tainted")))
+            except CaError as error:
+                if errors is None:
+                    raise
+                errors.append(error)
         return roots
+
+    def _decode_root(self, entry: Any) -> str:
+        try:
+            der = base64.b64decode(entry["asn1"], validate=True)
+        except (KeyError, TypeError, ValueError) as error:
+            raise CaError(f"{self._program} bundle show returned a root without a valid certificate.") from error
+        return to_pem(der, "spire-server bundle show")
 
     def describe_issuers(self) -> list[dict[str, Any]]:
         """See CertificateAuthority. Return the authorities in SPIRE's slots, then the other roots in the bundle."""
-        bundle = self.bundle()
+        errors: list[CaError] = []
+        bundle = self.bundle(errors)
         issuers = []
         for slot, entry in self.authorities().items():
             key = entry["authority_id"]
@@ -80,7 +92,7 @@ class Spire:
         issuers += [
             {"id": key, "name": "", "state": "trusted", **_describe(pem)} for key, (pem, _tainted) in bundle.items()
         ]
-        return issuers
+        return issuers + [{"id": "", "name": "", "state": "trusted", **describe_missing(error)} for error in errors]
 
     def prepare(self, root: Optional[NewRoot] = None, dry_run: bool = False) -> tuple[Optional[str], bool]:  # noqa: ARG002
         """See RotatingAuthority. SPIRE's own configuration defines name, lifetime and key, so `root` is not used."""
@@ -166,5 +178,4 @@ def _format_slots(slots: Mapping[str, Mapping[str, Any]]) -> str:
 
 def _describe(pem: str) -> dict[str, Any]:
     # `pem` is empty if an upstream authority signed this authority, which is then not in the bundle.
-    names = ("certificate", "fingerprint_sha256", "subject", "issuer", "serial", "not_after")
-    return describe_certificate(pem, "SPIRE") if pem else dict.fromkeys(names)
+    return describe_issuer(pem, "SPIRE") if pem else describe_missing()

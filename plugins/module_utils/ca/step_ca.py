@@ -12,6 +12,7 @@ Source of paths and fields: smallstep/certificates v0.30.2, ``api/api.go``, ``ap
 
 from __future__ import annotations
 
+import re
 import secrets
 import time
 from collections.abc import Callable, Mapping
@@ -21,7 +22,7 @@ from typing import Any, Optional
 from ..host.deadline import finish_in_time
 from ..host.untrusted import DataError, ignore_redirects, limit_response, load_json
 from ..tls_errors import explain_certificate_error
-from .certificates import describe_certificate
+from .certificates import describe_issuer
 from .errors import CaError
 from .jose import decrypt_key, sign_jwt
 
@@ -84,8 +85,8 @@ class StepCa:
         for state, pem in [("trusted", root) for root in self.roots()] + [
             ("active", intermediate) for intermediate in self.intermediates()
         ]:
-            details = describe_certificate(pem, self.url)
-            issuers.append({"id": details["fingerprint_sha256"], "name": "", "state": state, **details})
+            details = describe_issuer(pem, self.url)
+            issuers.append({"id": details["fingerprint_sha256"] or "", "name": "", "state": state, **details})
         return issuers
 
     def roots(self) -> list[str]:
@@ -200,14 +201,7 @@ class StepCa:
                 "Check that the url option is the address of step-ca."
             ) from error
         except (requests.RequestException, OSError) as error:
-            hint = "Check that step-ca is running."
-            if "CERTIFICATE_VERIFY_FAILED" in str(error):
-                hint = "Check that ca_cert is the step-ca root certificate."
-                explanation = explain_certificate_error(str(error))
-                if explanation and "ca_cert" not in explanation:
-                    hint = f"Cause: {explanation}"
-            # Only the type of the error is shown, as its text may contain parts of the request.
-            raise CaError(f"{method} {request_url} failed ({type(error).__name__}). {hint}") from error
+            raise CaError(f"{method} {request_url} failed ({type(error).__name__}). {_explain(error)}") from error
         try:
             data = load_json(response.content)
         except ValueError:
@@ -228,6 +222,20 @@ class StepCa:
                 "Check that the url option is the address of step-ca."
             )
         return data
+
+
+def _explain(error: Exception) -> str:
+    """Return advice for a recognized error. For other TLS errors, return the reason that OpenSSL reports."""
+    # The complete text is not shown, because it may contain parts of the request.
+    text = str(error)
+    if isinstance(error, requests.exceptions.SSLError):
+        reason = text.rpartition("(Caused by ")[2]
+        match = re.search(r"\[(?:SSL|X509)\b[^\]]*\][^()]*", reason)
+        explanation = explain_certificate_error(reason) if "CERTIFICATE_VERIFY_FAILED" in reason else None
+        return f"Cause: {explanation or (match[0] if match else reason).strip()[:300]}"
+    if "TLS CA certificate bundle" in text:
+        return "The file in ca_cert does not exist on this host."
+    return "Check that step-ca is running."
 
 
 class CaNotFoundError(CaError):

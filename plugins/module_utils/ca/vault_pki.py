@@ -17,13 +17,22 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Optional
 
+from ..host.untrusted import DataError, check_types
 from ..vault.errors import VaultApiError
 from .authority import NewRoot
-from .certificates import describe_certificate, total_lifetime
+from .certificates import describe_issuer, describe_missing, parse_certificate, total_lifetime
 from .errors import CaError
 
 ROOT_KEY_BITS = {"rsa": 4096, "ec": 384}
 """Key types of a root and their sizes in bits, chosen for a lifetime of years."""
+
+_FIELDS = {
+    **dict.fromkeys(("issuer_id", "issuer_name", "issuer_ref", "key_id", "default", "certificate", "issuing_ca"), str),
+    **dict.fromkeys(("revoked", "default_follows_latest_issuer"), bool),
+    "keys": [str],
+    "ca_chain": [str],
+}
+"""Types of the fields that this file uses. See `host.untrusted.check_types`."""
 
 Request = Callable[..., Any]
 """Function like VaultClient.request: takes method, path and ``json=``, returns the response, raises VaultError."""
@@ -61,13 +70,16 @@ class VaultPki:
         return Issuer(
             id=self._require_field(data, "issuer_id", f"issuer/{reference}"),
             name=data.get("issuer_name") or "",
-            certificate=self._require_field(data, "certificate", f"issuer/{reference}"),
+            certificate=data.get("certificate") or "",
             key_id=data.get("key_id") or "",
             revoked=bool(data.get("revoked")),
         )
 
     def issuers(self) -> list[Issuer]:
         """Return all issuers of the mount in the order that Vault lists them."""
+        return [self.issuer(key) for key in self._list_issuer_ids()]
+
+    def _list_issuer_ids(self) -> list[str]:
         try:
             listing = self._call("LIST", "issuers")
         except VaultApiError as error:
@@ -75,7 +87,7 @@ class VaultPki:
             if error.status == 404:
                 return []
             raise
-        return [self.issuer(key) for key in listing.get("keys") or []]
+        return listing.get("keys") or []
 
     def default_issuer_id(self) -> str:
         """Return the ID of the default issuer, or empty if the mount has none."""
@@ -85,7 +97,13 @@ class VaultPki:
         """See CertificateAuthority. The active issuer is the default of the mount."""
         default = self.default_issuer_id()
         rows = []
-        for issuer in self.issuers():
+        for key in self._list_issuer_ids():
+            try:
+                issuer = self.issuer(key)
+            except (CaError, VaultApiError) as error:
+                state = "active" if key == default else "unknown"
+                rows.append({"id": key, "name": "", "state": state, **describe_missing(error)})
+                continue
             if issuer.revoked:
                 state = "retired"
             elif issuer.id == default:
@@ -97,7 +115,7 @@ class VaultPki:
                     "id": issuer.id,
                     "name": issuer.name,
                     "state": state,
-                    **describe_certificate(issuer.certificate, self.mount),
+                    **describe_issuer(issuer.certificate, self.mount),
                 }
             )
         return rows
@@ -139,7 +157,7 @@ class VaultPki:
         """Make an issuer the default and verify the result. Return whether anything changed. A dry run changes nothing.
 
         Raises:
-            CaError: the issuer has no key in this mount or is revoked, or Vault did not store the default.
+            CaError: the issuer has no key, is revoked or has an invalid certificate, or Vault did not store it.
         """
         issuer = self.issuer(reference)
         if not issuer.key_id or issuer.revoked:
@@ -148,6 +166,7 @@ class VaultPki:
                 f"Issuer {reference} of {self.mount} {problem}, so it cannot sign and was not made the default. "
                 "Specify another issuer, or prepare a new one."
             )
+        parse_certificate(issuer.certificate, self.mount)
         if self.default_issuer_id() == issuer.id:
             return False
         if dry_run:
@@ -203,7 +222,7 @@ class VaultPki:
         data = self._call("POST", f"issue/{role}", body)
         certificate = self._require_field(data, "certificate", f"issue/{role}")
         ca_chain = data.get("ca_chain") or [self._require_field(data, "issuing_ca", f"issue/{role}")]
-        return [certificate, *(str(pem) for pem in ca_chain)]
+        return [certificate, *ca_chain]
 
     def _find_roles_using(self, issuer: Issuer) -> list[str]:
         """Return the roles that refer to the issuer by ID or name. Roles that the token cannot read are skipped."""
@@ -233,6 +252,13 @@ class VaultPki:
                 f"{method} {self.mount}/{path} returned no data. "
                 f"Check that {self.mount} is a PKI mount of Vault 1.11 or newer."
             )
+        try:
+            check_types(data, _FIELDS, "data")
+        except DataError as error:
+            raise CaError(
+                f"{method} {self.mount}/{path} returned an invalid response: {error}. "
+                f"Check that {self.mount} is a PKI mount."
+            ) from error
         return data
 
     def _require_field(self, data: Mapping[str, Any], key: str, path: str) -> str:

@@ -58,20 +58,21 @@ def _create_secret_id(client: VaultClient, path: str) -> dict[str, Any]:
         )
     # Unlock the role, because failed logins with a secret ID that is newer than the snapshot may have locked it out.
     # Old versions have no lockout, so an error from the unlock request is ignored.
-    accessor = client.request("GET", "sys/auth")["data"][f"{mount}/"]["accessor"]
-    with suppress(VaultApiError):
-        client.request("POST", f"sys/locked-users/{accessor}/unlock/{quote(role_id)}")
+    accessor = (client.request("GET", "sys/auth").get("data") or {}).get(f"{mount}/", {}).get("accessor")
+    if accessor:
+        with suppress(VaultApiError):
+            client.request("POST", f"sys/locked-users/{accessor}/unlock/{quote(role_id)}")
     secret_id = approle.new_secret_id(client, mount, name)
     return {"auth_method": "approle", "mount_point": mount, "role_id": role_id, "secret_id": secret_id}
 
 
 def _create_token(client: VaultClient, policies: Sequence[str]) -> dict[str, Any]:
-    known = client.request("LIST", "sys/policies/acl")["data"]["keys"]
+    known = (client.request("LIST", "sys/policies/acl").get("data") or {}).get("keys") or []
     # If no policies are given, the token would inherit the root policy.
     if not policies or set(policies) - set(known):
         raise VaultConfigError(f"Cannot create a token with the policies {list(policies)}. Use: {', '.join(known)}.")
     body = {"policies": list(policies), "ttl": LIFETIME, "explicit_max_ttl": LIFETIME, "display_name": "recovery"}
-    return {"token": client.request("POST", "auth/token/create-orphan", json=body)["auth"]["client_token"]}
+    return {"token": client.hvac.adapter.get_login_token(client.request("POST", "auth/token/create-orphan", json=body))}
 
 
 def _revoke_root_token(client: VaultClient) -> None:

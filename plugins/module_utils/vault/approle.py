@@ -6,13 +6,16 @@
 from __future__ import annotations
 
 import ipaddress
+import json
 import re
 from collections.abc import Mapping, Sequence
 from typing import Any, Optional
 
+from ..host.untrusted import DataError, check_types, parse_timestamp
 from ..times import parse_time
 from .client import VaultClient
 from .errors import VaultApiError, VaultConfigError
+from .responses import invalid_response_error
 
 SNAPSHOT_POLICY = """\
 # Take a snapshot, and revoke the token.
@@ -36,6 +39,15 @@ TOKEN_TTL, TOKEN_MAX_TTL = 3600, 4 * 3600
 Each run revokes its token.
 """
 
+_FIELDS = {
+    **dict.fromkeys(("policy", "role_id", "secret_id", "secret_id_accessor", "expiration_time"), str),
+    **{name: [str] for name in ("token_policies", "token_bound_cidrs", "secret_id_bound_cidrs", "cidr_list")},
+    "secret_id_ttl": int,
+    "max_lease_ttl": int,
+    "metadata": {"replaces": str},
+}
+"""Types of the fields that this file uses. These paths depend on the mount, so `responses.SCHEMAS` cannot list them."""
+
 
 def check_role_path(path: str) -> str:
     """Return the path of an AppRole without outer slashes. Raises VaultConfigError if it is invalid."""
@@ -58,10 +70,24 @@ def snapshot_policy(recovery_role: Optional[str] = None) -> str:
     )
 
 
-def _read(client: VaultClient, path: str) -> Optional[dict[str, Any]]:
-    """Return the ``data`` of a path, or None if it does not exist. Raises VaultError."""
+def _call(client: VaultClient, method: str, path: str, body: Any = None, required: str = "") -> dict[str, Any]:
+    """Return the ``data`` of a response. Raises VaultError, also for a wrong type or a missing `required` field."""
+    data: dict[str, Any] = client.request(method, path, json=body).get("data") or {}
     try:
-        return dict(client.request("GET", path).get("data") or {})
+        check_types(data, _FIELDS, "data")
+        if parse_time(data.get("expiration_time")):
+            parse_timestamp(data["expiration_time"])
+    except DataError as error:
+        raise invalid_response_error(method, path, client.connection.url, error) from error
+    if required and not data.get(required):
+        raise invalid_response_error(method, path, client.connection.url, DataError(f"it has no {required}"))
+    return data
+
+
+def _read(client: VaultClient, path: str, body: Any = None, required: str = "") -> Optional[dict[str, Any]]:
+    """Return the ``data`` of a path, or None if it does not exist. A lookup has a `body`. Raises VaultError."""
+    try:
+        return _call(client, "POST" if body else "GET", path, body, required)
     except VaultApiError as error:
         if error.status == 404:
             return None
@@ -114,12 +140,13 @@ def _strip_host_prefix(value: str) -> str:
     return value.removesuffix("/128" if ":" in value else "/32")
 
 
-def _parse_network(text: str) -> str:
+def parse_network(text: str, option: str = "bound_cidrs") -> str:
+    """Return an address or a network in CIDR notation. Raises VaultConfigError."""
     try:
         return str(ipaddress.ip_network(text))
     except ValueError as error:
         raise VaultConfigError(
-            f"Cannot use bound_cidrs: {error}. Nothing was changed. Use a network such as 192.0.2.0/24, or an address."
+            f"Cannot use {option}: {error}. Nothing was changed. Use a network such as 192.0.2.0/24, or an address."
         ) from error
 
 
@@ -158,7 +185,7 @@ def snapshot_role(policy: str, bound_cidrs: Sequence[str], secret_id_ttl: int) -
     Raises:
         VaultConfigError: a network is invalid.
     """
-    networks = [_parse_network(text) for text in bound_cidrs]
+    networks = [parse_network(text) for text in bound_cidrs]
     return {
         "token_policies": [policy],
         "token_no_default_policy": True,
@@ -173,35 +200,59 @@ def snapshot_role(policy: str, bound_cidrs: Sequence[str], secret_id_ttl: int) -
 
 def role_id(client: VaultClient, mount: str, name: str) -> Optional[str]:
     """Return the role ID, or None if the role does not exist. Raises VaultError."""
-    data = _read(client, f"auth/{mount}/role/{name}/role-id")
+    data = _read(client, f"auth/{mount}/role/{name}/role-id", required="role_id")
     return str(data["role_id"]) if data else None
 
 
-def new_secret_id(client: VaultClient, mount: str, name: str) -> str:
-    """Return a new secret ID of the role. Raises VaultError."""
-    response = client.request("POST", f"auth/{mount}/role/{name}/secret-id")
-    return str(response["data"]["secret_id"])
+def new_secret_id(
+    client: VaultClient,
+    mount: str,
+    name: str,
+    networks: Sequence[str] = (),
+    replaces: Optional[Mapping[str, Any]] = None,
+) -> str:
+    """Return a new secret ID of the role. Raises VaultError.
+
+    Args:
+        networks: networks from which this secret ID can log in. They do not restrict its tokens.
+        replaces: result of `look_up_secret_id` for the previous secret ID. Vault stores its accessor with the new
+            secret ID, so that `destroy_replaced` finds it even after an interrupted run.
+    """
+    body: dict[str, Any] = {"cidr_list": list(networks)} if networks else {}
+    if replaces and replaces.get("secret_id_accessor"):
+        body["metadata"] = json.dumps({"replaces": replaces["secret_id_accessor"]})
+    return str(_call(client, "POST", f"auth/{mount}/role/{name}/secret-id", body or None, "secret_id")["secret_id"])
 
 
 def look_up_secret_id(client: VaultClient, mount: str, name: str, secret_id: str) -> Optional[dict[str, Any]]:
     """Return the metadata of a secret ID, or None if the role does not have this secret ID. Raises VaultError."""
-    try:
-        response = client.request("POST", f"auth/{mount}/role/{name}/secret-id/lookup", json={"secret_id": secret_id})
-    except VaultApiError as error:
-        if error.status == 404:
-            return None
-        raise
-    return dict((response or {}).get("data") or {}) or None
+    return _read(client, f"auth/{mount}/role/{name}/secret-id/lookup", {"secret_id": secret_id}) or None
 
 
-def needs_replacement(metadata: Optional[Mapping[str, Any]], ttl: int, now: float) -> bool:
-    """Return whether a secret ID is unknown, has a lifetime other than `ttl`, or has passed half of its lifetime.
+def destroy_replaced(client: VaultClient, mount: str, name: str, metadata: Mapping[str, Any], write: bool) -> bool:
+    """Destroy the predecessor of the secret ID with this metadata. Return whether it existed. Raises VaultError."""
+    accessor = (metadata.get("metadata") or {}).get("replaces")
+    path, body = f"auth/{mount}/role/{name}/secret-id-accessor", {"secret_id_accessor": accessor}
+    if not accessor or not _read(client, f"{path}/lookup", body):
+        return False
+    if write:
+        client.request("POST", f"{path}/destroy", json=body)
+    return True
+
+
+def needs_replacement(
+    metadata: Optional[Mapping[str, Any]], ttl: int, now: float, networks: Sequence[str] = ()
+) -> bool:
+    """Return whether a secret ID is unknown, has another lifetime or other networks, or is past half of its lifetime.
 
     Args:
         metadata: result of `look_up_secret_id`.
         ttl: desired lifetime in seconds. 0 means no expiry. A change to the role does not affect existing secret IDs.
         now: Unix time.
+        networks: desired networks of the secret ID itself.
     """
     if metadata is None or metadata.get("secret_id_ttl") != ttl:
+        return True
+    if not _is_same_value(metadata.get("cidr_list"), list(networks)):
         return True
     return ttl > 0 and parse_time(metadata.get("expiration_time")) - now < ttl / 2

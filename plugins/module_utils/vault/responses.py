@@ -48,6 +48,7 @@ SCHEMAS: Mapping[str, Mapping[str, Any]] = {
     "sys/mounts": _MOUNTS,
     "sys/auth": _MOUNTS,
     "sys/audit": _MOUNTS,
+    "sys/policies/acl": {"data": {"keys": [str]}},
     "sys/internal/ui/mounts": {"data": {"auth": {str: {"accessor": str}}, "secret": {str: {"accessor": str}}}},
     # The collection only compares this response with the response of another node.
     "sys/internal/ui/resultant-acl": {"data": object},

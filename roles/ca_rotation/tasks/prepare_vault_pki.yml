@@ -19,6 +19,11 @@
       changed.
     quiet: true
 
+- name: Fail if the certificate of the old root is invalid
+  ansible.builtin.fail:
+    msg: "Cannot read the old root {{ ca_rotation_old }}: {{ __ca_rotation_old_issuer[0].error }} Nothing was changed."
+  when: __ca_rotation_old_issuer[0].error is not none
+
 - name: Fail if the old root is already retired
   ansible.builtin.assert:
     that: __ca_rotation_old_issuer[0].state != 'retired' or ca_rotation_retire | length > 0

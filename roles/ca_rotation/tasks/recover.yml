@@ -28,6 +28,16 @@
       + __ca_rotation_active_issuers | selectattr('name', 'eq', ca_rotation_new) | list }}
   when: ca_rotation_provider == 'vault_pki'
 
+- name: Fail if the certificate of the new root is invalid
+  ansible.builtin.fail:
+    msg: >-
+      Cannot read the certificate of {{ ca_rotation_new }} in {{ ca_rotation_mount }}. Nothing was changed. See the warning above.
+  when: ca_rotation_provider == 'vault_pki' and not __ca_rotation_pem.new and ca_rotation_new in __ca_rotation_invalid_names
+  vars:
+    __ca_rotation_invalid_issuers: "{{ __ca_rotation_issuers.issuers | selectattr('error') }}"
+    __ca_rotation_invalid_names: >-
+      {{ __ca_rotation_invalid_issuers | map(attribute='id') | list + __ca_rotation_invalid_issuers | map(attribute='name') | list }}
+
 - name: Fail if the new root is not the active issuer
   ansible.builtin.assert:
     that: __ca_rotation_pem.new | length > 0

@@ -32,9 +32,10 @@ vault_snapshot_admin: {}
 vault_snapshot_policy: vault-snapshot
 vault_snapshot_approle: vault-snapshot
 vault_snapshot_approle_mount: approle
-# Networks from which the AppRole can log in. The default is empty, because Vault sees another address if a host is behind NAT or a load balancer.
+# Networks from which the AppRole can log in. If empty, the role binds the secret ID of a Vault node to the IP address in
+# the node's own URL. On other hosts it warns, because it cannot predict the address that Vault sees.
 vault_snapshot_bound_cidrs: []
-# Lifetime of a secret ID in seconds. The default is 0 (no expiry), because only a run of this role can replace a secret ID.
+# Lifetime of a secret ID in seconds. The default is 0 (no expiry, with a warning), because only a run of this role can replace a secret ID.
 vault_snapshot_secret_id_ttl: 0
 
 vault_snapshot_on_calendar: "*-*-* 02:00:00"

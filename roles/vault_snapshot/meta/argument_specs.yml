@@ -70,14 +70,15 @@ argument_specs:
         type: str
         default: approle
       vault_snapshot_bound_cidrs:
-        description: Networks from which the AppRole can log in, such as V(192.0.2.10/32). If empty, there is no
-          restriction.
+        description: >-
+          Networks from which the AppRole can log in, such as V(192.0.2.10/32). If empty, the role binds the secret ID of a Vault node to
+          the IP address in the node's own URL. On other hosts, the secret ID works from any address, and the role warns.
         type: list
         elements: str
         default: []
       vault_snapshot_secret_id_ttl:
         description: >-
-          Lifetime of a secret ID in seconds. V(0) means that it does not expire. Each run of the role replaces a secret ID that has
+          Lifetime of a secret ID in seconds. V(0) means that it does not expire, and the role warns. Each run of the role replaces a secret ID that has
           passed half of its lifetime. If the role does not run before the secret ID expires, backups fail.
         type: int
         default: 0

@@ -26,4 +26,4 @@
 
     - name: Report the failed snapshot
       ansible.builtin.fail:
-        msg: "{{ __vault_snapshot_journal.stdout_lines }}"
+        msg: "{{ __vault_snapshot_journal.stdout_lines | map('custodes.security_dr.hide_secrets') | list }}"

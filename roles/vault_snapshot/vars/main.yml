@@ -21,6 +21,11 @@ __vault_snapshot_approle_options:
   mount_point: "{{ vault_snapshot_approle_mount }}"
   role_id: "{{ (__vault_snapshot_access | default({})).role_id | default('', true) }}"
   secret_id_credential: vault-secret-id
+__vault_snapshot_previous_secret_id: "{{ __vault_snapshot_current_secret_id.content | default('') | b64decode | trim }}"
+__vault_snapshot_secret_id_cidrs: "{{ __vault_snapshot_own_address.stdout_lines | default([]) | select | list }}"
+# The service does not get the proxy variables of Ansible's session, so the login check must not use them either.
+__vault_snapshot_login_options: >-
+  {{ {'proxies': {}} | combine(__vault_snapshot_config.vault | dict2items | rejectattr('key', 'search', '_credential$') | items2dict) }}
 __vault_snapshot_credential_names: >-
   {{ (vault_snapshot_credentials.keys() | list + (['vault-secret-id'] if __vault_snapshot_creates_approle else [])) | sort }}
 __vault_snapshot_directories: >-

@@ -210,7 +210,25 @@ def test_fails_if_vault_does_not_store_the_default_issuer():
         VaultPki(mount).activate("new")
 
 
-@pytest.mark.parametrize("response", [{}, {"data": None}, {"data": []}, {"data": {"issuer_id": "x"}}, "text"])
+@pytest.mark.parametrize("response", [{}, {"data": None}, {"data": []}, {"data": {"certificate": "x"}}, "text"])
 def test_unexpected_response_fails(response):
     with pytest.raises(CaError, match=r"1\.11"):
         VaultPki(lambda *_args, **_kwargs: response).issuer("default")
+
+
+@pytest.mark.parametrize("damage", [{"certificate": "no PEM"}, {"certificate": None}, {"issuer_name": ["x"]}])
+def test_invalid_issuer_hides_no_other_and_is_not_activated(damage):
+    mount = FakePkiMount()
+    mount.issuers = {"bad": {**mount.row("bad", "bad"), **damage}, **mount.issuers}
+    bad, good = VaultPki(mount).describe_issuers()
+    assert (bad["id"], bad["certificate"], good["state"], good["error"]) == ("bad", None, "active", None)
+    assert "invalid" in bad["error"]
+    with pytest.raises(CaError, match="invalid"):
+        VaultPki(mount).activate("bad")
+    assert mount.posts == []
+
+
+@pytest.mark.parametrize("data", [{"keys": 1}, {"keys": [{}]}, {"default": []}, {"ca_chain": 1}, {"issuer_ref": []}])
+def test_wrong_type_in_a_response_fails(data):
+    with pytest.raises(CaError, match="invalid response"):
+        VaultPki(lambda *_args, **_options: {"data": data}).describe_issuers()

@@ -156,3 +156,13 @@ def test_unexpected_response_fails(response: tuple[int, str, str], message: str)
 def test_unexpected_bundle_fails(roots: Any) -> None:
     with pytest.raises(CaError, match="bundle show"):
         Spire(lambda _command: (0, json.dumps({"x509_authorities": roots}), "")).bundle()
+
+
+@pytest.mark.parametrize("entry", [{"asn1": "AAAA"}, {}, 1])
+def test_invalid_root_hides_no_other(server: Server, entry: Any) -> None:
+    server.roots = {"bad": entry, **server.roots}
+    good, bad = Spire(server).describe_issuers()
+    assert (good["state"], good["error"], bad["certificate"]) == ("active", None, None)
+    assert bad["error"]
+    with pytest.raises(CaError):
+        Spire(server).retire("bad")

@@ -96,9 +96,13 @@ def test_pagination_ends_even_if_a_cursor_repeats() -> None:
         ({"1.0/sign": (201, {"certChain": [1]})}, "returned no certificate"),
         ({"1.0/sign": (201, None)}, "not JSON"),
         ({"1.0/sign": requests.ConnectionError("refused")}, "Check that step-ca is running"),
-        (
-            {"1.0/sign": requests.exceptions.SSLError("CERTIFICATE_VERIFY_FAILED")},
-            "Check that ca_cert is the step-ca root certificate",
+        *(
+            ({"1.0/sign": requests.exceptions.SSLError(f"url: /x (Caused by SSLError(1, '[SSL: {text} (a.c)'))")}, end)
+            for text, end in (
+                ("CERTIFICATE_VERIFY_FAILED] self-signed certificate", "Set ca_cert to the CA that issued it.$"),
+                ("CERTIFICATE_VERIFY_FAILED] CA key too weak", "CA key too weak$"),
+                ("WRONG_VERSION_NUMBER] wrong version number", "wrong version number$"),
+            )
         ),
         ({"provisioners?limit=100": make_provisioner_page()}, "Available provisioners: none"),
         (
@@ -139,8 +143,9 @@ def test_describe_issuers(tmp_path: Path) -> None:
     assert [issuer["state"] for issuer in make_client(Session(roots={"crts": [pem]})).describe_issuers()] == ["trusted"]
     with pytest.raises(CaError, match="returned no certificates"):
         make_client(Session(roots={"crts": None})).roots()
-    with pytest.raises(CaError, match=r"https://ca.example.com returned"):
-        make_client(Session(roots={"crts": ["no PEM"]})).describe_issuers()
+    bad, good = make_client(Session(roots={"crts": ["no PEM", pem]})).describe_issuers()
+    assert "returned an invalid PEM certificate" in bad["error"]
+    assert (bad["certificate"], good["certificate"], good["error"]) == (None, pem, None)
 
 
 def test_each_request_has_a_new_key() -> None:

@@ -115,3 +115,21 @@ def test_policy_grants_no_write_access_to_data() -> None:
     rules = approle.snapshot_policy("auth/approle/role/recovery").splitlines()
     writable = [rule.split('"')[1] for rule in rules if any(name in rule for name in ("create", "update", "delete"))]
     assert [path.rpartition("/")[2] for path in writable] == ["revoke-self", "lookup", "lookup"]
+
+
+@pytest.mark.parametrize(
+    ("method", "path", "data"),
+    [
+        ("GET", ROLE, {"token_policies": [1]}),
+        ("GET", ROLE, {"token_policies": 1}),
+        ("GET", f"{ROLE}/role-id", {"other": 1}),
+        ("GET", f"{ROLE}/role-id", {"role_id": []}),
+        ("POST", f"{ROLE}/secret-id", None),
+        ("POST", f"{ROLE}/secret-id/lookup", {"metadata": "text"}),
+        ("POST", f"{ROLE}/secret-id/lookup", {"secret_id_ttl": 0, "expiration_time": "9999-12-31T23:59:59-23:00"}),
+    ],
+)
+def test_rejects_an_invalid_response(access: Runner, vault: FakeVault, method: str, path: str, data: Any) -> None:
+    vault.on("POST", f"{ROLE}/secret-id/lookup", {"data": None})
+    vault.clear(method, path).on(method, path, {"data": data})
+    assert "invalid response" in access.fails(new_secret_id=True, no_log=True, current_secret_id="s3cr3t")["msg"]
