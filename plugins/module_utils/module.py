@@ -15,7 +15,7 @@ from ansible.module_utils.basic import AnsibleModule, env_fallback, missing_requ
 from .errors import CustodesError
 from .options import empty_items, empty_options
 from .redaction import Redactor, describe_options
-from .text import escape_message
+from .text import escape_message, escape_result
 from .vault.products import variable_names
 
 # `vault.client` imports hvac and requests. A module that does not connect to Vault would spend a sixth of its time on
@@ -89,7 +89,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         shared_spec = {**(CONNECTION_SPEC if vault else {}), **(AUTH_SPEC if login and vault else {})}
         super().__init__(argument_spec={**shared_spec, **argument_spec}, supports_check_mode=True, **kwargs)
         # Escaping changes a secret that has control characters. Ansible must mask the escaped form too.
-        self.no_log_values.update([escape_message(value) for value in self.no_log_values])
+        self.no_log_values.update([*map(escape_message, self.no_log_values), *map(escape_result, self.no_log_values)])
         if message := self._empty or empty_items(self.argument_spec, self.params):
             self.fail_json(msg=message, error_type="OptionError")
         if vault:
@@ -118,7 +118,9 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         # Every result passes through this method, including the failures of argument validation.
         params = getattr(self, "params", {})
         invocation = {"module_args": describe_options(self.argument_spec, params)}
-        super()._return_formatted({**Redactor(params).result(kwargs), "invocation": invocation})
+        result = {**Redactor(params).result(kwargs), "invocation": invocation}
+        # The secrets that vault_secret_info returns to a task with no_log must stay exact.
+        super()._return_formatted(escape_result(result, keep="values" if self.hides_output else None))
 
     def warn(self, warning: str, **kwargs: Any) -> None:
         """Report a warning, without control characters and without the secrets that are inside the options."""

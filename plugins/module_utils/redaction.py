@@ -10,7 +10,9 @@ host names and ``true``. Instead, the invocation shows only the values that are 
 
 from __future__ import annotations
 
+import base64
 import re
+import shlex
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 from urllib.parse import unquote
@@ -24,12 +26,15 @@ _CONFIDENTIAL_NAME = (
     r"(?i)(?!cert_auth_private_key\Z)"  # This option holds a path.
     r"(?:.*[_.-])?(?:\w*password|passwd|pass|passphrase|pwd|secret[_-]id|\w*token|jwt|pin|"
     r"credentials|authorization|cookie|"
+    # These are the credential headers of vendors.
+    r"x-[\w-]*(?:key|auth)|x-honeycomb-team|uptrace-dsn|(?:app|application|license|subscription)-key|"
     # In an Alertmanager receiver, options such as url_secret hold the name of a secret.
     r"(?<!url_)(?<!key_)(?<!token_)(?<!password_)secret|"
     r"(?:api|auth|secret|private|current|previous|routing|service|account|shared|secret[_-]access)[_-]?key)"
     r"|secrets|SetCredential"
 )
 _CONFIDENTIAL_PARAMETER = r"(?i)(?:.*[_.-])?(?:key|sig|signature|auth|code|secret)"
+_ID_HEADER = r"(?i)(?:id|tenant|host)\Z"
 _URL = r"""\b[A-Za-z][A-Za-z0-9+.-]{0,20}://[^\s"'<>]+"""
 _HOST = r"(?:[\w.-]*|\[[\w:.%]+\])(?::\d+)?"
 _URL_OPTION = r"(?:.*_)?(?:urls?|uri|proxy|proxies|nodes|address|endpoint)"
@@ -48,6 +53,15 @@ _VALUE = rf"""(?:"((?:[^"\\\n]|\\.)*)"|'([^'\n]*)'|(?:{_SCHEME} +)?([^\s"'&,;]+)
 _INDIRECT_VALUE = r"[$%@{\[].*|(~|\.\.?)?(/[\w.-]+)+|null|true|false"
 # The value is in a lookahead, so that the search also finds the inner assignment of Environment=TOKEN=value.
 _ASSIGNMENT = rf"""(?<![\w.-])([\w.-]{{1,80}})(?:["']?[ \t]*[=:][ \t]*|(?<=\w)[ \t]+)(?={_VALUE})"""
+# The meaning of a short option depends on the program: -p is also a port, or the beginning of -print.
+_ARGUMENTS = r"(?: +[^\s;|&]+){0,40}?"
+_PASSWORD_OPTION = (
+    rf"(?<![\w.-])(?:(?:mysql\w*|mariadb[\w-]*|7z[ar]?){_ARGUMENTS} +(?:-p|(?='-p))|sshpass +-p *"
+    rf"|(?:mongo\w*|(?:docker|podman|helm registry|oc|az) login){_ARGUMENTS} +-p *"
+    rf"|(?:redis|valkey)-cli{_ARGUMENTS} +-a +|ldap[a-z]+{_ARGUMENTS} +-w *|(?:ipmitool|sqlcmd){_ARGUMENTS} +-P *"
+    rf"""|curl{_ARGUMENTS} +-[uU] *(?=\w)[^\s:]+:)(?:'(?:-p)?([^']*)'|"([^"]*)"|([^\s"']+))"""
+)
+_ATTACHED_PASSWORD = r"""(?<!\S)-p["']?(?!(?:[a-z-]*|[\d:.]+);?(?!\S)|[$/])([^\s"']+)"""  # noqa: S105 - a pattern
 _REFERENCE = ("env://", "file://", "${", HIDDEN)
 _COMMAND_OPTIONS = frozenset({"command", "commands"})
 _OPAQUE_OPTIONS = _COMMAND_OPTIONS | {"query", "role_id", "config", "validation_config", "extra_config", "unit"}
@@ -69,11 +83,14 @@ class _Url(NamedTuple):
     def parse(cls, url: str) -> _Url:
         """Split a URL. The scheme is optional, and the password may contain delimiters."""
         scheme = match[0] if (match := re.match(r"[\w+.-]+://", url)) else ""
-        rest, user_info = url[len(scheme) :], ""
+        rest, end = url[len(scheme) :], 0
         authority = re.split(r"[/?#]", rest)[0]
         if "@" in rest and not re.fullmatch(_HOST, authority):
             end = (authority if "@" in authority else rest).rindex("@") + 1
-            user_info, rest = rest[:end], rest[end:]
+        # In user:123/word@host and user:a@b/word@host, the beginning of the password looks like a port or a host.
+        match = re.match(r"[^/?#:\[]*:[^/?#]*/(?![a-z._-]*\d{0,2}/)[^?#]*[^/?#]@", rest)
+        end = max(end, match.end() if match else 0)
+        user_info, rest = rest[:end], rest[end:]
         host = re.split(r"[/?#]", rest)[0]
         path = re.split(r"[?#]", rest[len(host) :])[0]
         return cls(scheme, user_info, host, path, rest[len(host) + len(path) :])
@@ -142,7 +159,7 @@ class Redactor:
                 continue
             secrets = _find_secrets(path, text)
             if _COMMAND_OPTIONS.intersection(path):
-                secrets += re.findall(_TOKEN, text)
+                secrets += re.findall(_TOKEN, text) + re.findall(_ATTACHED_PASSWORD, text)
             for url in _find_urls(path[-1], text):
                 secrets += self._add_url(url)
             for secret in secrets:
@@ -162,13 +179,28 @@ class Redactor:
             start = url.path.index(segments[0]) if segments else len(url.path)
             shown = "/" if segments else url.path + url.query[0]
             self._url_beginnings[url.host + (url.path + url.query)[: start + 2]] = f"{url.host}{shown}{HIDDEN}"
-        return [part for part in (*segments, *re.split(r"[?#&=]", url.query)) if len(part) > 15]
+        secrets = [part for part in (*segments, *re.split(r"[?#&=]", url.query)) if len(part) > 15]
+        # Libraries split a URL at the first delimiter in its password, and report the parts as a port and a path.
+        user, _colon, password = url.user_info[:-1].partition(":")
+        if len(parts := re.split(r"[/?#]", password)) > 1:
+            secrets += [*parts, f"'{parts[0]}'", f"{user}:{parts[0]}"]
+        return secrets
+
+    def _hide_basic_credentials(self, match: re.Match[str]) -> str:
+        # Decoding also recognizes credentials that a message has shortened.
+        scheme, encoded = match[1] or "", match[2]
+        decoded = base64.b64decode(encoded[: len(encoded) // 4 * 4]).decode(errors="replace")
+        start = decoded.partition(":")[2][:MIN_SECRET_LENGTH]
+        is_known = len(start) == MIN_SECRET_LENGTH and any(start in secret for secret in self._in_text)
+        return scheme + HIDDEN if is_known or (scheme and re.match(r"[ -~]*:", decoded)) else match[0]
 
     def text(self, text: str) -> str:
         """Return a message without the secrets of the options, Vault tokens, and the user info of any URL."""
+        text = re.sub(r"((?i:basic) +)?([A-Za-z\d+/]{6,})={0,2}", self._hide_basic_credentials, text)
         for beginning, replacement in self._url_beginnings.items():
             text = re.sub(rf"{re.escape(beginning)}[^\s\"']*(?<![.,:;)])", replacement.replace("\\", ""), text)
         text = re.sub(_VAULT_TOKEN, HIDDEN, _replace(text, self._in_text))
+        text = re.sub(_URL, lambda url: _hide_user_info(_Url.parse(url[0])), text)
         return re.sub(r"(?<=://)[^\s/\"']+@", f"{HIDDEN}@", text)
 
     def result(self, value: Any, key: str = "") -> Any:
@@ -207,6 +239,10 @@ def hide_in_file(content: str, *, is_message: bool = False) -> str:
     return re.sub(_URL, lambda url: hide_url(url[0]) if _may_hold_secret(_Url.parse(url[0])) else url[0], content)
 
 
+def _hide_user_info(url: _Url) -> str:
+    return "".join(url._replace(user_info=url.user_info and f"{HIDDEN}@"))
+
+
 def _may_hold_secret(url: _Url) -> bool:
     return bool(url.user_info or url.query.startswith("?") or looks_like_token(url.path))
 
@@ -228,6 +264,8 @@ def _walk(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], 
             yield from _walk(item, path)
             if isinstance(previous, str) and previous.startswith("-") and isinstance(item, str):
                 yield path, f"{previous} '{item}'"
+        if _COMMAND_OPTIONS.intersection(path):
+            yield from ((path, match[0]) for match in re.finditer(_PASSWORD_OPTION, shlex.join(map(str, value))))
     elif isinstance(value, (str, int)) and not isinstance(value, bool):
         yield path, str(value)
 
@@ -249,8 +287,9 @@ def _find_secrets(path: tuple[str, ...], text: str) -> list[str]:
         return []
     if re.fullmatch(_CONFIDENTIAL_NAME, path[-1]) or "PRIVATE KEY-----" in text:
         return [text]
-    if any("header" in name.lower() and re.fullmatch(_CONFIDENTIAL_NAME, key) for name, key in zip(path, path[1:])):
-        return [] if path[-1] == "files" else [text]
+    for header in (key for name, key in zip(path, path[1:]) if "header" in name.lower()):
+        if re.fullmatch(_CONFIDENTIAL_NAME, header) or (looks_like_token(text) and not re.search(_ID_HEADER, header)):
+            return [] if path[-1] == "files" else [text]
     secrets = [secret for _span, secret in _find_assignments(text)] + re.findall(_VAULT_TOKEN, text)
     if _COMMAND_OPTIONS.intersection(path):
         secrets += _find_in_argument(text)
@@ -266,6 +305,8 @@ def _find_secrets(path: tuple[str, ...], text: str) -> list[str]:
 def _find_in_argument(text: str) -> Iterator[str]:
     """Yield the key shares, the tokens in URL paths, and the complete password in one argument of a command."""
     yield from re.findall(_KEY_SHARE, text)
+    passwords = map("".join, re.findall(_PASSWORD_OPTION, text))
+    yield from (password for password in passwords if not re.fullmatch(_INDIRECT_VALUE, password))
     for url in _find_urls("", text):
         yield from re.findall(_TOKEN, url.path)
     # No shell splits an argument, so characters such as & and ; belong to the value.
@@ -283,7 +324,9 @@ def _find_assignments(text: str, *, quotes_are_literal: bool = False) -> Iterato
     for match in re.finditer(_ASSIGNMENT, text):
         name, group = match[1], match.lastindex or 0
         value, is_option = match[group], name.startswith("-")
-        if match.start() < position or not (is_option or re.search("[=:]", match[0])):
+        # Fluent Bit separates the name and the value of a header with a space.
+        is_header = re.search(r"(?i)\n[ \t]*header[ \t]+\Z", text[max(0, match.start() - 40) : match.start()])
+        if match.start() < position or not (is_option or is_header or re.search("[=:]", match[0])):
             continue
         is_literal = quotes_are_literal and text[match.start(group) - 1] in "\"'" and not value.startswith("/")
         if not value or value.startswith(_REFERENCE) or (not is_literal and re.fullmatch(_INDIRECT_VALUE, value)):

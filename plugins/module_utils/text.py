@@ -5,6 +5,13 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Mapping
+from typing import Any
+
+# These are the control characters except tabs and line breaks, the controls of the text direction, and surrogates.
+_CONTROL = r"\r(?!\n)|[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]"
+
 
 def escape_line(value: object) -> str:
     """Return a value as one line. Control characters, including line breaks, become escape sequences."""
@@ -18,6 +25,22 @@ def escape_message(value: object) -> str:
     """Return a value like `escape_line`, but keep its line breaks and tabs."""
     lines = str(value).replace("\r\n", "\n").split("\n")
     return "\n".join("\t".join(map(escape_line, line.split("\t"))) for line in lines)
+
+
+def escape_result(value: Any, keep: str | None = None) -> Any:
+    """Return a copy of a module's result without characters that control a terminal, so that roles can show any field.
+
+    Roles also pass results on as data. Unlike `escape_message`, this function therefore keeps line endings and unusual
+    spaces, which a path may contain. The values of the key `keep` stay unchanged.
+    """
+    if isinstance(value, Mapping):
+        return {
+            escape_result(key): item if keep and key == keep else escape_result(item, keep)
+            for key, item in value.items()
+        }
+    if isinstance(value, (list, tuple)):
+        return [escape_result(item, keep) for item in value]
+    return re.sub(_CONTROL, lambda match: escape_line(match[0]), value) if isinstance(value, str) else value
 
 
 def escape_markdown(value: object) -> str:

@@ -67,3 +67,17 @@ def test_roles_refuse_inline_secrets_and_follow_no_redirect(tmp_path: Path) -> N
     ):
         assert message in finished.flat_output, finished.output
     assert (paths, manifest.exists()) == (["/vault.zip"], False)
+
+
+def test_a_failed_start_command_shows_its_reason_but_not_the_command(tmp_path: Path) -> None:
+    playbook = tmp_path / "play.yml"
+    play = {"hosts": "localhost", "gather_facts": False, "tasks": [include("vault_quorum", "start")]}
+    playbook.write_text(yaml.safe_dump([play]))
+    variables = {
+        "ansible_become": False,
+        "vault_recovery_start_command": f": unrecognized; printf 'unit is masked \\033[2J %s' {SECRET} >&2; exit 5",
+    }
+    finished = Playbook(variables, tmp_path / "run", None, str(playbook), FORKED_MODULES).run("-vvvv")
+    for text in (SECRET, "unrecognized", "\x1b[2J"):
+        assert text not in finished.output
+    assert "failed with status 5: unit is masked \\x1b[2J (hidden)" in finished.flat_output, finished.output

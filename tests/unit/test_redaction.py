@@ -5,7 +5,9 @@
 
 from __future__ import annotations
 
+import base64
 import json
+import re
 from pathlib import Path
 from typing import Any
 
@@ -20,6 +22,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from unit.planted_secrets import SECRET
 from unit.test_secrets_stay_hidden import run
+from unit.test_task_paths import load_tasks
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -31,7 +34,12 @@ ROOT = Path(__file__).resolve().parents[2]
         {"destinations": [{"secret_key": "/sesame"}]},
         {"proxies": {"https": "user:sesame@proxy:3128"}},
         {"proxy_url": "http://user:ses/ame@proxy:3128"},
+        {"proxy_url": "http://user:123/sesame@proxy:3128"},
         {"url": "https://sesame@host"},
+        {"http_headers": {"X-Honeycomb-Team": {"values": ["sesame"]}}},
+        {"http_headers": {"X-Vendor": {"values": ["sesame0123456789abcdef"]}}},
+        {"headers": {"DD-APPLICATION-KEY": "sesame"}},
+        {"config": "[OUTPUT]\n  Header DD-API-KEY sesame\n"},
         {"uri": "/ingest?api_key=sesame"},
         {"params": {"token": ["sesame"]}},
         {"http_headers": {"X-Api-Key": {"values": ["sesame"]}}},
@@ -58,6 +66,7 @@ def test_finds_and_hides_a_secret(value: dict[str, Any]) -> None:
         {"secret_id_credential": "vault-secret-id", "role_id": "name", "token_file": "name", "kms_key_id": "name"},
         {"authorization": {"type": "Bearer", "credentials_file": "/etc/token"}, "params": {"format": ["prometheus"]}},
         {"http_headers": {"X-Api-Key": {"files": ["/etc/key"]}, "X-Scope-OrgID": {"values": ["tenant"]}}},
+        {"http_headers": {"X-Scope-OrgID": {"values": ["0123456789abcdef01234567"]}}},
         {"uri": "/ingest?token=${TOKEN}&format=json", "token_env": "TOKEN", "current_key": "env://KEY"},
         {"unit": "LoadCredential=pager-token:/etc/custodes/credentials/pager-token\n"},
         {"command": ["ansible-playbook", "--vault-password-file", "/etc/password", "--private-key", "/etc/key"]},
@@ -168,6 +177,14 @@ KEY_SHARE = "Sesame0/Planted1+Key2Share3/Of4The5+TestOnly"
         ["env", "PGPASSWORD=long;Sesame"],
         ["curl", "-H", "Authorization: ApiKey Sesame"],
         ["curl", "-H", "X-Auth-Key: Sesame"],
+        ["curl", "-H", "X-Honeycomb-Team: Sesame"],
+        ["curl", "-uuser:Sesame"],
+        ["/usr/bin/mysql", "-u", "root", "-pSesame"],
+        ["mysqldump", "-pOpen Sesame"],
+        ["sh", "-c", "mysql -p'Open Sesame' db"],
+        ["sshpass", "-p", "Sesame"],
+        ["redis-cli", "-a", "Sesame"],
+        ["docker", "login", "-p", "Sesame"],
     ],
     ids=lambda command: command[-1][:24],
 )
@@ -199,6 +216,8 @@ def test_diff_hides_private_keys_and_quoted_passwords() -> None:
     [
         {"vault": {"cert_auth_private_key": "/etc/tls/client.key"}},
         {"command": ["ansible-playbook", "--private-key", "~/.ssh/id_ed25519"]},
+        {"command": ["sh", "-c", 'mysql -p"$PASSWORD" -P3306; mysql -p database; find . -print; ssh -p2222 host']},
+        {"command": ["sshpass", "-f", "/etc/password", "ssh", "-p", "2222", "host"]},
         {"command": ["sh", "-c", 'TOKEN="$(cat /etc/token)" tool --password="$PASSWORD"']},
     ],
     ids=str,
@@ -216,3 +235,51 @@ def test_messages_keep_the_cause_of_an_error() -> None:
     )
     url = "https://host/v1/sys/health?standbyok=true"
     assert redaction.Redactor({"command": ["curl", url]}).text(url) == "https://host/v1/sys/health?(hidden)"
+
+
+def test_a_password_attached_to_an_option_of_an_unknown_program_is_hidden_but_not_refused() -> None:
+    options = {"command": "tool -pSesame"}
+    assert hide_secrets("+ tool -pSesame: refused Sesame", options) == "+ tool -p(hidden): refused (hidden)"
+    assert redaction.find_inline_secrets(options) == []
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"url_username": "user", "url_password": "open sesame?"},
+        {"backends": [{"user": "user", "password": "open sesame?"}]},
+        {"url": "https://user:open%20sesame%3F@host"},
+        {"command": ["curl", "-u", "user:open sesame?"]},
+    ],
+    ids=str,
+)
+def test_hides_basic_credentials_that_a_server_repeats(options: dict[str, Any]) -> None:
+    encoded = base64.b64encode(b"user:open sesame?").decode()
+    assert redaction.Redactor(options).text(f"got {encoded}, {encoded[:-5]}") == "got (hidden), (hidden)"
+    assert redaction.Redactor({}).text(f"Basic authentication: Basic {encoded}") == (
+        "Basic authentication: Basic (hidden)"
+    )
+
+
+@pytest.mark.parametrize("password", ["Ses/ame", "123/Sesame", "/Sesame", "a@b/Sesame", "Ses/a/me", "Ses#ame"])
+def test_hides_a_url_password_with_delimiters(password: str) -> None:
+    url = f"https://user:{password}@host/path"
+    assert redaction.hide_url(url) == "https://(hidden)@host/(hidden)"
+    assert redaction.Redactor({}).text(f"GET {url}") == "GET https://(hidden)@host/path"
+    assert "Ses" not in redaction.Redactor({"url": url}).text(
+        f"nonnumeric port: '{password.split('/', maxsplit=1)[0]}'"
+    )
+
+
+@pytest.mark.parametrize("url", ["https://vault:8200/v1/login/a@b.c", "http://h:1/?q=a@b", "http://h:1/@scope/name"])
+def test_an_at_sign_in_a_path_is_not_a_password(url: str) -> None:
+    assert redaction.find_inline_secrets({"url": url}) == []
+    assert redaction.Redactor({}).text(url) == url
+
+
+def test_no_task_shows_a_command_of_the_operator() -> None:
+    for file, task in load_tasks():
+        if re.search(r"[_.]command\b", str([task.get(f"ansible.builtin.{name}") for name in ("raw", "shell")])):
+            pytest.fail(f"{file}: -vvv shows a raw command even with no_log. Use hidden_command.")
+        if re.search(r"[_.]command\b", str(task.get("ansible.builtin.command"))):
+            assert task.get("no_log") is True, file

@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 from ansible.module_utils.testing import patch_module_args
+from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.agent import watchdog
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import rollout
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report import render_markdown
@@ -77,3 +78,21 @@ def test_module_escapes_its_message_and_still_hides_secrets(capsys: pytest.Captu
     with patch_module_args({"password": "hidden\r"}), pytest.raises(SystemExit):
         SecurityDrModule({"password": {"no_log": True}}, vault=False).fail_json(msg="\x1b[2J hidden\r.")
     assert json.loads(capsys.readouterr().out)["msg"] == "\\x1b[2J (hidden)."
+
+
+@pytest.mark.parametrize("no_log", [False, True])
+def test_module_escapes_its_whole_result_except_secret_values(no_log: bool, capsys: pytest.CaptureFixture[str]) -> None:
+    kept = {"path": "/a\u00a0b\u3000ä", "content": "a\r\n\tb\n"}
+    with patch_module_args({"password": "hid\x1b\u00a0den", "_ansible_no_log": no_log}), pytest.raises(SystemExit):
+        SecurityDrModule({"password": {"no_log": True}}, vault=False).exit_json(
+            nodes=[{"\x9b": ("\x1b[2J\r\u202e\ud800",)}], echo="hid\x1b\u00a0den", secrets=[{"values": "\x1b"}], **kept
+        )
+    result = json.loads(capsys.readouterr().out)
+    assert result["nodes"] == [{"\\x9b": ["\\x1b[2J\\r\\u202e\\ud800"]}]
+    assert result["secrets"] == [{"values": "\x1b" if no_log else "\\x1b"}]
+    assert "hid" not in result["echo"]
+    assert {name: result[name] for name in kept} == kept
+
+
+def test_hide_secrets_escapes_the_output_of_other_modules() -> None:
+    assert hide_secrets("\x1b[2J") == "\\x1b[2J"

@@ -25,7 +25,7 @@
 - name: Scan the host again
   ansible.builtin.command:
     argv: "{{ dr_drill_host_detection_command }}"
-  no_log: "{{ {'command': dr_drill_host_detection_command} | custodes.security_dr.inline_secrets | length > 0 }}"
+  no_log: true
   delegate_to: "{{ dr_drill_host_detection_host }}"
   become: "{{ dr_drill_host_detection_fault.become | default(true) }}"
   changed_when: true

@@ -3,7 +3,8 @@
 # possibly long ago. Another cluster may have been initialized on these hosts since then, so the tasks delete data only from
 # clusters that a drill created.
 - name: Start Vault on the DR cluster, because a killed drill may have stopped Vault
-  ansible.builtin.raw: "{{ hostvars[item].vault_recovery_start_command | default('systemctl start ' ~ hostvars[item].vault_product | default('vault')) }}"
+  custodes.security_dr.hidden_command:
+    command: "{{ hostvars[item].vault_recovery_start_command | default('systemctl start ' ~ hostvars[item].vault_product | default('vault')) }}"
   delegate_to: "{{ item }}"
   become: true
   loop: "{{ dr_drill_vault_hosts }}"
@@ -49,7 +50,8 @@
       ignore_unreachable: true
 
     - name: Stop Vault on the DR cluster
-      ansible.builtin.raw: "{{ hostvars[item].vault_recovery_stop_command | default('systemctl stop ' ~ hostvars[item].vault_product | default('vault')) }}"
+      custodes.security_dr.hidden_command:
+        command: "{{ hostvars[item].vault_recovery_stop_command | default('systemctl stop ' ~ hostvars[item].vault_product | default('vault')) }}"
       delegate_to: "{{ item }}"
       become: true
       loop: "{{ __dr_drill_open_db_hosts }}"
@@ -68,7 +70,8 @@
       ignore_unreachable: true
 
     - name: Start the empty DR cluster for the next drill
-      ansible.builtin.raw: "{{ hostvars[item].vault_recovery_start_command | default('systemctl start ' ~ hostvars[item].vault_product | default('vault')) }}"
+      custodes.security_dr.hidden_command:
+        command: "{{ hostvars[item].vault_recovery_start_command | default('systemctl start ' ~ hostvars[item].vault_product | default('vault')) }}"
       delegate_to: "{{ item }}"
       become: true
       loop: "{{ __dr_drill_open_db_hosts }}"

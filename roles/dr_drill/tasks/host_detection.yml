@@ -43,8 +43,19 @@
     - name: Scan the host without waiting for the next scheduled scan
       ansible.builtin.command:
         argv: "{{ dr_drill_host_detection_command }}"
-      no_log: "{{ {'command': dr_drill_host_detection_command} | custodes.security_dr.inline_secrets | length > 0 }}"
+      no_log: true
+      register: __dr_drill_scan
       changed_when: true
+      failed_when: false
+
+    # no_log also hides the reason for the failure.
+    - name: Fail if the scan failed
+      ansible.builtin.fail:
+        msg: >-
+          dr_drill_host_detection_command failed on {{ dr_drill_host_detection_host }} with status {{ __dr_drill_scan.rc | default('none') }}:
+          {{ __dr_drill_scan.stderr | default(__dr_drill_scan.msg, true)
+          | custodes.security_dr.hide_secrets(options={'command': dr_drill_host_detection_command}) }}
+      when: __dr_drill_scan.rc | default(1) != 0
 
     - name: Wait until the alert reaches the emergency receiver
       custodes.security_dr.alert_receiver_info: "{{ dr_drill_host_detection_receiver | combine(__dr_drill_search) }}"

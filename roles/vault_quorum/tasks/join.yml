@@ -17,7 +17,8 @@
       failed_when: false
 
     - name: Stop Vault if it does not use vault_quorum_data_path
-      ansible.builtin.raw: "{{ vault_quorum_stop_command }}"
+      custodes.security_dr.hidden_command:
+        command: "{{ vault_quorum_stop_command }}"
       become: true
       changed_when: true
       when: not __vault_quorum_raft_data.in_use | default(false)

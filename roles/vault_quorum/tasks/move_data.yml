@@ -1,6 +1,7 @@
 ---
 - name: Stop Vault on the lost node
-  ansible.builtin.raw: "{{ vault_quorum_stop_command }}"
+  custodes.security_dr.hidden_command:
+    command: "{{ vault_quorum_stop_command }}"
   become: true
   changed_when: true
 

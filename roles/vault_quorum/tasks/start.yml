@@ -1,5 +1,6 @@
 ---
 - name: Start Vault
-  ansible.builtin.raw: "{{ vault_quorum_start_command }}"
+  custodes.security_dr.hidden_command:
+    command: "{{ vault_quorum_start_command }}"
   become: true
   changed_when: true

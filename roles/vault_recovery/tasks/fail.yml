@@ -47,11 +47,9 @@
       ansible: "{{ ansible_version.full }}"
   register: __vault_recovery_record
   vars:
-    # The reason why a command on a node failed is only in its output.
     __vault_recovery_results: "{{ __vault_recovery_task_results | selectattr('failed') | list }}"
     __vault_recovery_messages: "{{ __vault_recovery_results | map(attribute='msg', default='') | list }}"
-    __vault_recovery_output: "{{ __vault_recovery_results | map(attribute='stderr', default='') | map('trim') | list }}"
-    __vault_recovery_problems: "{{ [__vault_recovery_messages, __vault_recovery_output, __vault_recovery_node_states] | flatten }}"
+    __vault_recovery_problems: "{{ [__vault_recovery_messages, __vault_recovery_node_states] | flatten }}"
     __vault_recovery_node_states: "{{ '' if 'is not serving' in __vault_recovery_failure else __vault_recovery_state.msg | default('') }}"
 
 - name: Fail with the reason and the next step

@@ -37,13 +37,15 @@
   become: true
   block:
     - name: Stop Vault on every node
-      ansible.builtin.raw: "{{ hostvars[item].vault_recovery_stop_command | default(vault_recovery_stop_command) }}"
+      custodes.security_dr.hidden_command:
+        command: "{{ hostvars[item].vault_recovery_stop_command | default(vault_recovery_stop_command) }}"
       delegate_to: "{{ item }}"
       loop: "{{ __vault_recovery_node_hosts }}"
       changed_when: true
 
     - name: Start Vault on every node
-      ansible.builtin.raw: "{{ hostvars[item].vault_recovery_start_command | default(vault_recovery_start_command) }}"
+      custodes.security_dr.hidden_command:
+        command: "{{ hostvars[item].vault_recovery_start_command | default(vault_recovery_start_command) }}"
       delegate_to: "{{ item }}"
       loop: "{{ __vault_recovery_node_hosts }}"
       changed_when: true

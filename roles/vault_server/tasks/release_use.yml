@@ -9,8 +9,8 @@
 - name: Fail if the program is another product
   ansible.builtin.fail:
     msg: >-
-      Cannot install {{ __vault_server_traits.title }}: the program is {{ __vault_server_version.stdout }}. It was not activated.
-      Set vault_product to vault or openbao to match the program.
+      Cannot install {{ __vault_server_traits.title }}: the program is {{ __vault_server_version.stdout | custodes.security_dr.hide_secrets }}.
+      It was not activated. Set vault_product to vault or openbao to match the program.
   when: not ansible_check_mode and __vault_server_traits.title not in __vault_server_version.stdout
 
 - name: Check whether the release needs a KMS plugin

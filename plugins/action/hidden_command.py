@@ -1,0 +1,50 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Run a command as ansible.builtin.raw does, without showing the command.
+
+no_log is not enough: with -vvv, connection plugins print every command that they run, even for a task with no_log.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ansible.plugins.action import ActionBase
+from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
+from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import HIDDEN
+
+_MAX_OUTPUT_LENGTH = 2000
+
+
+class ActionModule(ActionBase):  # type: ignore[misc]
+    """See the module of the same name for documentation."""
+
+    TRANSFERS_FILES = False
+
+    def run(self, tmp: str | None = None, task_vars: dict[str, Any] | None = None) -> dict[str, Any]:
+        """Run the task."""
+        super().run(tmp, task_vars)
+        options = self.validate_argument_spec(argument_spec={"command": {"type": "str", "required": True}})[1]
+        command = options["command"].strip()
+        if not command:
+            return {"failed": True, "msg": "Cannot run the command: it is empty."}
+        if self._task.check_mode:
+            return {"skipped": True, "msg": "The command does not run in check mode."}
+        # Each task runs in its own process, so this does not change the output of other tasks.
+        display = self._display
+        levels = display.verbosity, display.log_verbosity
+        display.verbosity = display.log_verbosity = 0
+        try:
+            result = self._low_level_execute_command(command)
+        finally:
+            display.verbosity, display.log_verbosity = levels
+        if result["rc"] == 0:
+            return {"changed": True, "rc": 0}
+        # If SSH allocates a terminal, the errors of the command are in stdout.
+        output = f"{result['stdout'].strip()}\n{result['stderr'].strip()}".strip()
+        # A shell repeats the command if it has a syntax error. A single word is only the name of a program.
+        output = hide_secrets(output.replace(command, HIDDEN) if " " in command else output, options)
+        reason = output[-_MAX_OUTPUT_LENGTH:] or "it printed no message."
+        message = f"The command failed with status {result['rc']}: {reason}"
+        return {"changed": True, "failed": True, "rc": result["rc"], "msg": message}
