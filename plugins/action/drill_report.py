@@ -18,12 +18,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill.report 
     render_markdown,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import (
-    MAX_JSON_BYTES,
     FileError,
     explain,
     new_file,
     read_regular,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.untrusted import MAX_BYTES
 
 
 class ActionModule(ActionBase):  # type: ignore[misc]
@@ -61,7 +61,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
     def _write(self, dest: Path, content: str) -> bool:
         """Write the file if its content differs. Return whether it changed, or would change in check mode."""
         try:
-            if read_regular(dest, MAX_JSON_BYTES).decode() == content:
+            if read_regular(dest, MAX_BYTES).decode() == content:
                 return False
         except FileNotFoundError:
             pass

@@ -34,6 +34,7 @@ options:
   token_file:
     description:
       - Name of the token file. Defaults to C(.vault-token) if only O(token_path) is set.
+      - The module refuses a named pipe, and a path with a link that another user could have created or renamed.
     type: str
   role_id:
     description:

@@ -14,6 +14,8 @@ description:
   - Queries all nodes simultaneously.
   - If O(wait_for) is set, the module repeats the queries until the cluster reaches that state. If O(wait_timeout)
     expires first, the module fails and reports the unmet conditions.
+  - A node with an untrusted certificate or the wrong URL scheme is returned as unreachable, with the cause in
+    C(problem). If O(wait_for) is set or every node has such a problem, the module fails immediately.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -74,6 +76,11 @@ autopilot:
   returned: success
   type: dict
   sample: {healthy: true, failure_tolerance: 1}
+config_errors:
+  description: Problems such as an untrusted certificate, by node address. These nodes may be running.
+  returned: success
+  type: dict
+  sample: {}
 waiting_for:
   description: Conditions that are not met. Always empty on success.
   returned: success

@@ -198,7 +198,8 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         options = module.params
-        statuses = read_cluster([VaultClient(module.connection(spec["url"])) for spec in options["nodes"]]).nodes
+        clients = [VaultClient(module.connection(spec["url"])) for spec in options["nodes"]]
+        statuses = read_cluster(clients).check_config().nodes
         if problem := next(filter(None, (health.replication_problem for health in statuses)), None):
             raise QuorumError(f"Cannot recover the quorum: {problem}")
         product = common_product(health.product for health in statuses)

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import Any, Optional
 
 from ..errors import ConfigError
-from ..host.files import FileError, explain, read_json
+from ..host.files import FileError, explain, read_json, read_secret
 
 CREDENTIAL_SUFFIX = "_credential"
 SECRET_OPTIONS = frozenset(
@@ -75,10 +75,9 @@ def _read_credential(directory: str, option: str, name: Any) -> str:
         raise ConfigError(f"{option} must be the name of a file in {directory}, not a path and not the secret itself.")
     path = os.path.join(directory, name)
     try:
-        with open(path, encoding="utf-8") as file:
-            value = file.read().strip()
-    except (OSError, UnicodeDecodeError) as error:
-        reason = explain(error) if isinstance(error, OSError) else "it is not text"
+        value = read_secret(path)
+    except OSError as error:
+        reason = explain(error)
         raise ConfigError(
             f"Cannot read {path} (set by {option}): {reason}. The service needs a LoadCredential= line for this "
             "file in its unit. Manual runs require root."

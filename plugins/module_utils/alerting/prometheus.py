@@ -8,7 +8,6 @@ from __future__ import annotations
 import base64
 import json
 import re
-import ssl
 import urllib.error
 import urllib.request
 from collections.abc import Callable, Mapping
@@ -16,6 +15,7 @@ from dataclasses import dataclass, field
 from http.client import HTTPException
 from typing import Any
 
+from ..host.ca_file import create_tls_context
 from ..host.deadline import finish_in_time
 from ..host.untrusted import DataError, load_json, parse_timestamp, read_response
 from ..redaction import hide_url
@@ -72,7 +72,7 @@ class Http:
         try:
             # Loading the system's CA certificates takes up to 0.1 s, and plain HTTP does not need them.
             is_plain_http = self.url.startswith("http://") and not ca_cert
-            context = None if is_plain_http else ssl.create_default_context(cafile=ca_cert or None)
+            context = None if is_plain_http else create_tls_context(ca_cert)
         except OSError as error:
             raise AlertingError(f"Cannot use the CA certificates {ca_cert}: {error.strerror or error}.") from error
         self._opener = urllib.request.build_opener(

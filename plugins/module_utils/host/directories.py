@@ -14,7 +14,7 @@ import errno
 import os
 import stat
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from typing import IO, Union
 
 PathName = Union[str, "os.PathLike[str]"]
@@ -24,6 +24,10 @@ _DIRECTORY_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
 # With O_PATH, which only Linux has, the parents of a directory need only the search permission.
 _SEARCH_FLAGS = _DIRECTORY_FLAGS | getattr(os, "O_PATH", 0)
 MAX_LINKS = 40
+
+
+class RefusedPathError(PermissionError):
+    """This package, and not the system, refused a path. `strerror` states the path and the reason."""
 
 
 class Directory:
@@ -50,9 +54,18 @@ class Directory:
             return False
         return True
 
+    def is_private(self) -> bool:
+        """Return whether only root and the current user can add or replace entries. No group is trusted."""
+        return self.status.st_uid in (0, os.geteuid()) and not self.status.st_mode & 0o022
+
     def is_shared(self) -> bool:
-        """Return whether a user other than root and the current user can add or replace entries."""
-        return self.status.st_uid not in (0, os.geteuid()) or bool(self.status.st_mode & 0o022)
+        """Return whether an untrusted user can add entries. Root, the current user and their groups are trusted."""
+        return not _is_trusted(self) or _is_writable_by_other_group(self)
+
+    def protects(self, entry: os.stat_result) -> bool:
+        """Return whether no untrusted user can replace the entry, if necessary because of the sticky bit as in /tmp."""
+        is_sticky = bool(self.status.st_mode & stat.S_ISVTX)
+        return not self.is_shared() or (is_sticky and {self.status.st_uid, entry.st_uid} <= {0, os.geteuid()})
 
     def mode(self, name: str) -> int:
         """Return the type and permissions of an entry. A link is not followed."""
@@ -110,17 +123,22 @@ class Directory:
         path = os.path.join(self.path, name)
         if not stat.S_ISREG(status.st_mode):
             raise _make_permission_error(path, "is not a regular file")
-        if not self.is_shared():
+        if self.is_private():
             return
         is_foreign = status.st_uid not in (0, os.geteuid(), self.status.st_uid)
         if is_foreign and (own or self.status.st_mode & stat.S_IWOTH):
             raise _make_permission_error(path, f"belongs to another user (ID {status.st_uid})")
+        self.check_hard_link(name, status)
+
+    def check_hard_link(self, name: str, status: os.stat_result) -> None:
+        """Raise RefusedPathError if another writer of this directory may have linked the open file to `name`."""
         # Skip the hard link check if only the file's owner can write to the directory. That user already has the file.
         if status.st_uid == self.status.st_uid and not self.status.st_mode & 0o022:
             return
         # Count the links by name, because an attacker can remove the planted name after the file is open.
         entry = os.stat(name, dir_fd=self.handle, follow_symlinks=False)
         if entry.st_nlink != 1 or not os.path.samestat(entry, status):
+            path = os.path.join(self.path, name)
             raise _make_permission_error(path, "is a hard link or was replaced while it was opened")
 
     def check_private(self, name: str) -> None:
@@ -243,6 +261,72 @@ def open_path(path: PathName, *, create_mode: int | None = None, protected: bool
         os.close(current.handle)
 
 
+def open_input(path: PathName, *, allow_inherited: bool = False) -> int:
+    """Open a regular file for reading and return its descriptor. Never block on a FIFO.
+
+    The function refuses symbolic and hard links that another user controls. Unlike `open_directory`, it accepts files
+    and directories of any owner, and it needs only the search permission on the directories.
+    If `allow_inherited` is true, it also accepts a pipe or a terminal that is already open, such as /dev/stdin.
+    """
+    current = _open_start("/" if os.path.isabs(path) else ".")
+    remaining_parts, links = _split_path(os.fspath(path)), 0
+    try:
+        while True:
+            name = remaining_parts.pop(0) if remaining_parts else "."
+            target = read_trusted_link(current, name) or _read_volume_link(current, name)
+            # Only the kernel can follow a link in /proc, because its text, such as pipe:[7], is not always a path.
+            is_kernel_link = target is not None and _is_in_proc(current)
+            if target is not None and not is_kernel_link:
+                links += 1
+                if links > MAX_LINKS:
+                    raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), path)
+                remaining_parts = [*_split_path(target), *remaining_parts]
+                if target.startswith("/"):
+                    current = _close_and_switch(current, _open_start("/"))
+            elif remaining_parts:
+                handle = current.open(name, _SEARCH_FLAGS & ~os.O_NOFOLLOW if is_kernel_link else _SEARCH_FLAGS)
+                current = _close_and_switch(current, Directory(handle, os.path.join(current.path, name)))
+            elif is_kernel_link and allow_inherited:
+                return current.open(name, os.O_RDONLY | os.O_CLOEXEC)
+            else:
+                return _open_input_file(current, name, 0 if is_kernel_link else os.O_NOFOLLOW)
+    finally:
+        os.close(current.handle)
+
+
+def _open_input_file(directory: Directory, name: str, flags: int) -> int:
+    handle = directory.open(name, flags | os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
+    with ExitStack() as on_error:
+        on_error.callback(os.close, handle)
+        status = os.fstat(handle)
+        if not stat.S_ISREG(status.st_mode):
+            raise OSError(0, "it is not a regular file")
+        if directory.is_shared():
+            directory.check_hard_link(name, status)
+        on_error.pop_all()
+    return handle
+
+
+def _read_volume_link(directory: Directory, name: str) -> str | None:
+    """Return the target of a link that the kubelet created in a volume, or None for any other entry.
+
+    A ConfigMap volume has mode 0777. Root's links there lead to ..data, and from there to ..TIMESTAMP.
+    """
+    status = os.stat(name, dir_fd=directory.handle, follow_symlinks=False)
+    if not stat.S_ISLNK(status.st_mode) or (status.st_uid, directory.status.st_uid) != (0, 0):
+        return None
+    # Another user could replace the link after the check, so accept only targets with the kubelet's names.
+    target = os.readlink(name, dir_fd=directory.handle)
+    is_timestamp = name == "..data" and target.startswith("..2") and "/" not in target
+    return target if is_timestamp or target == f"..data/{name}" else None
+
+
+def _is_in_proc(directory: Directory) -> bool:
+    with suppress(OSError):
+        return directory.status.st_dev == os.lstat("/proc/self").st_dev
+    return False
+
+
 def copy_owner_and_mode(status: os.stat_result, handle: int) -> None:
     """Copy the owner and permissions from `status` to an open file or directory."""
     os.fchown(handle, status.st_uid, status.st_gid)
@@ -298,12 +382,10 @@ def _is_writable_by_other_group(directory: Directory) -> bool:
 def read_trusted_link(directory: Directory, name: str) -> str | None:
     """Return the target of a link that no other user controls, or None for any other entry."""
     status = os.stat(name, dir_fd=directory.handle, follow_symlinks=False)
-    # In a sticky directory, such as /tmp, no other user can replace the link. However, another user can add a hard
-    # link to one of root's links there, so the link count must be 1.
-    is_sticky = directory.status.st_uid == 0 and directory.status.st_mode & stat.S_ISVTX
-    is_private = _is_trusted(directory) and not _is_writable_by_other_group(directory)
-    is_protected = is_private or (is_sticky and status.st_nlink == 1)
-    if not stat.S_ISLNK(status.st_mode) or status.st_uid not in (0, os.geteuid()) or not is_protected:
+    if not stat.S_ISLNK(status.st_mode) or status.st_uid not in (0, os.geteuid()) or not directory.protects(status):
+        return None
+    # In a sticky directory, another user can add a hard link to one of root's links.
+    if directory.is_shared() and status.st_nlink != 1:
         return None
     return os.readlink(name, dir_fd=directory.handle)
 
@@ -313,4 +395,4 @@ def _make_owner_error(directory: Directory) -> OSError:
 
 
 def _make_permission_error(path: str, reason: str) -> OSError:
-    return PermissionError(errno.EPERM, f"{path} {reason}")
+    return RefusedPathError(errno.EPERM, f"{path} {reason}")

@@ -16,9 +16,9 @@ from contextlib import ExitStack, contextmanager, suppress
 from typing import IO, TYPE_CHECKING, Any
 
 from ..errors import CustodesError
-from .directories import Directory, PathName, open_directory
+from .directories import Directory, PathName, RefusedPathError, open_directory, open_input
 from .paths import open_for_reading, split
-from .untrusted import load_json
+from .untrusted import MAX_BYTES, load_json
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -28,8 +28,8 @@ Name = PathName
 RESERVED_BYTES = 64 * 1024
 """Bytes to reserve for a key file. Five key shares encrypted with 4096-bit PGP keys use a fifth of this space."""
 
-MAX_JSON_BYTES = 64 * 1024 * 1024
-"""Maximum size of a JSON file in bytes."""
+MAX_SECRET_BYTES = 1024 * 1024
+"""Maximum size of a file with a secret in bytes. systemd has the same limit for credentials."""
 
 
 class FileError(CustodesError):
@@ -93,7 +93,7 @@ def new_file(dest: Name, *, sync: bool = True) -> Iterator[IO[bytes]]:
 
 def is_refusal(error: OSError) -> bool:
     """Return whether this package, and not the system, raised the error because another user controls the path."""
-    return error.errno == errno.EPERM and error.strerror != os.strerror(errno.EPERM)
+    return isinstance(error, RefusedPathError)
 
 
 def remove_unless_in_use(path: Name) -> bool:
@@ -128,7 +128,7 @@ def check_unused(dest: Path) -> None:
     """Raise FileError if the file is not empty or cannot be read."""
     try:
         with open_for_reading(dest) as file:
-            has_content = file.read(MAX_JSON_BYTES).strip()
+            has_content = file.read(MAX_BYTES).strip()
     except FileNotFoundError:
         return
     except OSError as error:
@@ -216,18 +216,20 @@ def _open_for_keys(directory: Directory, dest: Path) -> int:
     return handle
 
 
-def open_regular(path: Name) -> int:
-    """Open a regular file for reading and return its descriptor. Never block on a FIFO. Raises OSError."""
-    handle = os.open(path, os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
-    if not stat.S_ISREG(os.fstat(handle).st_mode):
-        os.close(handle)
-        raise OSError(0, "it is not a regular file")
-    return handle
+def read_secret(path: Name) -> str:
+    """Return the stripped text of a file or of /dev/stdin. Raises OSError as `open_input` does."""
+    with os.fdopen(open_input(path, allow_inherited=True), "rb") as file:
+        data = read_at_most(file, MAX_SECRET_BYTES)
+    try:
+        return data.decode().strip()
+    except UnicodeDecodeError:
+        # The original error quotes a byte of the secret.
+        raise OSError(0, "it is not text") from None
 
 
 def read_regular(path: Name, max_bytes: int) -> bytes:
-    """Return the content of a regular file of at most `max_bytes` bytes. Never block on a FIFO. Raises OSError."""
-    handle = open_regular(path)
+    """Return the content of a regular file of at most `max_bytes` bytes. Raises OSError as `open_input` does."""
+    handle = open_input(path)
     try:
         data = b""
         while len(data) <= max_bytes and (part := os.read(handle, max_bytes + 1 - len(data))):
@@ -248,7 +250,7 @@ def read_own_json(path: Name) -> dict[str, Any]:
     """
     try:
         with open_for_reading(path, own=True) as file:
-            data = read_at_most(file, MAX_JSON_BYTES)
+            data = read_at_most(file, MAX_BYTES)
     except FileNotFoundError:
         raise
     except OSError as error:
@@ -264,7 +266,7 @@ def read_at_most(file: IO[bytes], max_bytes: int) -> bytes:
     return data
 
 
-def read_json(path: Name, max_bytes: int = MAX_JSON_BYTES) -> dict[str, Any]:
+def read_json(path: Name, max_bytes: int = MAX_BYTES) -> dict[str, Any]:
     """Read a JSON object from a file of at most `max_bytes` bytes.
 
     Raises:

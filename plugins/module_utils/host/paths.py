@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import IO
 
-from .directories import MAX_LINKS, Directory, PathName, open_directory, open_path, read_trusted_link
+from .directories import MAX_LINKS, Directory, PathName, RefusedPathError, open_directory, open_path, read_trusted_link
 
 
 def split(path: PathName) -> tuple[str, str]:
@@ -84,9 +84,9 @@ def open_private_directory(path: PathName, *, create: bool = False) -> Iterator[
     If `create` is true, a missing directory is created with mode 0700.
     """
     with open_path(path, create_mode=0o700 if create else None, protected=True) as directory:
-        if directory.is_shared():
+        if not directory.is_private():
             mode = stat.S_IMODE(directory.status.st_mode)
-            raise PermissionError(errno.EPERM, f"{directory.path} is writable by other users (mode {mode:04o})")
+            raise RefusedPathError(errno.EPERM, f"{directory.path} is writable by other users (mode {mode:04o})")
         yield directory
 
 

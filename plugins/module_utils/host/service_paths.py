@@ -19,7 +19,7 @@ from contextlib import contextmanager, suppress
 from typing import NamedTuple, Optional
 
 from . import owned_files
-from .directories import MAX_LINKS, Directory, open_directory
+from .directories import MAX_LINKS, Directory, open_directory, read_trusted_link
 from .files import FileError, explain
 from .owned_files import Content
 
@@ -78,7 +78,8 @@ def is_exposed(path: str) -> bool:
         while resolved != "/":
             resolved, name = os.path.split(resolved)
             with suppress(FileNotFoundError), open_directory(resolved) as directory:
-                if _is_shared(directory) and not _is_protected(directory, _stat_entry(directory, name)):
+                status = _stat_entry(directory, name)
+                if directory.is_shared() and not (status and directory.protects(status)):
                     return True
     return False
 
@@ -156,14 +157,14 @@ def _read_link(parent: str, name: str) -> Optional[str]:
         status = _stat_entry(directory, name)
         if status is None or not stat.S_ISLNK(status.st_mode):
             return None
-        # A user who can write to the directory can also rename a link that belongs to root.
-        if status.st_uid not in (0, os.geteuid()) or (_is_shared(directory) and not _is_protected(directory, status)):
+        target = read_trusted_link(directory, name)
+        if target is None:
             raise FileError(
                 f"Cannot use {os.path.join(parent, name)}: it is a link that another user could have created or "
                 "renamed. The link was not followed. If you expect this link, configure the path of its target "
                 "instead. Otherwise, find out who created the link, and remove it."
             )
-        return os.readlink(name, dir_fd=directory.handle)
+        return target
     return None
 
 
@@ -171,20 +172,6 @@ def _stat_entry(directory: Directory, name: str) -> Optional[os.stat_result]:
     with suppress(FileNotFoundError):
         return os.stat(name, dir_fd=directory.handle, follow_symlinks=False)
     return None
-
-
-def _is_shared(directory: Directory) -> bool:
-    """Return whether a user other than root and the current user can create entries in the directory."""
-    status = directory.status
-    group_can_write = status.st_mode & stat.S_IWGRP and status.st_gid not in (0, os.getegid())
-    return bool(status.st_uid not in (0, os.geteuid()) or status.st_mode & stat.S_IWOTH or group_can_write)
-
-
-def _is_protected(directory: Directory, entry: Optional[os.stat_result]) -> bool:
-    """Return whether the sticky bit keeps other users from replacing the entry, as in /tmp."""
-    if entry is None or not directory.status.st_mode & stat.S_ISVTX:
-        return False
-    return {directory.status.st_uid, entry.st_uid} <= {0, os.geteuid()}
 
 
 @contextmanager

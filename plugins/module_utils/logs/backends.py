@@ -26,8 +26,9 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
+from ..host.ca_file import create_tls_context
 from ..host.deadline import finish_in_time
-from ..host.files import open_regular
+from ..host.directories import open_input
 from ..host.untrusted import DataError, check_types, load_json, read_response
 from .errors import LogsError
 
@@ -130,7 +131,7 @@ def _create_tls_context(backend: Backend) -> Optional[ssl.SSLContext]:
     if backend.url.startswith("http://") and not backend.ca_cert:
         return None
     try:
-        return ssl.create_default_context(cafile=backend.ca_cert)
+        return create_tls_context(backend.ca_cert)
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or error
         raise LogsError(f"{backend.name}: cannot use {backend.ca_cert} as CA certificates: {reason}.") from error
@@ -254,7 +255,7 @@ def _build_body(backend: Backend, marker: str, since: float) -> Any:
 def _search_file(backend: Backend, marker: str, _since: float) -> bool:
     path = backend.url
     try:
-        with os.fdopen(open_regular(path), "rb") as file:
+        with os.fdopen(open_input(path), "rb") as file:
             file.seek(max(0, os.fstat(file.fileno()).st_size - MAX_RESPONSE))
             return marker.encode() in file.read(MAX_RESPONSE)
     except FileNotFoundError:

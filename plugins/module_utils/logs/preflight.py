@@ -14,6 +14,7 @@ import ssl
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Optional
 
+from ..host.ca_file import create_tls_context
 from . import fluent_bit
 from .errors import LogsError
 from .fluent_bit import PRIMARY, SECONDARY
@@ -192,10 +193,7 @@ def _check_ca_file(alias: str, output: Mapping[str, Any], root: str) -> Iterator
     if not file or not output.get("tls", True):
         return
     try:
-        store = ssl.create_default_context(cafile=os.path.join(root, str(file).lstrip("/")))
-        # Not every Python version raises an error for an empty file.
-        if not store.cert_store_stats()["x509"]:
-            raise ssl.SSLError(0, "it has no certificate")
+        create_tls_context(os.path.join(root, str(file).lstrip("/")))
     except OSError as error:
         reason = "it has no valid PEM certificates" if isinstance(error, ssl.SSLError) else error.strerror
         yield (

@@ -80,7 +80,7 @@ def _open_parent_directory(path: str) -> Iterator[Directory]:
     try:
         grandparent, name = split(parent)
         with open_directory(grandparent) as outer, outer.open_subdirectory(name) as directory:
-            if directory.is_shared():
+            if not directory.is_private():
                 raise FileError(f"Cannot lock {path}: other users can write to {parent}.")
             yield directory
     except OSError as error:

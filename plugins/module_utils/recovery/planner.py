@@ -12,8 +12,9 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
-from ..host.files import MAX_JSON_BYTES, FileError, explain, read_json, read_regular
+from ..host.files import FileError, explain, read_json, read_regular
 from ..host.paths import rename
+from ..host.untrusted import MAX_BYTES
 from ..snapshot.passport import get_passport
 from ..text import escape_line
 from ..vault.client import VaultClient
@@ -149,7 +150,7 @@ def _find_recent_record(directory: Path, snapshot: Mapping[str, Any], now: datet
 def _read_root_token(init_file: Path) -> str | None:
     """Return the temporary cluster's root token, or None if the file does not exist or a killed run left it empty."""
     try:
-        if not read_regular(init_file, MAX_JSON_BYTES).strip():
+        if not read_regular(init_file, MAX_BYTES).strip():
             return None
     except FileNotFoundError:
         return None
@@ -178,7 +179,7 @@ def _wait_for_leader(
     """Return the health of the nodes, after the unsealed nodes have a leader or the timeout has expired."""
     deadline = monotonic() + timeout
     while True:
-        nodes = read_cluster(clients).nodes
+        nodes = read_cluster(clients).check_config().nodes
         unsealed = [node for node in nodes if node.initialized and not node.sealed]
         if not unsealed or any(node.http_status == 200 for node in unsealed) or monotonic() >= deadline:
             return nodes

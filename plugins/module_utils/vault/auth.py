@@ -9,6 +9,8 @@ import os
 from collections.abc import Callable, Mapping
 from typing import Any, Optional
 
+from ..host.directories import open_input
+from ..host.files import explain, read_secret
 from .client import VaultClient
 from .errors import VaultApiError, VaultAuthError, VaultConfigError, VaultPermissionError
 from .products import read_variable
@@ -49,6 +51,12 @@ def _login_ldap(client: VaultClient, options: Options) -> None:
 
 
 def _login_cert(client: VaultClient, options: Options) -> None:
+    # OpenSSL opens these files by name. It would follow any link, and block on a FIFO.
+    for path in client.connection.client_cert or ():
+        try:
+            os.close(open_input(path))
+        except OSError as error:
+            raise VaultConfigError(f"Cannot read the client certificate file {path}: {explain(error)}.") from error
     # The transport already sends the client certificate with every request.
     mount = options.get("mount_point") or "cert"
     body = {"name": options["role_id"]} if options.get("role_id") else {}
@@ -123,12 +131,9 @@ def find_token(options: Options, environment: Mapping[str, str]) -> Optional[str
 
 def _read_secret(path: str, label: str) -> str:
     try:
-        with open(path, encoding="utf-8") as file:
-            value = file.read().strip()
-    except (OSError, UnicodeDecodeError) as error:
-        raise VaultConfigError(
-            f"Cannot read {label} at {path}: {getattr(error, 'strerror', None) or error}."
-        ) from error
+        value = read_secret(path)
+    except OSError as error:
+        raise VaultConfigError(f"Cannot read {label} at {path}: {explain(error)}.") from error
     if not value:
         raise VaultConfigError(f"{label} at {path} is empty.")
     return value

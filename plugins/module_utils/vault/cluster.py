@@ -8,7 +8,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Optional
 
 from .client import VaultClient
@@ -38,12 +38,28 @@ class ClusterState:
         peers: Raft configuration, or None if there is no leader or the token is not allowed to read it.
         autopilot: result of `read_autopilot`.
         waiting_for: reasons why the goal is not reached, one for each node. Empty if the goal is reached.
+        config_errors: problems that waiting does not resolve, such as an untrusted certificate, by node address.
     """
 
     nodes: list[NodeHealth]
     peers: Optional[list[dict[str, Any]]] = None
     autopilot: Optional[dict[str, Any]] = None
     waiting_for: list[str] = field(default_factory=list)
+    config_errors: dict[str, str] = field(default_factory=dict)
+
+    def check_config(self) -> ClusterState:
+        """Return this state, or raise VaultConfigError with the state of every node if there are `config_errors`.
+
+        Call this method before you treat an unreachable node as down. A node with an untrusted certificate is running.
+        """
+        if not self.config_errors:
+            return self
+        others = "; ".join(
+            (node.problem or f"{node.url} is {node.state}").rstrip(".")
+            for node in self.nodes
+            if node.url not in self.config_errors
+        )
+        raise VaultConfigError(" ".join(self.config_errors.values()) + (f" Other nodes: {others}." if others else ""))
 
     @property
     def leader_address(self) -> Optional[str]:
@@ -63,21 +79,35 @@ class ClusterState:
             "peers": self.peers,
             "autopilot": self.autopilot,
             "waiting_for": self.waiting_for,
+            "config_errors": self.config_errors,
         }
 
 
 def read_cluster(clients: Sequence[VaultClient], goal: Optional[str] = None) -> ClusterState:
     """Query all nodes simultaneously. Also read the Raft peers and autopilot if there is a token.
 
-    Raises VaultConfigError if there is no node, or if an address or the CA certificate is invalid.
+    A node with an invalid address or certificate is returned as unreachable. See `ClusterState.check_config`.
+
+    Raises VaultConfigError if there is no node, or if every node has such a problem.
     """
     if not clients:
         raise VaultConfigError(
             "The list of nodes is empty. Set the nodes option to the addresses of all nodes of the cluster."
         )
+    config_errors: dict[str, str] = {}
+
+    def read_node(client: VaultClient) -> NodeHealth:
+        try:
+            return read_health(client)
+        except VaultConfigError as error:
+            config_errors[client.connection.url] = str(error)
+            return NodeHealth(url=client.connection.url, reachable=False, problem=str(error))
+
     with ThreadPoolExecutor(max_workers=min(16, len(clients))) as pool:
-        nodes = list(pool.map(read_health, clients))
-    state = ClusterState(nodes)
+        nodes = list(pool.map(read_node, clients))
+    state = ClusterState(nodes, config_errors=dict(sorted(config_errors.items())))
+    if all(node.url in config_errors for node in nodes):
+        state.check_config()
     active = next((client for client, node in zip(clients, nodes) if node.http_status == 200 and client.token), None)
     if active is not None:
         try:
@@ -86,10 +116,10 @@ def read_cluster(clients: Sequence[VaultClient], goal: Optional[str] = None) -> 
             raise
         except VaultError:
             peers = None
-        state = ClusterState(nodes, peers, read_autopilot(active))
+        state = replace(state, peers=peers, autopilot=read_autopilot(active))
     if goal is None:
         return state
-    return ClusterState(state.nodes, state.peers, state.autopilot, unmet_conditions(state, goal))
+    return replace(state, waiting_for=unmet_conditions(state, goal))
 
 
 def unmet_conditions(state: ClusterState, goal: str) -> list[str]:
@@ -184,11 +214,11 @@ def wait_for(
         VaultMissedRestoreError: a node still has the old keys after KEY_RELOAD_TIMEOUT or `timeout`, or still cannot
             reach the leader after `timeout`.
         VaultUnreachableError: the timeout has expired. The message includes the reasons from the last query.
-        VaultConfigError: an address or the CA certificate is invalid.
+        VaultConfigError: an address or a certificate is invalid. The message includes the state of every node.
     """
     start_time = monotonic()
     while True:
-        state = read_cluster(clients, goal)
+        state = read_cluster(clients, goal).check_config()
         if not state.waiting_for:
             return state
         elapsed, stale = monotonic() - start_time, _has_stale_node(state)

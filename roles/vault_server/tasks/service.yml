@@ -39,6 +39,14 @@
   # In check mode, the nodes still have the old certificates.
   failed_when: __vault_server_cluster is failed and not ansible_check_mode
 
+# Such a node may be the leader. The role would treat it as down, and restart it first.
+- name: Fail if a node has an untrusted certificate or an invalid address
+  ansible.builtin.fail:
+    msg: "Cannot read the state of every node: {{ __vault_server_cluster.config_errors.values() | join(' ') }}"
+  when:
+    - __vault_server_cluster.config_errors | default({}) | length > 0
+    - not ansible_check_mode
+
 # The role compares the time when Vault's files last changed with the time when Vault started. If a run is killed before
 # the restart, the next run therefore still restarts the node.
 - name: Determine whether this node needs a restart, and the order of the restarts

@@ -25,6 +25,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors 
     VaultUnreachableError,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.health import NodeHealth
+from requests.exceptions import SSLError
 from unit.vault.fake import OTHER, THIRD, URL, Answer, Clock, FakeVault, RecordedRequest, down, errors, node, redact
 
 NODES = (URL, OTHER, THIRD)
@@ -164,6 +165,22 @@ class TestRead:
             vault.on("GET", f"sys/storage/raft/{path}", errors("permission denied"), 403)
         state = read_cluster([vault.client(token="hvs.t")])
         assert (state.peers, state.autopilot) == (None, None)
+
+    def test_untrusted_certificate_does_not_hide_the_other_nodes(self, vault: FakeVault, clock: Clock) -> None:
+        vault.on("GET", "sys/health", raises=SSLError("certificate verify failed: certificate has expired"), at=URL)
+        node(vault, OTHER, 200)
+        clients = [vault.client(url) for url in (URL, OTHER)]
+        state = read_cluster(clients)
+        assert [server.http_status for server in state.nodes] == [None, 200]
+        assert state.to_dict()["config_errors"] == {URL: state.nodes[0].problem}
+        with pytest.raises(VaultConfigError, match=f"{URL}.* has expired.* Other nodes: {OTHER} is active"):
+            wait_for(clients, "serving", 10, 0.5, clock.sleep, clock.monotonic)
+        assert clock.slept == []
+
+    def test_fails_if_no_node_has_a_trusted_certificate(self, vault: FakeVault) -> None:
+        vault.on("GET", "sys/health", raises=SSLError("certificate verify failed: self-signed certificate"))
+        with pytest.raises(VaultConfigError, match=f"{URL}.*{OTHER}"):
+            read_cluster([vault.client(url) for url in (URL, OTHER)])
 
     def test_fails_without_nodes(self) -> None:
         with pytest.raises(VaultConfigError, match="nodes"):

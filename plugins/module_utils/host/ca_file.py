@@ -1,0 +1,26 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Load CA certificates from a file. OpenSSL does not get the path, because it follows links and blocks on a FIFO."""
+
+from __future__ import annotations
+
+import ssl
+
+from .files import read_regular
+from .untrusted import MAX_BYTES
+
+
+def create_tls_context(ca_file: str | None) -> ssl.SSLContext:
+    """Return a client context that trusts only the certificates in the PEM file, or the system's CAs without a file.
+
+    Raises:
+        OSError: the file is refused or unreadable, or has no certificate (ssl.SSLError).
+    """
+    if not ca_file:
+        return ssl.create_default_context()
+    text = read_regular(ca_file, MAX_BYTES).decode("ascii", "ignore")
+    # With empty text, Python would trust the system's CAs.
+    if not text:
+        raise ssl.SSLError(0, "it has no certificate")
+    return ssl.create_default_context(cadata=text)
