@@ -197,21 +197,23 @@ class _Run:
             client.logout()
         self.report.snapshot = snapshot.manifest
         self._set_result(snapshot)
-        if not snapshot.flagged:
-            self._remember(snapshot.manifest["name"])
+        # A forged manifest can flag a healthy snapshot. That snapshot must not lose its protection.
+        is_healthy = not snapshot.flagged or (
+            self.state.last_good and not self._compare_with_own(snapshot.info, origin)
+        )
         for upload in self.uploads:
             if upload.verified:
+                if is_healthy:
+                    self._remember(upload, snapshot.manifest["name"])
                 if self.report.ok:
-                    upload.prune(self.started, set(self.state.own_snapshots))
+                    upload.prune(self.started, set(self.state.own_snapshots[upload.label]))
                 upload.report_generations()
 
-    def _remember(self, name: str) -> None:
-        """Add a snapshot to those that this host took. Forget the deleted ones, unless a destination has failed."""
-        names = self.state.own_snapshots
-        if all(upload.verified for upload in self.uploads):
-            stored = {entry.name for upload in self.uploads for entry in upload.entries}
-            names = [earlier for earlier in names if earlier in stored]
-        self.state.own_snapshots = [*names, name][-MAX_OWN_SNAPSHOTS:]
+    def _remember(self, upload: Upload, name: str) -> None:
+        """Add a snapshot to those that this host stored in a destination, and forget the deleted ones."""
+        stored = {entry.name for entry in upload.entries}
+        names = [earlier for earlier in self.state.own_snapshots.get(upload.label, ()) if earlier in stored]
+        self.state.own_snapshots[upload.label] = [*names, name][-MAX_OWN_SNAPSHOTS:]
 
     def _build_manifest(
         self, leader: VaultClient, origin: Origin, name: str, info: SnapshotInfo, taken_at: datetime
@@ -252,6 +254,8 @@ class _Run:
     def _get_flag_reason(self, info: SnapshotInfo, origin: Origin) -> str | None:
         last_manifest = self._find_last_valid_manifest()
         reason = backup.get_flag_reason(info, origin, last_manifest, self.settings.max_key_loss_percent)
+        # A newer manifest in a store may be forged to hide a loss of data.
+        reason = reason or self._compare_with_own(info, origin)
         if reason is None and last_manifest is not None and last_manifest.get("cluster_id") != origin.cluster_id:
             self.report.warnings.append(
                 f"The last valid snapshot, {last_manifest.get('name')}, is from the cluster "
@@ -262,6 +266,10 @@ class _Run:
             self.report.warnings.append(f"Accepted because of accept_flagged: {reason}.")
             return None
         return reason
+
+    def _compare_with_own(self, info: SnapshotInfo, origin: Origin) -> str | None:
+        """Return the reason to flag a snapshot, compared with the last valid snapshot that this host took."""
+        return backup.get_flag_reason(info, origin, self.state.last_good, self.settings.max_key_loss_percent)
 
     def _find_last_valid_manifest(self) -> dict[str, Any] | None:
         """Return the newest valid manifest found in any destination or in the local state file."""

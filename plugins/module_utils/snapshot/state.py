@@ -28,7 +28,7 @@ class State:
         runs_since_read_back: number of successful runs since the last complete download of all copies.
         last_good: manifest of the last valid snapshot.
         last_snapshot: manifest of the last complete snapshot.
-        own_snapshots: names of the valid snapshots that this host took and that a destination still has, oldest first.
+        own_snapshots: names of the valid snapshots that this host stored, oldest first, by destination label.
     """
 
     last_success: float | None = None
@@ -36,7 +36,7 @@ class State:
     runs_since_read_back: int = 0
     last_good: dict[str, Any] | None = None
     last_snapshot: dict[str, Any] | None = None
-    own_snapshots: list[str] = field(default_factory=list)
+    own_snapshots: dict[str, list[str]] = field(default_factory=dict)
 
     def read_back_is_due(self, every: int) -> bool:
         """Return whether this run downloads all copies for verification. Always False if `every` is 0."""
@@ -51,7 +51,7 @@ def load(directory: Path) -> State:
         check_types(fields, {"last_success": float, "last_run": float, "last_good": dict, "last_snapshot": dict})
         state = State(**fields)
         check_types(state.runs_since_read_back, int, "runs_since_read_back")
-        check_types(state.own_snapshots, [str], "own_snapshots")
+        check_types(state.own_snapshots, {str: [str]}, "own_snapshots")
         for manifest in (state.last_good, state.last_snapshot):
             check_fields(manifest or {}, path)
         return state

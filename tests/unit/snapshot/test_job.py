@@ -606,5 +606,26 @@ def test_forged_manifests_do_not_displace_the_snapshots_of_this_host(world: Worl
     assert [name for name in names if name in store.data] == names[1:]
     world.now += DAY
     world.run(destinations=destinations, min_interval=0)
-    remembered = json.loads((world.directory / "state" / "state.json").read_text())["own_snapshots"]
-    assert remembered[:-1] == names[1:], "a deleted snapshot is forgotten"
+    assert read_own_snapshots(world)["a"][:-1] == names[1:], "a deleted snapshot is forgotten"
+
+
+def read_own_snapshots(world: World) -> dict[str, list[str]]:
+    names: dict[str, list[str]] = json.loads((world.directory / "state" / "state.json").read_text())["own_snapshots"]
+    return names
+
+
+def test_forged_manifest_does_not_hide_a_loss_of_data(world: World) -> None:
+    assert world.run().result == "success"
+    world.store("b").add(NOW + timedelta(hours=1), index=None, key_counts=None)
+    world.now += DAY
+    serve(world.vault, archives.archive(archives.members(archives.encode_entry(*next(iter(archives.SMALL))))))
+    assert world.run().result == "flagged"
+    assert read_own_snapshots(world) == {"a": [NAME], "b": [NAME]}
+
+
+def test_snapshot_that_only_a_forged_manifest_flags_stays_protected(world: World) -> None:
+    assert world.run().result == "success"
+    world.store("b").add(NOW + timedelta(hours=1), index=10**9)
+    world.now += DAY
+    assert world.run().result == "flagged"
+    assert len(read_own_snapshots(world)["a"]) == 2
