@@ -30,6 +30,10 @@ security_fixes:
     Vault and S3 clients - give up on a server that sends its response byte by byte. A download has to deliver 1 MiB within five times the timeout.
   - >-
     Retention - files with forged manifests can no longer make a host delete the snapshots that it took itself.
+  - >-
+    A backup also compares a new snapshot with the last valid one of its own host, so that a forged manifest cannot hide a loss of data.
+  - >-
+    drill_fault - messages show a command only up to its first option. Diffs also hide secrets in YAML block scalars.
 bugfixes:
   - >-
     Damaged manifests no longer stop a download, a backup, the retention rules or an escrow snapshot. Retention continues after a refused deletion.

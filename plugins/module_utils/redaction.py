@@ -13,7 +13,8 @@ from __future__ import annotations
 import base64
 import re
 import shlex
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import takewhile
 from typing import Any, NamedTuple
 from urllib.parse import unquote
 
@@ -51,15 +52,16 @@ _SCHEME = r"(?i:bearer|basic|token|geniekey|apikey|splunk)"
 _VALUE = rf"""(?:"((?:[^"\\\n]|\\.)*)"|'([^'\n]*)'|(?:{_SCHEME} +)?([^\s"'&,;]+))"""
 # Such a value names a file or a variable, or begins a nested structure.
 _INDIRECT_VALUE = r"[$%@{\[].*|(~|\.\.?)?(/[\w.-]+)+|null|true|false"
-# The value is in a lookahead, so that the search also finds the inner assignment of Environment=TOKEN=value.
-_ASSIGNMENT = rf"""(?<![\w.-])([\w.-]{{1,80}})(?:["']?[ \t]*[=:][ \t]*|(?<=\w)[ \t]+)(?={_VALUE})"""
+# The value is not included, so that the search also finds the inner assignment of Environment=TOKEN=value.
+_ASSIGNMENT = r"""(?<![\w.-])([\w.-]{1,80})(?:["']?[ \t]*[=:][ \t]*|(?<=\w)[ \t]+)"""
+_BLOCK_SCALAR = r"(?m)^(( *)(?:- )?([\w.-]{1,80}): *[|>][+-]?\n)(?:\2 .*\n?|\n)+"
 # The meaning of a short option depends on the program: -p is also a port, or the beginning of -print.
 _ARGUMENTS = r"(?: +[^\s;|&]+){0,40}?"
 _PASSWORD_OPTION = (
     rf"(?<![\w.-])(?:(?:mysql\w*|mariadb[\w-]*|7z[ar]?){_ARGUMENTS} +(?:-p|(?='-p))|sshpass +-p *"
     rf"|(?:mongo\w*|(?:docker|podman|helm registry|oc|az) login){_ARGUMENTS} +-p *"
     rf"|(?:redis|valkey)-cli{_ARGUMENTS} +-a +|ldap[a-z]+{_ARGUMENTS} +-w *|(?:ipmitool|sqlcmd){_ARGUMENTS} +-P *"
-    rf"""|curl{_ARGUMENTS} +-[uU] *(?=\w)[^\s:]+:)(?:'(?:-p)?([^']*)'|"([^"]*)"|([^\s"']+))"""
+    rf"""|curl{_ARGUMENTS} +-[fiksLSv]*[uU] *(?=\w)[^\s:]+:)(?:'(?:-p)?([^']*)'|"([^"]*)"|([^\s"']+))"""
 )
 _ATTACHED_PASSWORD = r"""(?<!\S)-p["']?(?!(?:[a-z-]*|[\d:.]+);?(?!\S)|[$/])([^\s"']+)"""  # noqa: S105 - a pattern
 _REFERENCE = ("env://", "file://", "${", HIDDEN)
@@ -196,7 +198,7 @@ class Redactor:
 
     def text(self, text: str) -> str:
         """Return a message without the secrets of the options, Vault tokens, and the user info of any URL."""
-        text = re.sub(r"((?i:basic) +)?([A-Za-z\d+/]{6,})={0,2}", self._hide_basic_credentials, text)
+        text = re.sub(r"((?i:basic) +)?([A-Za-z0-9+/]{6,})={0,2}", self._hide_basic_credentials, text)
         for beginning, replacement in self._url_beginnings.items():
             text = re.sub(rf"{re.escape(beginning)}[^\s\"']*(?<![.,:;)])", replacement.replace("\\", ""), text)
         text = re.sub(_VAULT_TOKEN, HIDDEN, _replace(text, self._in_text))
@@ -230,13 +232,24 @@ def hide_in_file(content: str, *, is_message: bool = False) -> str:
 
     If `is_message` is true, the cause of an error is not hidden, as in ``cannot create token: permission denied``.
     """
-    content = re.sub(_PRIVATE_KEY, HIDDEN, content)
+    content = re.sub(_BLOCK_SCALAR, _hide_block_scalar, re.sub(_PRIVATE_KEY, HIDDEN, content))
     spans = sorted(span for span, secret in _find_assignments(content, quotes_are_literal=True))
     for start, end in reversed(spans):
         if is_message and re.match(r": [a-z]+ [a-z]", content[start - 2 : end + 2]):
             continue
-        content = content[:start] + HIDDEN + content[end:]
+        # In a file, a comma or a semicolon without a space after it is part of an unquoted value.
+        content = content[:start] + HIDDEN + re.sub(r"""\A[,;][^\s"']+""", "", content[end:], count=1)
     return re.sub(_URL, lambda url: hide_url(url[0]) if _may_hold_secret(_Url.parse(url[0])) else url[0], content)
+
+
+def describe_command(argv: Sequence[str]) -> str:
+    """Return a command for a message. It ends before the first option or script, which may hold an unknown secret."""
+    words = list(takewhile(re.compile(r"[\w/][\w./-]*|--quiet").fullmatch, argv))
+    return " ".join(words if len(words) == len(argv) else [*words, HIDDEN])
+
+
+def _hide_block_scalar(match: re.Match[str]) -> str:
+    return f"{match[1]}{match[2]}  {HIDDEN}\n" if re.fullmatch(_CONFIDENTIAL_NAME, match[3]) else match[0]
 
 
 def _hide_user_info(url: _Url) -> str:
@@ -321,17 +334,22 @@ def _find_assignments(text: str, *, quotes_are_literal: bool = False) -> Iterato
     If `quotes_are_literal` is true, a quoted value such as ``"$x"`` is a secret and not the name of a variable.
     """
     position = 0
-    for match in re.finditer(_ASSIGNMENT, text):
-        name, group = match[1], match.lastindex or 0
-        value, is_option = match[group], name.startswith("-")
-        # Fluent Bit separates the name and the value of a header with a space.
-        is_header = re.search(r"(?i)\n[ \t]*header[ \t]+\Z", text[max(0, match.start() - 40) : match.start()])
-        if match.start() < position or not (is_option or is_header or re.search("[=:]", match[0])):
+    for assignment in re.finditer(_ASSIGNMENT, text):
+        name, start = assignment[1], assignment.start()
+        is_user = re.fullmatch(r"-[fiksLSv]*[uU]|--(?:proxy-)?user", name)
+        # Check the name first. Reading the value of every name would take quadratic time.
+        if start < position or not (is_user or re.fullmatch(_CONFIDENTIAL_NAME, name)):
             continue
+        # Fluent Bit separates the name and the value of a header with a space.
+        is_header = re.search(r"(?i)\n[ \t]*header[ \t]+\Z", text[max(0, start - 40) : start])
+        match = re.compile(_VALUE).match(text, assignment.end())
+        if not match or not (name.startswith("-") or is_header or re.search("[=:]", assignment[0])):
+            continue
+        group = match.lastindex or 0
+        value = match[group]
         is_literal = quotes_are_literal and text[match.start(group) - 1] in "\"'" and not value.startswith("/")
         if not value or value.startswith(_REFERENCE) or (not is_literal and re.fullmatch(_INDIRECT_VALUE, value)):
             continue
-        is_login = name in ("-u", "-U", "--user", "--proxy-user") and re.fullmatch(r"[^:]*:(?!\d+\Z|\$).+", value)
-        if is_login or re.fullmatch(_CONFIDENTIAL_NAME, name):
+        if not is_user or re.fullmatch(r"[^:]*:(?!\d+\Z|\$).+", value):
             position = match.end(group)
             yield match.span(group), value

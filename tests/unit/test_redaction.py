@@ -283,3 +283,20 @@ def test_no_task_shows_a_command_of_the_operator() -> None:
             pytest.fail(f"{file}: -vvv shows a raw command even with no_log. Use hidden_command.")
         if re.search(r"[_.]command\b", str(task.get("ansible.builtin.command"))):
             assert task.get("no_log") is True, file
+
+
+def test_digits_of_other_scripts_are_not_base64() -> None:
+    text = "server\uff10\uff11 is \u0663\u0663\u0663\u0663\u0663\u0663\u0663\u0663"
+    assert redaction.Redactor({}).text(text) == text
+
+
+@pytest.mark.parametrize("content", ["a:\n  password: |\n    {}\n  user: b\n", "client_secret: ab,{}\nuser: b\n"])
+def test_diff_hides_the_whole_value(content: str) -> None:
+    hidden = redaction.hide_in_file(content.format(SECRET))
+    assert SECRET not in hidden
+    assert hidden.endswith("user: b\n")
+
+
+def test_message_shows_a_command_only_up_to_its_first_option() -> None:
+    assert redaction.describe_command(["systemctl", "start", "loki.service"]) == "systemctl start loki.service"
+    assert redaction.describe_command(["/bin/sh", "-c", f"X=a,{SECRET} false"]) == "/bin/sh (hidden)"

@@ -16,7 +16,8 @@ _COMMENT = re.compile(r'("(?:[^"\\\n]|\\.)*")|(?:#|//)[^\n]*|/\*.*?\*/', re.DOTA
 _STANZA = re.compile(r'\b((?:audit|seal)(?:\s+"[^"]*")+)\s*\{((?:[^{}]|\{[^{}]*\})*)\}')
 _ASSIGNMENT = re.compile(r'(\w+)\s*=\s*(?:"([^"]*)"|([^\s,{}]+))')
 _SECRET = re.compile(
-    r'\b((?:current_key|previous_key|secret_key|client_secret|session_token|token|pin)"?\s*[:=]\s*)"(?!env://|file://)[^"]*"'
+    r'\b((?:current_key|previous_key|secret_key|client_secret|session_token|token|pin)"?\s*[:=]\s*)'
+    r'"(?!env://|file://)(?:[^"\\]|\\.)*"'
 )
 
 

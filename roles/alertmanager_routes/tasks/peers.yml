@@ -63,7 +63,8 @@
     # systemd reports a successful start even if the process exits a moment later.
     - name: Wait until Alertmanager responds
       ansible.builtin.uri:
-        url: "{{ alertmanager_routes_url }}/-/ready"
+        # -vvv shows the URL, and this check needs no credentials.
+        url: "{{ alertmanager_routes_url | regex_replace('://.*@', '://') }}/-/ready"
         ca_path: "{{ alertmanager_routes_ca_cert | default(omit, true) }}"
         use_proxy: false
         follow_redirects: none
