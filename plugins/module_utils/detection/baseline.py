@@ -20,6 +20,7 @@ from .changes import Change, diff_items
 from .errors import DetectionError
 from .findings import Finding, create_finding
 from .inventory import Inventory, Item, Reader
+from .routes import is_permitted
 from .rules import RULES
 from .scanners import accounts
 
@@ -211,11 +212,16 @@ def _make_change_finding(change: Change, reader: Reader) -> Finding:
     is_deleted = change.after is None
     severity = RULES[change.item.rule].deletion_severity if is_deleted else None
     evidence: dict[str, Any] = {"differences": list(change.differences)}
+    current = {} if change.after is None else _collect_current_evidence(change.path, change.after, reader)
     if change.before is not None:
-        evidence["before"] = _collect_facts(change.before, reader)
-    if change.after is not None:
-        evidence["after"] = _collect_facts(change.after, reader)
-        evidence.update(_read_excerpt(change.path, change.after, reader))
+        before = change.before
+        # The old content is gone, so only the recorded owner and mode show whether a user could read it.
+        users = reader.find_users(change.path.rpartition("/")[0]) if before.kind == "link" else ()
+        is_withheld = change.after is not None and change.after.sha256 and "sha256" not in current["after"]
+        if is_withheld or not is_permitted(users, before.uid, before.mode, 0o044):
+            before = before._replace(sha256="")
+        evidence["before"] = _collect_facts(before, reader)
+    evidence.update(current)
     key = _make_key(change.path, change.item, "deleted" if is_deleted else "")
     return create_finding(change.item.rule, change.path, describe_change(change, reader), evidence, key, severity)
 
@@ -226,7 +232,7 @@ def _make_permanent_finding(path: str, item: Item, reader: Reader) -> Finding:
         if item.kind != "account"
         else "An account other than root has user ID 0"
     )
-    evidence = {"after": _collect_facts(item, reader), **_read_excerpt(path, item, reader)}
+    evidence = _collect_current_evidence(path, item, reader)
     return create_finding(
         item.rule, path, f"{summary}: {_describe_item(path, item, reader)}", evidence, _make_key(path, item, "")
     )
@@ -251,16 +257,18 @@ def _collect_facts(item: Item, reader: Reader) -> dict[str, Any]:
     return {name: value for name, value in facts.items() if value != ""}
 
 
-def _read_excerpt(path: str, item: Item, reader: Reader) -> dict[str, Any]:
-    if not item.sha256:
-        return {}
-    try:
-        from . import excerpt  # noqa: PLC0415 - most runs find no change
+def _collect_current_evidence(path: str, item: Item, reader: Reader) -> dict[str, Any]:
+    """Return the facts and an excerpt. Omit the hash and the excerpt if a user's link would disclose the content."""
+    content = reader.read_evidence(path) if item.sha256 else None
+    if content is None:
+        return {"after": _collect_facts(item._replace(sha256=""), reader)}
+    from . import excerpt  # noqa: PLC0415 - most runs find no change
 
-        lines = excerpt.extract_lines(item.rule, os.fsdecode(reader.read_bytes(path)))
-    except OSError:
-        return {}
-    return {"lines": lines} if lines else {}
+    lines = excerpt.extract_lines(item.rule, os.fsdecode(content))
+    if hashlib.sha256(content).hexdigest() != item.sha256 and reader.find_users(path):
+        # The user may have replaced a link since the scan, so the hash may belong to another file.
+        item = item._replace(sha256="")
+    return {"after": _collect_facts(item, reader), **({"lines": lines} if lines else {})}
 
 
 def _make_key(path: str, item: Item, state: str) -> tuple[str, ...]:

@@ -13,28 +13,29 @@ from __future__ import annotations
 import errno
 import hashlib
 import os
-import re
 import stat
+from collections import Counter
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from itertools import islice
 from typing import Any, NamedTuple, Optional, TypeVar
 
 from .findings import one_line
+from .routes import OPEN_FLAGS, Resolver, Route, SkippedError, read_as
 
 MAX_FILE_BYTES = 4 * 2**20
 """Maximum bytes of a file to hash. For a longer file the size is recorded as well."""
 MAX_HASHED_BYTES = 256 * 2**20
-"""Maximum bytes to hash per run, because a user can create many links to a big file. Root's files count separately."""
+"""Maximum bytes to hash per run for each user, including root, because a user can create many links to a big file."""
 MAX_ENTRIES = 20_000
 """Maximum number of entries to read from one directory."""
 MAX_ENTRIES_PER_RUN = 100_000
-"""Maximum number of entries to read in one run. The limit is ten times higher for root-owned directories."""
+"""Maximum number of entries to read per run for each user. The limit is ten times higher for root."""
 ROOT_UID = 0
-MAX_SYMLINKS = 40
-"""Maximum number of symbolic links in one path, as in Linux (path_resolution(7))."""
+MAX_FULL_BUDGETS = 4
+"""All users except root together may use this many budgets. This limits the duration of a scan."""
 
 _CHUNK = 128 * 2**10
-_FLAGS = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC | os.O_NOCTTY
 _KINDS = {
     stat.S_IFREG: "file",
     stat.S_IFLNK: "link",
@@ -44,12 +45,6 @@ _KINDS = {
 }
 _NOT_FOUND_ERRNOS = (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ESRCH)
 """Error numbers that mean that nothing exists at a path."""
-
-_NETWORK_FILE_SYSTEMS = frozenset(
-    ("9p", "afs", "autofs", "beegfs", "ceph", "cifs", "coda", "glusterfs", "gpfs", "lustre", "ncpfs")
-)
-_NETWORK_FILE_SYSTEMS |= {"nfs", "nfs4", "orangefs", "smb3", "smbfs"}
-"""File systems whose server may be unavailable. FUSE is treated the same way, because any user may run the server."""
 
 Result = TypeVar("Result")
 
@@ -119,20 +114,33 @@ def merge(*parts: Inventory) -> Inventory:
     return merged
 
 
-class _SkippedError(OSError):
-    """A path is in a skipped directory or on a network file system (`directory`, `kind`)."""
-
-    def __init__(self, directory: str, kind: str) -> None:
-        super().__init__(f"{directory} is skipped")
-        self.directory, self.kind = directory, kind
-
-
 class _LimitExceededError(OSError):
     """A per-run limit was reached. `message` describes the limit."""
 
     def __init__(self, message: str) -> None:
         super().__init__(message)
         self.message = message
+
+
+class _Budget:
+    """A per-run limit for each user, so that a user cannot prevent the scan of the files of root or another user."""
+
+    def __init__(self, user_limit: int, root_limit: int) -> None:
+        self._user_limit, self._root_limit = user_limit, root_limit
+        self._used: Counter[int] = Counter()
+        self._shared_rest = MAX_FULL_BUDGETS * user_limit
+
+    def get_rest(self, uid: int) -> int:
+        """Return the amount that a user can still use. It is negative if the limit was exceeded."""
+        if uid == ROOT_UID:
+            return self._root_limit - self._used[uid]
+        return min(self._user_limit - self._used[uid], self._shared_rest)
+
+    def charge(self, uid: int, amount: int) -> None:
+        """Subtract an amount from the budget of a user."""
+        self._used[uid] += amount
+        if uid != ROOT_UID:
+            self._shared_rest -= amount
 
 
 class Reader:
@@ -145,12 +153,13 @@ class Reader:
 
     def __init__(self, root: str = "/", skip: Sequence[str] = ()) -> None:
         self.root = root.rstrip("/")
-        self._skipped_directories = {**_find_network_mounts(self.root), **{path.rstrip("/"): "" for path in skip}}
-        self._link_targets: dict[str, str] = {}
-        self._resolved_paths: dict[str, str] = {}
-        # Separate budgets, so that users cannot prevent the scan of root's files.
-        self._budgets = {True: MAX_HASHED_BYTES, False: MAX_HASHED_BYTES}
-        self._listed_count = 0
+        self._resolver = Resolver(self.root, skip)
+        self._skipped_directories = self._resolver.skipped_directories
+        self._bytes = _Budget(MAX_HASHED_BYTES, MAX_HASHED_BYTES)
+        self._entries = _Budget(MAX_ENTRIES_PER_RUN, 10 * MAX_ENTRIES_PER_RUN)
+        # A resolved path no longer shows whose links led to it, so the routes to its directory are kept.
+        self._entry_routes: dict[Optional[os.DirEntry[str]], Route] = {}
+        self._item_routes: dict[str, set[Route]] = {}
         self._results: dict[Callable[[Reader], Any], Any] = {}
 
     def run_once(self, work: Callable[[Reader], Result]) -> Result:
@@ -162,50 +171,25 @@ class Reader:
 
     def resolve_path(self, path: str) -> str:
         """Return the path with all symbolic links resolved. Raises OSError, with ELOOP for too many links."""
-        resolved = self._resolved_paths.get(path)
-        if resolved is None:
-            resolved = self._resolved_paths[path] = self._resolve(path)
-        return resolved
+        return self._resolver.resolve(path)[0]
 
-    def _resolve(self, path: str) -> str:
-        resolved, links = "", 0
-        remaining_parts = path.split("/")
-        remaining_parts.reverse()
-        while remaining_parts:
-            name = remaining_parts.pop()
-            if name in ("", "."):
-                continue
-            if name == "..":
-                resolved = resolved.rpartition("/")[0]
-                continue
-            current_path = f"{resolved}/{name}"
-            target = self._link_targets.get(current_path)
-            if target is None:
-                target = self._read_link(current_path)
-            if not target:
-                resolved = current_path
-                continue
-            links += 1
-            if links > MAX_SYMLINKS:
-                raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), path)
-            if target.startswith("/"):
-                resolved = ""
-            remaining_parts.extend(reversed(target.split("/")))
-        return resolved or "/"
+    def _trace(self, path: str, entry: Optional[os.DirEntry[str]] = None) -> tuple[str, Route]:
+        """Return the resolved path and its route. If the path names `entry`, the route starts with its listing."""
+        real_path, route = self._resolver.resolve(path)
+        return real_path, self._entry_routes.get(entry, Route()).join(route)
 
-    def _read_link(self, path: str) -> str:
-        """Return the target of a link, or "" if the path is not a link."""
-        kind = self._skipped_directories.get(path)
-        if kind is not None:
-            raise _SkippedError(path, kind)
-        try:
-            target = os.readlink(self.root + path)
-        except OSError as error:
-            if error.errno != errno.EINVAL:
-                raise
-            target = ""
-        self._link_targets[path] = target
-        return target
+    def find_users(self, path: str) -> tuple[int, ...]:
+        """Return the users other than root who control a path or its nearest existing parent."""
+        while True:
+            try:
+                return self._trace(path)[1].users
+            except OSError:
+                path = path.rpartition("/")[0]
+
+    def is_foreign(self, directory: str, entry: os.DirEntry[str]) -> bool:
+        """Return whether the entry was listed through the link of a user who does not control its directory."""
+        linkers = self._entry_routes.get(entry, Route()).linkers
+        return bool(linkers) and not linkers.issubset(self.find_users(directory))
 
     def add_file(self, inventory: Inventory, path: str, rule: str, *, follow: bool = True) -> None:
         """Add the item at a path, if it exists.
@@ -215,8 +199,10 @@ class Reader:
         """
         directory, slash, name = path.rpartition("/")
         try:
-            path = f"{self.resolve_path(directory).rstrip('/')}{slash}{name}"
-            inventory.items[path] = self._read_item(path, rule, follow=follow)
+            directory, route = self._trace(directory)
+            path = f"{directory.rstrip('/')}{slash}{name}"
+            inventory.items[path] = self._read_item(path, rule, route, follow=follow)
+            self._item_routes.setdefault(path, set()).add(route)
         except OSError as error:
             self.record_error(inventory, path, error)
 
@@ -224,11 +210,13 @@ class Reader:
         self, inventory: Inventory, path: str, entry: os.DirEntry[str], rule: str, *, follow: bool = True
     ) -> None:
         """Add an entry from `list_directory`. `path` is the directory's resolved path with the entry's name."""
+        route = self._entry_routes.get(entry, Route())
         try:
             if entry.is_file(follow_symlinks=False) and path not in self._skipped_directories:
-                inventory.items[path] = self._read_file_item(path, rule)
+                inventory.items[path] = self._read_file_item(path, rule, route)
             else:
-                inventory.items[path] = self._read_item(path, rule, follow=follow)
+                inventory.items[path] = self._read_item(path, rule, route, follow=follow)
+            self._item_routes.setdefault(path, set()).add(route)
         except OSError as error:
             self.record_error(inventory, path, error)
 
@@ -248,31 +236,36 @@ class Reader:
                 self.add_entry(inventory, f"{real_path}/{entry.name}", entry, rule)
 
     def list_directory(
-        self, inventory: Inventory, path: str, visited: Optional[set[str]] = None
+        self,
+        inventory: Inventory,
+        path: str,
+        visited: Optional[set[tuple[str, int]]] = None,
+        entry: Optional[os.DirEntry[str]] = None,
     ) -> tuple[str, list[os.DirEntry[str]]]:
         """Return the resolved path of a directory ("" if it does not exist) and up to MAX_ENTRIES unsorted entries.
 
         Args:
-            visited: resolved paths of directories to skip; this directory is added.
+            visited: directories to skip, as pairs of resolved path and charged user; this directory is added.
+            entry: the entry that `path` names, if it comes from another listing.
         """
         try:
-            real_path = self.resolve_path(path)
+            real_path, route = self._trace(path, entry)
             if visited is not None:
-                if real_path in visited:
+                if (real_path, route.payer) in visited:
                     return "", []
-                visited.add(real_path)
+                visited.add((real_path, route.payer))
             with os.scandir(self.root + real_path) as listing:
-                if self._listed_count > MAX_ENTRIES_PER_RUN and (
-                    os.stat(self.root + real_path).st_uid != ROOT_UID or self._listed_count > 10 * MAX_ENTRIES_PER_RUN
-                ):
+                if self._entries.get_rest(route.payer) < 0:
                     raise _LimitExceededError(
                         f"There are more than {MAX_ENTRIES_PER_RUN} entries; the rest were not scanned."
                     )
                 entries = list(islice(listing, MAX_ENTRIES + 1))
-                self._listed_count += len(entries)
+                self._entries.charge(route.payer, len(entries))
         except OSError as error:
             self.record_error(inventory, path, error)
             return "", []
+        if route.users:
+            self._entry_routes.update(dict.fromkeys(entries, route))
         if len(entries) > MAX_ENTRIES:
             inventory.add_blind_spot(
                 real_path, f"{real_path} contains more than {MAX_ENTRIES} entries; the rest were not scanned."
@@ -285,7 +278,7 @@ class Reader:
         # Opening a device can have side effects, so only regular files are opened.
         if not stat.S_ISREG(os.lstat(full_path).st_mode):
             raise OSError(errno.ENOENT, "is not a regular file", path)
-        handle = os.open(full_path, _FLAGS)
+        handle = os.open(full_path, os.O_RDONLY | OPEN_FLAGS)
         try:
             parts: list[bytes] = []
             while limit > 0 and (part := os.read(handle, min(_CHUNK, limit))):
@@ -295,17 +288,36 @@ class Reader:
         finally:
             os.close(handle)
 
-    def read_text(self, inventory: Inventory, path: str, limit: int = MAX_FILE_BYTES) -> str:
-        """Return the start of a file as text, or "" if it does not exist or cannot be read."""
+    def read_evidence(self, path: str) -> Optional[bytes]:
+        """Return the start of an item's content, or None if it is unreadable or a user's link would disclose it."""
+        for start in self._item_routes.get(path, {Route()}):
+            with suppress(OSError):
+                real_path, route = self._trace(path)
+                return read_as(self.root, real_path, start.join(route), MAX_FILE_BYTES)
+        return None
+
+    def read_text(
+        self, inventory: Inventory, path: str, limit: int = MAX_FILE_BYTES, entry: Optional[os.DirEntry[str]] = None
+    ) -> str:
+        """Return the start of a file as text, or "" if it does not exist or cannot be read.
+
+        Args:
+            entry: the entry that `path` names. If it is given, the bytes count against the budget.
+        """
         try:
-            return os.fsdecode(self.read_bytes(path, limit))
+            if entry is None:
+                return os.fsdecode(self.read_bytes(path, limit))
+            payer = self._trace(path, entry)[1].payer
+            content = self.read_bytes(path, min(limit, self._bytes.get_rest(payer)))
+            self._charge_bytes(payer, len(content))
+            return os.fsdecode(content)
         except OSError as error:
             self.record_error(inventory, path, error)
             return ""
 
     def record_error(self, inventory: Inventory, path: str, error: OSError) -> None:
         """Record why a path could not be read, unless nothing exists there."""
-        if isinstance(error, _SkippedError):
+        if isinstance(error, SkippedError):
             if error.kind:
                 message = f"{error.directory} was not scanned: it is a network or FUSE file system ({error.kind})."
                 inventory.add_blind_spot(error.directory, message)
@@ -315,52 +327,55 @@ class Reader:
         elif error.errno not in _NOT_FOUND_ERRNOS:
             inventory.add_blind_spot(path, f"{path} cannot be read: {error.strerror or error}.")
 
-    def _read_item(self, path: str, rule: str, *, follow: bool, link_owner_uid: Optional[int] = None) -> Item:
+    def _read_item(self, path: str, rule: str, route: Route, *, follow: bool) -> Item:
         """Return the item at a path. The parent directory must already be resolved. Raises OSError."""
         mount_type = self._skipped_directories.get(path)
         if mount_type is not None:
-            raise _SkippedError(path, mount_type)
+            raise SkippedError(path, mount_type)
         full_path = self.root + path
         status = os.lstat(full_path)
         kind = _KINDS.get(stat.S_IFMT(status.st_mode), "device")
         if kind == "file":
-            return self._read_file_item(path, rule, link_owner_uid)
+            return self._read_file_item(path, rule, route)
         if kind == "link":
-            return self._read_link_item(path, rule, status, follow=follow)
+            return self._read_link_item(path, rule, route, status, follow=follow)
         return _make_unhashed_item(rule, kind, status)
 
-    def _read_link_item(self, path: str, rule: str, status: os.stat_result, *, follow: bool) -> Item:
+    def _read_link_item(self, path: str, rule: str, route: Route, status: os.stat_result, *, follow: bool) -> Item:
         target = os.readlink(self.root + path)
         if follow:
             try:
-                # The hashed bytes count against the link owner's budget, not the file owner's.
-                return self._read_item(
-                    self.resolve_path(path), rule, follow=False, link_owner_uid=status.st_uid
-                )._replace(kind="link", note=target)
+                real_path, rest = self._trace(path)
+                return self._read_item(real_path, rule, route.join(rest), follow=False)._replace(
+                    kind="link", note=target
+                )
             except OSError as error:
                 if error.errno not in _NOT_FOUND_ERRNOS:
                     raise
         return _make_unhashed_item(rule, "link", status)._replace(note=target)
 
-    def _read_file_item(self, path: str, rule: str, link_owner_uid: Optional[int] = None) -> Item:
-        handle = os.open(self.root + path, _FLAGS)
+    def _read_file_item(self, path: str, rule: str, route: Route) -> Item:
+        handle = os.open(self.root + path, os.O_RDONLY | OPEN_FLAGS)
         try:
             status = os.fstat(handle)
             # The file may have been replaced since it was checked.
             if not stat.S_ISREG(status.st_mode):
                 return _make_unhashed_item(rule, _KINDS.get(stat.S_IFMT(status.st_mode), "device"), status)
-            owned_by_root = (status.st_uid if link_owner_uid is None else link_owner_uid) == ROOT_UID
-            digest, length = _hash_file(handle, status.st_size, min(MAX_FILE_BYTES, self._budgets[owned_by_root]))
+            payer = route.payer or status.st_uid
+            digest, length = _hash_file(handle, status.st_size, min(MAX_FILE_BYTES, self._bytes.get_rest(payer)))
         finally:
             os.close(handle)
-        self._budgets[owned_by_root] -= length
-        if self._budgets[owned_by_root] <= 0:
-            raise _LimitExceededError(
-                f"There are more than {MAX_HASHED_BYTES} bytes to hash; the rest was not scanned."
-            )
+        self._charge_bytes(payer, length)
         is_partial = length == MAX_FILE_BYTES < status.st_size
         note = f"{status.st_size} bytes, the first {MAX_FILE_BYTES} hashed" if is_partial else ""
         return Item(rule, "file", digest, status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode), note)
+
+    def _charge_bytes(self, payer: int, length: int) -> None:
+        self._bytes.charge(payer, length)
+        if self._bytes.get_rest(payer) <= 0:
+            raise _LimitExceededError(
+                f"There are more than {MAX_HASHED_BYTES} bytes to hash; the rest was not scanned."
+            )
 
 
 def _hash_file(handle: int, size: int, limit: int) -> tuple[str, int]:
@@ -377,24 +392,3 @@ def _hash_file(handle: int, size: int, limit: int) -> tuple[str, int]:
 
 def _make_unhashed_item(rule: str, kind: str, status: os.stat_result) -> Item:
     return Item(rule, kind, "", status.st_uid, status.st_gid, stat.S_IMODE(status.st_mode))
-
-
-def _find_network_mounts(root: str) -> dict[str, str]:
-    """Return mount points and types of file systems that may not respond, except for the root file system.
-
-    Format reference: proc_pid_mountinfo(5).
-    """
-    try:
-        with open(f"{root}/proc/self/mountinfo", "rb") as file:
-            lines = os.fsdecode(file.read(MAX_FILE_BYTES)).split("\n")
-    except OSError:
-        return {}
-    mounts: dict[str, str] = {}
-    for line in lines:
-        before, _separator, after = line.partition(" - ")
-        kind = after.partition(" ")[0]
-        if kind in _NETWORK_FILE_SYSTEMS or kind.startswith("fuse"):
-            fields = before.split(" ")
-            mounts[re.sub(r"\\([0-7]{3})", lambda octal: chr(int(octal.group(1), 8)), fields[4])] = kind
-    mounts.pop("/", None)
-    return mounts

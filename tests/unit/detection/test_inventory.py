@@ -241,6 +241,7 @@ def test_user_cannot_prevent_the_scan_of_root_owned_files(
 ) -> None:
     monkeypatch.setattr(inventory, bound, 60)
     tree.file("/usr/bin/big", b"x" * 50)
+    os.chown(tree.real_path("/home/ada"), 1000, 1000)
     for number in range(40):
         os.lchown(tree.link(f"/home/ada/.config/systemd/user/{number}.service", "/usr/bin/big"), 1000, 1000)
         os.chown(tree.file(f"/home/ada/.config/systemd/user/{number}.service.d/x.conf").parent, 1000, 1000)

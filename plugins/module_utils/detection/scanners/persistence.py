@@ -132,7 +132,7 @@ def scan(reader: Reader, options: Options) -> Inventory:
     for home in host_accounts.homes:
         _scan_home(reader, inventory, home.rstrip("/"))
     _scan_custom_key_files(reader, inventory, host_accounts.accounts)
-    visited: set[str] = set()
+    visited: set[tuple[str, int]] = set()
     # Scan nested directories before their parents. Otherwise they would be marked as visited, and their own
     # subdirectories would be skipped.
     for path in sorted(
@@ -195,7 +195,9 @@ def _contains_other_directory(directory: str, directories: Sequence[str]) -> boo
     )
 
 
-def _scan_setuid(reader: Reader, inventory: Inventory, path: str, visited: set[str], *, recurse: bool = True) -> None:
+def _scan_setuid(
+    reader: Reader, inventory: Inventory, path: str, visited: set[tuple[str, int]], *, recurse: bool = True
+) -> None:
     """Add the setuid and setgid files of a directory and of its direct subdirectories."""
     directory, entries = reader.list_directory(inventory, path, visited)
     subdirectory_count = 0

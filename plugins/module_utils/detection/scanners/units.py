@@ -65,7 +65,7 @@ def scan(reader: Reader) -> Inventory:
     """Return all units. Timers and their units get the rule TIMER, all others UNIT. Use `reader.run_once`."""
     inventory = empty_inventory()
     unit_files: list[_UnitFile] = []
-    visited: set[str] = set()
+    visited: set[tuple[str, int]] = set()
     for path in _list_unit_directories(reader):
         directory, entries = reader.list_directory(inventory, path, visited)
         if directory:
@@ -75,16 +75,15 @@ def scan(reader: Reader) -> Inventory:
             if _SUFFIX.search(name):
                 unit_files.append(_UnitFile(entry, directory, name, follow=True))
             elif match := _SUBDIRECTORY.match(name):
-                unit_files.extend(
-                    _scan_subdirectory(reader, inventory, f"{directory}/{name}", match["unit"], match["kind"])
-                )
+                unit_files.extend(_scan_subdirectory(reader, inventory, directory, entry, match["unit"], match["kind"]))
+    unit_directories = {directory for directory, _payer in visited}
     timer_targets = _find_timer_targets(reader, inventory, unit_files)
     for file in unit_files:
         belongs_to_timer = (
             file.unit.endswith("timer") or file.unit in timer_targets or _get_template_name(file.unit) in timer_targets
         )
         if belongs_to_timer or not _TRANSIENT.match(file.directory):
-            _add(reader, inventory, file, TIMER if belongs_to_timer else UNIT, visited)
+            _add(reader, inventory, file, TIMER if belongs_to_timer else UNIT, unit_directories)
     return inventory
 
 
@@ -105,8 +104,10 @@ def _list_sessions(reader: Reader) -> list[str]:
     return [f"{directory}/{entry.name}" for entry in entries]
 
 
-def _scan_subdirectory(reader: Reader, inventory: Inventory, path: str, unit: str, kind: str) -> list[_UnitFile]:
-    directory, entries = reader.list_directory(inventory, path)
+def _scan_subdirectory(
+    reader: Reader, inventory: Inventory, parent: str, subdirectory: os.DirEntry[str], unit: str, kind: str
+) -> list[_UnitFile]:
+    directory, entries = reader.list_directory(inventory, f"{parent}/{subdirectory.name}", entry=subdirectory)
     if kind == "d":
         return [_UnitFile(entry, directory, unit, follow=True) for entry in entries if entry.name.endswith(".conf")]
     # In .wants, .requires and .upholds, systemd uses only the name of a link, and loads the unit with that name.
@@ -121,9 +122,8 @@ def _find_timer_targets(reader: Reader, inventory: Inventory, unit_files: list[_
             continue
         timer_targets.add(f"{file.unit[: -len('.timer')]}.service")
         if file.follow:
-            timer_targets.update(
-                _UNIT.findall(reader.read_text(inventory, f"{file.directory}/{file.entry.name}", _MAX_TIMER_BYTES))
-            )
+            text = reader.read_text(inventory, f"{file.directory}/{file.entry.name}", _MAX_TIMER_BYTES, file.entry)
+            timer_targets.update(_UNIT.findall(text))
     return timer_targets | {_get_template_name(name) for name in timer_targets}
 
 
@@ -142,4 +142,7 @@ def _add(reader: Reader, inventory: Inventory, file: _UnitFile, rule: str, unit_
         except OSError:
             directory = ""
         follow = directory not in unit_directories
+    if reader.is_foreign(file.directory, file.entry):
+        # A user's link must not change the rule of another's file. All other rules take precedence over UNIT.
+        rule = inventory.items[path].rule if path in inventory.items else UNIT
     reader.add_entry(inventory, path, file.entry, rule, follow=follow)
