@@ -20,7 +20,7 @@ from functools import partial
 from typing import Any, Optional
 
 from ..host.deadline import finish_in_time
-from ..host.untrusted import DataError, ignore_redirects, limit_response, load_json
+from ..host.untrusted import DataError, estimate_memory, ignore_redirects, limit_response, load_json
 from ..tls_errors import explain_certificate_error
 from .certificates import describe_issuer
 from .errors import CaError
@@ -28,12 +28,15 @@ from .jose import decrypt_key, sign_jwt
 
 try:
     import requests
+    from urllib3.exceptions import LocationValueError
 except ImportError as error:
     REQUESTS_IMPORT_ERROR: Optional[ImportError] = error
 else:
     REQUESTS_IMPORT_ERROR = None
 
 MAX_RESPONSE_BYTES = 16 * 1024 * 1024
+MAX_LISTING_MIB = 64
+"""Memory limit for all pages of provisioners together."""
 TOKEN_TTL_SECONDS = 300
 """Lifetime of a one-time token in seconds. Matches the step CLI."""
 
@@ -103,10 +106,16 @@ class StepCa:
     def provisioners(self) -> list[dict[str, Any]]:
         """Return all provisioners as step-ca describes them. Raises CaError."""
         entries: list[dict[str, Any]] = []
-        cursor = ""
+        cursor, size = "", 0
         # The maximum page size is 100. The limit of 100 pages prevents an endless loop if a cursor repeats.
         for number in range(100):
             response = self._call("GET", f"provisioners?limit=100{f'&cursor={cursor}' if number else ''}")
+            size += estimate_memory(response)
+            if size > MAX_LISTING_MIB * 2**20:
+                raise CaError(
+                    f"Cannot list the provisioners of {self.url}: the list needs more than {MAX_LISTING_MIB} MiB of "
+                    "memory. Check that the url option is the address of step-ca."
+                )
             page = response.get("provisioners")
             entries += [entry for entry in page if isinstance(entry, dict)] if isinstance(page, list) else []
             cursor = str(response.get("nextCursor") or "")
@@ -200,7 +209,7 @@ class StepCa:
                 f"{method} {request_url} returned an invalid response: {error}. "
                 "Check that the url option is the address of step-ca."
             ) from error
-        except (requests.RequestException, OSError) as error:
+        except (requests.RequestException, OSError, LocationValueError) as error:
             raise CaError(f"{method} {request_url} failed ({type(error).__name__}). {_explain(error)}") from error
         try:
             data = load_json(response.content)
@@ -233,6 +242,8 @@ def _explain(error: Exception) -> str:
         match = re.search(r"\[(?:SSL|X509)\b[^\]]*\][^()]*", reason)
         explanation = explain_certificate_error(reason) if "CERTIFICATE_VERIFY_FAILED" in reason else None
         return f"Cause: {explanation or (match[0] if match else reason).strip()[:300]}"
+    if isinstance(error, LocationValueError):
+        return "Correct the host name in the url option."
     if "TLS CA certificate bundle" in text:
         return "The file in ca_cert does not exist on this host."
     return "Check that step-ca is running."

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import json
 import re
+import sys
 from collections.abc import Iterable
 from typing import Any
 
@@ -126,6 +127,14 @@ def join_chunks(chunks: Iterable[bytes], max_bytes: int) -> bytes:
         if len(data) > max_bytes:
             raise DataError(f"it is larger than {max_bytes} bytes")
     return bytes(data)
+
+
+def estimate_memory(value: object) -> int:
+    """Return the approximate memory of a parsed response in bytes. Use it to limit the total of a listing's pages."""
+    size = sys.getsizeof(value)
+    if isinstance(value, dict):
+        return size + sum(map(len, value)) + sum(map(estimate_memory, value.values()))
+    return size + sum(map(estimate_memory, value)) if isinstance(value, list) else size
 
 
 def reject_negative_chunks(response: Any) -> None:

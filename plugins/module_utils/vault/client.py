@@ -43,6 +43,7 @@ try:
     import requests
     from hvac import Client as HvacClient
     from hvac.adapters import JSONAdapter, RawAdapter
+    from urllib3.exceptions import LocationValueError
 except ImportError as error:
     HVAC_IMPORT_ERROR: Optional[ImportError] = error
     JSONAdapter = RawAdapter = object
@@ -187,7 +188,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
                     _unused = response.content  # read it here, so that a lost connection is not reported as a bug
             except DataError as caught:
                 raise invalid_response_error(method, url, self.endpoint, caught) from caught
-            except (requests.RequestException, OSError) as caught:
+            except (requests.RequestException, OSError, LocationValueError) as caught:
                 error, never_sent = from_exception(caught, method, self.endpoint, url, timeout, bool(self.proxy))
                 repeatable = isinstance(error, VaultUnreachableError) and is_transient(caught)
                 if retries_left <= 0 or not repeatable or not (never_sent or method in SAFE_METHODS):

@@ -35,7 +35,7 @@ class ClusterState:
 
     Attributes:
         nodes: state of the nodes, in the order of the clients.
-        peers: Raft configuration, or None if there is no leader or the token is not allowed to read it.
+        peers: Raft configuration, or None if there is no leader, or the leader does not return it for this token.
         autopilot: result of `read_autopilot`.
         waiting_for: reasons why the goal is not reached, one for each node. Empty if the goal is reached.
         config_errors: problems that waiting does not resolve, such as an untrusted certificate, by node address.
@@ -112,8 +112,6 @@ def read_cluster(clients: Sequence[VaultClient], goal: Optional[str] = None) -> 
     if active is not None:
         try:
             peers = read_peers(active)
-        except VaultConfigError:
-            raise
         except VaultError:
             peers = None
         state = replace(state, peers=peers, autopilot=read_autopilot(active))

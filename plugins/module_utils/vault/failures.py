@@ -93,14 +93,18 @@ def from_exception(
             ), True
         # The request may have reached the server: a TLS failure after sending looks the same as a failed handshake.
         return VaultUnreachableError(f"{label}: the TLS connection failed ({_get_root_cause(causes)})."), False
-    if isinstance(error, (exceptions.InvalidURL, exceptions.MissingSchema, exceptions.InvalidSchema)):
+    invalid_url = (exceptions.InvalidURL, exceptions.MissingSchema, exceptions.InvalidSchema)
+    if isinstance(error, (*invalid_url, urllib3_exceptions.LocationValueError)):
         if proxied:
             socks = "SOCKS" in texts and ": PySocks, which SOCKS proxies need, is not installed"
             return VaultConfigError(
                 f"{label}: the proxy cannot be used{socks or ''}. Set its address to http://HOST:PORT, or set the "
                 "proxies option to {} to connect without a proxy."
             ), True
-        return VaultConfigError(f"{label}: the address is not valid. Set the url option to https://HOST:PORT."), True
+        return VaultConfigError(
+            f"{label}: the address is not valid. Set the url option to https://HOST:PORT. If the cluster advertises "
+            "this address, correct api_addr in the leader's configuration."
+        ), True
     if proxied and (problem := _describe_proxy_problem(causes, connect)):
         return VaultUnreachableError(
             f"{label}: {problem}. Nothing was sent to Vault. Correct the address of the proxy, or connect without it: "
@@ -179,7 +183,7 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
         errors = [str(item).strip() for item in body.get("errors") or []]
     except ValueError:
         errors = []
-        if status == 400 and "HTTP request to an HTTPS server" in response.text[:200]:
+        if status == 400 and b"HTTP request to an HTTPS server" in response.content[:200]:
             return VaultConfigError(f"{label}: the server uses TLS on this port. Use https:// in the url option.")
     message = "; ".join(" ".join(item.split()) for item in errors) or "no message"
 

@@ -27,10 +27,10 @@ def send_with_backoff(send: Callable[[], Any], sleep: Callable[[float], None], u
         response = send()
         retry_after = response.headers.get("Retry-After", "")
         # Check the body too. A 429 alone may come from sys/health on a standby, and a rate limit has a Retry-After
-        # header only if the operator enabled that header.
-        if response.status_code != 429 or not (retry_after or QUOTA_EXCEEDED in response.text):
+        # header only if the operator enabled that header. Do not use response.text: the server selects its codec.
+        if response.status_code != 429 or not (retry_after or QUOTA_EXCEEDED.encode() in response.content):
             return response
-        if '"standby"' in response.text:
+        if b'"standby"' in response.content:
             return response
         requested = parse_retry_after(retry_after)
         delay = max(1.0, min(waited, 15.0) if requested is None else requested)

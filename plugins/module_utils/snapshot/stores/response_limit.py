@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from functools import partial
 from typing import Any
 
@@ -14,6 +15,38 @@ from ..errors import StoreError
 
 MAX_RESPONSE_BYTES = 16 * 1024 * 1024
 """Size limit in bytes. A listing page with 1,000 keys of the maximum length is smaller than 8 MiB."""
+MAX_XML_NODES = 500_000
+"""Maximum number of elements and attributes in a response. A listing page with 1,000 keys has about 12,000."""
+MAX_NAMESPACE_LENGTH = 256
+
+
+def _check_xml(body: bytes) -> None:
+    """Raise DataError for XML that would expand in botocore's parser. botocore itself handles malformed XML."""
+    from xml.parsers import expat  # noqa: PLC0415 - not needed for directories
+
+    nodes = 0
+
+    def check_doctype(_name: str, _system_id: Any, _public_id: Any, has_declarations: int) -> None:
+        # The HTML error page of a proxy has a DOCTYPE without declarations. Its status decides about a retry.
+        if has_declarations:
+            raise DataError("it contains a DTD")
+
+    def check_element(_name: str, attributes: dict[str, str]) -> None:
+        nonlocal nodes
+        nodes += 1 + len(attributes)
+        if nodes > MAX_XML_NODES:
+            raise DataError(f"it has more than {MAX_XML_NODES} XML elements and attributes")
+        for name, value in attributes.items():
+            # ElementTree copies the namespace into every name.
+            if name.startswith("xmlns") and len(value) > MAX_NAMESPACE_LENGTH:
+                raise DataError(f"it has an XML namespace of more than {MAX_NAMESPACE_LENGTH} characters")
+
+    # Use the same parser and encoding as botocore. A search for bytes would miss a DTD in UTF-16.
+    parser = expat.ParserCreate("utf-8")
+    parser.StartDoctypeDeclHandler = check_doctype
+    parser.StartElementHandler = check_element
+    with suppress(expat.ExpatError):
+        parser.Parse(body, True)
 
 
 def limit_responses(client: Any, label: str, timeout: float) -> None:
@@ -38,6 +71,7 @@ def limit_responses(client: Any, label: str, timeout: float) -> None:
             return response
         try:
             response._content = join_chunks(response.raw.stream(), MAX_RESPONSE_BYTES)  # noqa: SLF001 - no setter
+            _check_xml(response.content)
         except DataError as error:
             response.raw.close()
             raise StoreError(

@@ -12,9 +12,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
+from ...host.untrusted import estimate_memory
 from .s3_client import Bucket, S3Error
 
 MAX_PAGES = 10_000
+MAX_LISTING_MIB = 256
+"""Memory limit for all pages together. An object needs about 1 KiB."""
 _DEFAULT_PAGE_SIZE = 1000
 _LISTING_FIELDS = {"IsTruncated", "Contents", "Uploads", "Name", "Bucket", "KeyCount"}
 
@@ -29,10 +32,11 @@ def list_pages(bucket: Bucket, operation: str, action: str, **arguments: Any) ->
         arguments: Arguments of the botocore method.
 
     Raises:
-        StoreError: A request failed, or the service does not deliver the end of the listing.
+        StoreError: A request failed, the listing is too large, or the service does not deliver its end.
     """
     position: dict[str, str] = {}
     visited = set()
+    size = 0
     for _page_number in range(MAX_PAGES):
         try:
             page = bucket.send(operation, action, **arguments, **position)
@@ -43,6 +47,10 @@ def list_pages(bucket: Bucket, operation: str, action: str, **arguments: Any) ->
             continue
         if not _LISTING_FIELDS & set(page):
             raise bucket.invalid_response(action, operation, "the response is not a listing")
+        size += estimate_memory(page)
+        if size > MAX_LISTING_MIB * 2**20:
+            reason = f"the listing needs more than {MAX_LISTING_MIB} MiB of memory"
+            raise bucket.invalid_response(action, operation, reason)
         yield page
         if not _is_truncated(page):
             return

@@ -1,0 +1,106 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test valid HTTP responses with a hostile charset, XML document, listing or address."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+from datetime import datetime, timezone
+from itertools import count
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca.step_ca import StepCa
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import StoreError
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import S3Error
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_listing import list_pages
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import Connection, VaultClient
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import VaultApiError, VaultConfigError
+from unit.test_hostile_servers import MIB, open_bucket, serve
+
+pytestmark = pytest.mark.usefixtures("clean")
+ENTITY = '<!DOCTYPE r [<!ENTITY e "x">]><r><Name>&e;</Name></r>'
+
+
+def answer(status: int, body: bytes, charset: bytes = b"utf-8") -> AbstractContextManager[str]:
+    head = b"HTTP/1.1 %d X\r\nContent-Type: text/plain; charset=%s\r\nContent-Length: %d\r\n\r\n"
+    return serve(lambda peer: peer.sendall(head % (status, charset, len(body)) + body))
+
+
+def list_entries(pages: int, make_entries: Callable[[], list[Any]]) -> int:
+    numbers = count(1)
+
+    def send(*_arguments: Any, **_options: Any) -> dict[str, Any]:
+        number = next(numbers)
+        return {"IsTruncated": number < pages, "NextContinuationToken": str(number), "Contents": make_entries()}
+
+    bucket = Mock(send=send, invalid_response=lambda _action, _operation, reason: StoreError(reason))
+    return sum(len(page["Contents"]) for page in list_pages(bucket, "list_objects_v2", "list"))
+
+
+@pytest.mark.parametrize("status", [400, 429])
+def test_vault_client_ignores_the_charset(status: int) -> None:
+    with answer(status, b"text", b"undefined") as url, pytest.raises(VaultApiError, match=f"HTTP {status}"):
+        VaultClient(Connection(url)).request("POST", "login")
+
+
+@pytest.mark.parametrize("host", ["a..invalid", "a%2e%2einvalid", "a" * 70 + ".invalid"])
+def test_invalid_host_name_is_reported(host: str) -> None:
+    with answer(200, b'{"leader_address": "https://%s"}' % host.encode()) as url:
+        leader = VaultClient(Connection(url, proxies={})).for_leader()
+    with pytest.raises(VaultConfigError, match="api_addr"):
+        leader.request("GET", "sys/health")
+    with pytest.raises(CaError, match="url option"):
+        StepCa(f"https://{host}").check_health()
+
+
+@pytest.mark.parametrize(
+    ("status", "body", "reason"),
+    [
+        (200, ENTITY.encode(), "DTD"),
+        (200, ENTITY.encode("utf-16"), "DTD"),
+        (403, ENTITY.encode(), "DTD"),
+        (200, b'<r xmlns="%s"/>' % (b"x" * 1000), "namespace"),
+        (200, b"<r>" + b"<a b='' c='' d='' e=''/>" * 100_000 + b"</r>", "elements"),
+    ],
+    ids=["entity", "utf-16", "error", "namespace", "elements"],
+)
+def test_s3_rejects_xml_that_expands(status: int, body: bytes, reason: str) -> None:
+    with answer(status, body) as url, pytest.raises(StoreError, match=reason):
+        open_bucket(url).send("list_objects_v2", "list")
+
+
+def test_s3_reports_the_status_of_an_html_error_page() -> None:
+    with answer(502, b"<!DOCTYPE html><html><br></html>") as url, pytest.raises(S3Error, match="502"):
+        open_bucket(url).send("list_objects_v2", "list")
+
+
+def test_s3_listing_has_a_total_limit() -> None:
+    with pytest.raises(StoreError, match="more than 256 MiB"):
+        list_entries(300, lambda: [{"Key": "x" * MIB}])
+
+
+@pytest.mark.slow
+def test_s3_listing_of_100_000_objects_is_complete() -> None:
+    entry = {
+        "Key": "k" * 300,
+        "LastModified": datetime.now(timezone.utc),
+        "ETag": "e" * 40,
+        "ChecksumAlgorithm": ["SHA256"],
+        "ChecksumType": "COMPOSITE",
+        "Size": MIB,
+        "StorageClass": "STANDARD",
+        "Owner": {"ID": "i" * 64, "DisplayName": "backup"},
+    }
+    assert list_entries(100, lambda: [entry] * 1000) == 100_000
+
+
+def test_step_ca_listing_has_a_total_limit() -> None:
+    page = b'{"nextCursor": "a", "provisioners": [{"name": "%s"}]}' % (b"x" * MIB)
+    session = Mock(request=lambda *_arguments, **_options: Mock(status_code=200, content=page))
+    with pytest.raises(CaError, match="more than 64 MiB"):
+        StepCa("https://127.0.0.1", session=session).provisioners()
