@@ -18,6 +18,7 @@ from typing import Any
 import pytest
 import yaml
 from lab.playbook import FORKED_MODULES, Finished, Playbook
+from unit.local_attacker import allow_by_acl
 
 PROGRAM = "#!/bin/sh\necho Vault v9.9.9\n"
 PLANTED_PROGRAM = "#!/bin/sh\ntouch {marker}\n"
@@ -103,6 +104,19 @@ def test_release_owned_by_another_user_is_refused(tmp_path: Path, root_only: Pat
     refused = install(tmp_path, root_only, binary)
     assert refused.rc == 2
     assert f"{release.parent.name}), but root runs the program" in refused.flat_output
+
+
+@as_root
+def test_group_write_access_is_refused_only_with_an_acl(tmp_path: Path, root_only: Path, binary: Path) -> None:
+    shared = root_only / "shared"
+    (shared / "releases").mkdir(0o755, parents=True)
+    shared.chmod(0o775)
+    (root_only / "link").symlink_to("shared/releases")
+    assert install(tmp_path, root_only / "link", binary, "--check").rc == 0
+    allow_by_acl(shared)
+    refused = install(tmp_path, root_only / "link", binary, "--check")
+    assert refused.rc == 2
+    assert f"{shared}), but root runs the program" in refused.flat_output
 
 
 @pytest.mark.parametrize("kind", ["binary", "archive"])

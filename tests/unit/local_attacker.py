@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import os
+import struct
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -58,3 +59,13 @@ def start_attacker() -> Iterator[Attacker]:
         pytest.skip("only root can run a process as another user")
     with tempfile.TemporaryDirectory(dir="/tmp") as directory:
         yield Attacker(Path(directory))
+
+
+def allow_by_acl(path: Path) -> None:
+    """Give the attacker write access as `setfacl -m u:UID:rwx` does. The mode then appears as 0775."""
+    entries = [(0x01, 7, -1), (0x02, 7, UID), (0x04, 5, -1), (0x10, 7, -1), (0x20, 5, -1)]
+    value = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
+    try:
+        os.setxattr(path, "system.posix_acl_access", value)
+    except OSError as error:
+        pytest.skip(f"the file system has no ACLs: {error}")

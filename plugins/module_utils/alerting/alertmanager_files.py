@@ -14,6 +14,7 @@ import hashlib
 import json
 import os
 import re
+import tempfile
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -23,7 +24,7 @@ from urllib.parse import urlsplit
 from ..host.directories import open_directory
 from ..host.files import FileError, explain
 from ..host.owned_files import Change, Content, put, read
-from ..host.paths import remove_empty_directory, set_up_directory
+from ..host.paths import discard_tree, make_temporary_directory, remove_empty_directory, set_up_directory
 from ..host.untrusted import load_json
 from .errors import AlertingError
 from .prometheus import Http
@@ -196,16 +197,23 @@ class ConfigFiles:
         return [Change(path, read(path, MAX_FILE_BYTES), None) for path in paths]
 
     def check(self, changes: Sequence[Change]) -> None:
-        """Run amtool on the configuration, in a temporary file that Alertmanager does not read."""
+        """Run amtool on the configuration, in a temporary file that no other user can read or replace."""
         after = next((change.after for change in changes if change.path == self.dest), None)
         if after is None:
             return
-        temp_path = f"{self.dest}.{os.getpid()}.trial"
+        try:
+            directory = make_temporary_directory(tempfile.gettempdir(), "custodes-")
+        except OSError as error:
+            raise AlertingError(
+                f"Cannot create a temporary directory: {explain(error)}. Nothing was changed. Set TMPDIR to another "
+                "directory."
+            ) from error
+        temp_path = os.path.join(directory, os.path.basename(self.dest))
         try:
             put(temp_path, after._replace(mode=0o600))
             code, output = self._check(temp_path)
         finally:
-            put(temp_path, None)
+            discard_tree(directory)
         if code != 0:
             output = output.replace(temp_path, self.dest).strip()[-1500:]
             raise AlertingError(f"amtool rejects {self.dest}: {output} Nothing was changed.")

@@ -21,9 +21,10 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
-from ..host.files import FileError, explain, is_refusal, read_own_json, write_json
+from ..host.files import FileError, explain, is_refusal, parse_json, read_at_most, write_json
 from ..host.paths import open_private_directory, remove_file
-from ..redaction import Redactor
+from ..host.untrusted import MAX_BYTES
+from ..redaction import Redactor, describe_command
 from .errors import DrillError
 from .times import format_timestamp
 
@@ -195,7 +196,7 @@ class FaultInjector:
             reason = (
                 _describe_failure(fault.inject, status, output)
                 if status != 0
-                else f"'{' '.join(fault.check)}' still succeeds after {wait:g} s."
+                else f"'{describe_command(fault.check)}' still succeeds after {wait:g} s."
             )
             self.roll_back(fault, wait)
             raise DrillError(f"The fault had no effect and was rolled back: {reason}")
@@ -241,7 +242,7 @@ class FaultInjector:
             raise DrillError(
                 f"Cannot roll back the fault: {_describe_failure(state['rollback'], status, output)} The fault is "
                 "still active. The rollback timer on this host will retry. To roll back manually: "
-                f"{' '.join(state['rollback'])}"
+                f"{describe_command(state['rollback'])}"
             )
         if timer_file.exists():
             state.update(rolled_back_at=timer_file.read_text().strip(), rolled_back_by="timer")
@@ -251,8 +252,8 @@ class FaultInjector:
             )
         if not self._wait(lambda: self._run(fault.check)[0] == 0, wait):
             raise DrillError(
-                f"The service is not healthy after the rollback: '{' '.join(state['rollback'])}' was run, and "
-                f"'{' '.join(fault.check)}' still fails after {wait:g} s. Check the service log."
+                f"The service is not healthy after the rollback: '{describe_command(state['rollback'])}' was run, and "
+                f"'{describe_command(fault.check)}' still fails after {wait:g} s. Check the service log."
             )
         self._stop_timer(fault.name, state)
         self._delete_state(fault.name)
@@ -330,10 +331,12 @@ class FaultInjector:
         Raises:
             FileError: the state cannot be read, or another user could have written its rollback command.
         """
+        path = self._state_file(name)
         try:
             with open_private_directory(self._directory) as directory:
-                directory.check_private(self._state_file(name).name)
-            return read_own_json(self._state_file(name))
+                directory.check_private(path.name)
+                with directory.read(path.name) as file:
+                    return parse_json(read_at_most(file, MAX_BYTES), path)
         except FileNotFoundError:
             return None
         except OSError as error:
@@ -389,4 +392,4 @@ def _build_result(state: dict[str, Any]) -> dict[str, Any]:
 def _describe_failure(argv: Sequence[str], status: int, output: str) -> str:
     # Hide the secrets before shortening the text, because Redactor does not recognize a truncated secret.
     text = " ".join(Redactor({"command": argv}).text(output).split())[:300]
-    return f"'{' '.join(argv)}' failed with status {status}{': ' + text.rstrip('.') if text else ''}."
+    return f"'{describe_command(argv)}' failed with status {status}{': ' + text.rstrip('.') if text else ''}."

@@ -3,8 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Change files as root in directories owned by another user, who can replace any entry with a link at any time.
 
-To prevent symlink attacks, each entry is opened relative to an open directory, and links that
-another user controls are not followed.
+Each entry is opened relative to an open directory, and links that another user controls are not followed.
 If a function refuses an entry, it raises an OSError that states the reason.
 """
 
@@ -16,6 +15,8 @@ import stat
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from typing import IO, Union
+
+from .acl import has_acl
 
 PathName = Union[str, "os.PathLike[str]"]
 """A path. Host scans avoid pathlib, because importing it takes 3 ms."""
@@ -41,6 +42,7 @@ class Directory:
 
     def __init__(self, handle: int, path: str) -> None:
         self.handle, self.path, self.status = handle, path, os.fstat(handle)
+        self.is_writable_by_acl = bool(self.status.st_mode & stat.S_IWGRP) and has_acl(handle)
 
     def names(self) -> list[str]:
         """Return the names of all entries, sorted."""
@@ -60,7 +62,7 @@ class Directory:
 
     def is_shared(self) -> bool:
         """Return whether an untrusted user can add entries. Root, the current user and their groups are trusted."""
-        return not _is_trusted(self) or _is_writable_by_other_group(self)
+        return not _is_trusted(self) or self.is_writable_by_acl or _is_writable_by_other_group(self)
 
     def protects(self, entry: os.stat_result) -> bool:
         """Return whether no untrusted user can replace the entry, if necessary because of the sticky bit as in /tmp."""
@@ -353,9 +355,9 @@ def _check_protected(directory: Directory) -> None:
         raise _make_owner_error(directory)
     # Allow write access for root's or the user's group: many systems give each user a private group and the umask 002.
     write_bits = stat.S_IWOTH if status.st_gid in (0, os.getegid()) else stat.S_IWOTH | stat.S_IWGRP
-    if status.st_mode & write_bits and not status.st_mode & stat.S_ISVTX:
-        mode = stat.S_IMODE(status.st_mode)
-        raise _make_permission_error(directory.path, f"is writable by other users (mode {mode:04o})")
+    if (status.st_mode & write_bits or directory.is_writable_by_acl) and not status.st_mode & stat.S_ISVTX:
+        mode = f"{stat.S_IMODE(status.st_mode):04o}{' with an ACL' if directory.is_writable_by_acl else ''}"
+        raise _make_permission_error(directory.path, f"is writable by other users (mode {mode})")
 
 
 def _close_and_switch(old: Directory, new: Directory) -> Directory:

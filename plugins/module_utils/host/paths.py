@@ -60,11 +60,32 @@ def open_or_create_directory(path: PathName, mode: int = 0o700) -> Iterator[Dire
 
 def set_up_directory(path: PathName, mode: int, uid: int = -1, gid: int = -1) -> None:
     """Create a directory and its parents if they are missing, then set its mode and owner. -1 keeps an ID."""
-    make_directory(split(path)[0], 0o755)
-    with open_or_create_directory(path) as directory:
-        if (uid, gid) != (-1, -1):
-            os.fchown(directory.handle, uid, gid)
-        os.fchmod(directory.handle, mode)
+    parent, name = split(path)
+    with open_path(parent, create_mode=0o755) as directory, directory.open_or_create(name, 0o700) as child:
+        set_permissions(directory, child, mode, uid, gid)
+
+
+def set_permissions(parent: Directory, child: Directory, mode: int, uid: int, gid: int) -> None:
+    """Set the mode and owner of an open subdirectory. -1 keeps an ID.
+
+    A user who can write to the parent can give any subdirectory the expected name. Therefore, refuse to widen the
+    access to a directory with content that this user cannot read yet.
+    """
+    old = child.status
+    is_parents_owner = old.st_uid == parent.status.st_uid != 0
+    is_shared_with_group = old.st_gid == parent.status.st_gid != 0 and old.st_mode & 0o050 == 0o050
+    is_readable = is_parents_owner or is_shared_with_group or old.st_mode & 0o005 == 0o005
+    has_new_group = gid not in (-1, 0, old.st_gid) and mode & 0o070
+    is_widened = uid not in (-1, 0, old.st_uid) or has_new_group or mode & ~old.st_mode & 0o077
+    if is_widened and not is_readable and not parent.protects(old) and child.names():
+        raise RefusedPathError(
+            errno.EPERM,
+            f"{child.path} is private and not empty, and another user could have renamed it. If its content is as "
+            "you expect, set its owner and mode manually",
+        )
+    if (uid, gid) != (-1, -1):
+        os.fchown(child.handle, uid, gid)
+    os.fchmod(child.handle, mode)
 
 
 def make_temporary_directory(parent: PathName, prefix: str) -> str:

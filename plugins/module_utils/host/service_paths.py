@@ -22,6 +22,7 @@ from . import owned_files
 from .directories import MAX_LINKS, Directory, open_directory, read_trusted_link
 from .files import FileError, explain
 from .owned_files import Content
+from .paths import set_permissions
 
 _DIRECTORY_FLAGS = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
 
@@ -109,7 +110,8 @@ def ensure_directory(path: str, permissions: Permissions, check_mode: bool = Fal
     cannot replace it or its siblings.
 
     Raises:
-        FileError: the path is not a directory, or another user controls a link in it or has prepared the directory.
+        FileError: the path is not a directory, or another user controls a link in it or may have prepared or
+            renamed the directory.
     """
     resolved = resolve(path)
     parent, name = os.path.split(resolved)
@@ -132,9 +134,9 @@ def ensure_directory(path: str, permissions: Permissions, check_mode: bool = Fal
                 os.mkdir(name, 0o700, dir_fd=directory.handle)
         handle = directory.open(name, _DIRECTORY_FLAGS)
         try:
-            _check_directory(directory, os.fstat(handle), permissions)
-            os.fchown(handle, permissions.uid, permissions.gid)
-            os.fchmod(handle, permissions.mode)
+            child = Directory(handle, resolved)
+            _check_directory(directory, child.status, permissions)
+            set_permissions(directory, child, *permissions)
         finally:
             os.close(handle)
     return True

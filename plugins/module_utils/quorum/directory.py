@@ -16,7 +16,7 @@ import re
 import shutil
 import stat
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -24,6 +24,7 @@ from urllib.parse import urlsplit
 
 from ..host.directories import Directory, copy_owner_and_mode, open_directory
 from ..host.files import FileError, explain
+from ..host.paths import set_permissions
 from ..host.ports import probe_ports
 from .errors import QuorumError
 
@@ -33,6 +34,7 @@ CONNECT_TIMEOUT = 3.0
 """Timeout for a connection to a node, in seconds."""
 
 _CONFIG_KEY = re.compile(b"latest_config")
+_MAX_DEPTH = 32
 
 
 def read_peers(database: Path) -> tuple[int, list[dict[str, Any]]]:
@@ -139,12 +141,12 @@ def inspect_data(path: Path) -> dict[str, Any]:
     try:
         with open_directory(path) as directory:
             names = directory.names()
+            size = _measure(directory, _filter_vault_entries(names)) if DATABASE in names else 0
         backups = sorted(name for name in names if name.startswith(BACKUP_PREFIX) and not name.endswith(PARTIAL_SUFFIX))
         free = shutil.disk_usage(path).free
         if DATABASE not in names:
             empty_state = {"present": False, "in_use": False, "index": 0, "peers": [], "data_bytes": 0}
             return {**empty_state, "free_bytes": free, "backups": backups}
-        size = sum(file.stat().st_size for name in _filter_vault_entries(names) for file in _walk_files(path / name))
     except OSError as error:
         raise FileError(f"Cannot read Vault's data directory {path}: {explain(error)}.") from error
     index, peers = read_peers(path / DATABASE)
@@ -179,10 +181,25 @@ def _filter_vault_entries(names: Sequence[str]) -> list[str]:
     return [name for name in names if not name.startswith(BACKUP_PREFIX) and name != "lost+found"]
 
 
-def _walk_files(entry: Path) -> Iterator[Path]:
-    for file in [entry, *entry.rglob("*")] if entry.is_dir() else [entry]:
-        if file.is_file():
-            yield file
+def _measure(directory: Directory, names: Sequence[str], depth: int = 0) -> int:
+    """Return the size in bytes of the regular files in and below these entries. Links are not followed."""
+    if depth > _MAX_DEPTH:
+        raise OSError(0, f"it has more than {_MAX_DEPTH} levels of subdirectories")
+    size = 0
+    for name in names:
+        # A running Vault deletes old Raft snapshots.
+        with suppress(FileNotFoundError):
+            status = os.stat(name, dir_fd=directory.handle, follow_symlinks=False)
+            if stat.S_ISREG(status.st_mode):
+                size += status.st_size
+            elif stat.S_ISDIR(status.st_mode):
+                handle = directory.open(name, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
+                try:
+                    subdirectory = Directory(handle, os.path.join(directory.path, name))
+                    size += _measure(subdirectory, subdirectory.names(), depth + 1)
+                finally:
+                    os.close(handle)
+    return size
 
 
 def wait_until_closed(
@@ -256,9 +273,11 @@ def _move(data_directory: Directory, backup_name: str, entries: Sequence[str]) -
     with suppress(FileExistsError):
         os.mkdir(backup_name, 0o700, dir_fd=data_directory.handle)
     with data_directory.open_subdirectory(backup_name) as backup_directory:
+        # Set the owner first, so that a killed run leaves no private directory that the next run must refuse.
+        status = data_directory.status
+        set_permissions(data_directory, backup_directory, status.st_mode & 0o777, status.st_uid, status.st_gid)
         for name in entries:
             data_directory.rename(name, backup_directory, _find_unused_name(backup_directory, name))
-        copy_owner_and_mode(data_directory.status, backup_directory.handle)
 
 
 def _find_unused_name(directory: Directory, name: str) -> str:

@@ -10,6 +10,31 @@
   # Exit code 1 means that some paths do not exist yet.
   failed_when: __vault_server_release_owners.rc not in [0, 1]
 
+# With an ACL, the group's write permission can belong to any user. namei does not show ACLs, but ls marks them with a plus sign.
+- name: Search for ACLs on the release and on all directories above it
+  ansible.builtin.command:
+    argv:
+      - sh
+      - -c
+      - |
+        list() (
+          if [ -L "$1" ] && [ "$2" -lt 8 ]; then
+            target=$(readlink "$1")
+            case $target in /*) ;; *) target=$(dirname "$1")/$target ;; esac
+            list "$target" $(($2 + 1))
+          fi
+          if [ -e "$1" ]; then ls -ld -- "$1"; fi
+          if [ "$(dirname "$1")" != "$1" ]; then list "$(dirname "$1")" "$2"; fi
+        )
+        list "$1" 0 && list "$1.sha256" 0
+      - sh
+      - "{{ __vault_server_release_file }}"
+    expand_argument_vars: false
+  register: __vault_server_release_acls
+  changed_when: false
+  check_mode: false
+  when: __vault_server_release_owners.stdout_lines | select('match', '[d-].{4}w') | list | length > 0
+
 - name: Fail if another user could replace the program
   ansible.builtin.fail:
     msg: >-

@@ -77,10 +77,11 @@ __vault_server_release_sum: >-
   {{ __vault_server_release_record.content | default('') | b64decode | split(' ') | first if __vault_server_archive else __vault_server_sum }}
 __vault_server_release_intact: "{{ __vault_server_release.stat.checksum is defined and __vault_server_release.stat.checksum == __vault_server_release_sum }}"
 # Lines of namei output (mode, owner, group, name) with paths that another user could replace. A link has no mode. On Debian,
-# the group staff has write access to /usr/local and is as trusted as root.
+# the group staff has write access to /usr/local and is as trusted as root. Lines of ls output add the paths with an ACL that allows writing.
 __vault_server_release_writable: >-
   {{ __vault_server_release_owners.stdout_lines | select('match', '[a-z-][rwxsStT-]{9}') | map('regex_replace', ' +', ' ') | unique
-  | reject('match', 'l.{9} root |.{5}-..-. root |.{5}w..-. root (root|staff) ') | list }}
+  | reject('match', 'l.{9} root |.{5}-..-. root |.{5}w..-. root (root|staff) ') | list
+  + __vault_server_release_acls.stdout_lines | default([]) | select('match', '.{5}w.{4}[+]') | unique | list }}
 
 # State before this run started Vault.
 __vault_server_was_running: "{{ __vault_server_unit.status.ActiveState | default('inactive') in ['active', 'reloading', 'activating'] }}"

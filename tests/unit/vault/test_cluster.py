@@ -166,6 +166,13 @@ class TestRead:
         state = read_cluster([vault.client(token="hvs.t")])
         assert (state.peers, state.autopilot) == (None, None)
 
+    def test_error_for_the_peers_does_not_hide_the_nodes(self, vault: FakeVault) -> None:
+        node(vault, URL, 200)
+        vault.on("GET", "sys/storage/raft/configuration", errors("namespace is sealed"), 503)
+        vault.on("GET", "sys/storage/raft/autopilot/state", errors("namespace is sealed"), 503)
+        state = read_cluster([vault.client(token="hvs.t")]).check_config()
+        assert (state.nodes[0].http_status, state.peers) == (200, None)
+
     def test_untrusted_certificate_does_not_hide_the_other_nodes(self, vault: FakeVault, clock: Clock) -> None:
         vault.on("GET", "sys/health", raises=SSLError("certificate verify failed: certificate has expired"), at=URL)
         node(vault, OTHER, 200)

@@ -1,0 +1,111 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test against a user who has write access through an ACL, or who renames and links entries of their directory."""
+
+from __future__ import annotations
+
+import grp
+import os
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_files import ConfigFiles
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
+from ansible_collections.custodes.security_dr.plugins.module_utils.host import paths, service_paths
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.directories import Directory
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.directory import back_up_data, inspect_data
+from unit.local_attacker import UID, Attacker, allow_by_acl, start_attacker
+
+
+@pytest.fixture
+def attacker() -> Iterator[Attacker]:
+    with start_attacker() as started:
+        yield started
+
+
+def create_directory(path: Path, mode: int = 0o700, content: str = "{}") -> Path:
+    path.mkdir()
+    path.chmod(mode)
+    (path / "x.json").write_text(content)
+    (path / "x.json").chmod(0o644)
+    return path
+
+
+def test_directory_with_an_acl_is_not_trusted(attacker: Attacker) -> None:
+    parent = create_directory(attacker.directory / "parent", 0o775)
+    state = create_directory(parent / "state")
+    (parent / "link").symlink_to("state")
+    assert FaultInjector(state).state("x") == {}
+    assert service_paths.resolve(f"{parent}/link") == str(state)
+    allow_by_acl(parent)
+    with pytest.raises(FileError, match="0775 with an ACL"):
+        FaultInjector(state).state("x")
+    with pytest.raises(FileError, match="link that another user"):
+        service_paths.resolve(f"{parent}/link")
+    parent.chmod(0o755)
+    assert FaultInjector(state).state("x") == {}
+
+
+def test_fault_state_comes_from_the_checked_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    state = create_directory(tmp_path / "state")
+
+    def swap(*_args: object) -> None:
+        state.rename(tmp_path / "old")
+        create_directory(state, content='{"rollback": ["planted"]}')
+
+    monkeypatch.setattr(Directory, "check_private", swap)
+    assert FaultInjector(state).state("x") == {}
+
+
+WIDEN: dict[str, Callable[[Path], object]] = {
+    "mode": lambda path: service_paths.ensure_directory(str(path), service_paths.Permissions(0o755)),
+    "owner": lambda path: paths.set_up_directory(path, 0o700, UID, UID),
+    "group": lambda path: paths.set_up_directory(path, 0o750, gid=UID),
+    "backup": lambda path: back_up_data(path.parent, "now", move=True),
+}
+
+
+@pytest.mark.parametrize("operation", WIDEN)
+@pytest.mark.parametrize("mode", [0o700, 0o750])
+def test_renamed_private_directory_stays_private(attacker: Attacker, operation: str, mode: int) -> None:
+    before = create_directory(attacker.home / "keys", mode).stat()
+    attacker.run("touch vault.db; mv keys custodes-backup-now")
+    path = attacker.home / "custodes-backup-now"
+    with pytest.raises((FileError, PermissionError), match="could have renamed it"):
+        WIDEN[operation](path)
+    assert (path.stat().st_mode, path.stat().st_uid, path.stat().st_gid) == (before.st_mode, 0, 0)
+
+
+def test_directory_that_hides_nothing_from_the_parents_owner_is_changed(attacker: Attacker) -> None:
+    attacker.run("mkdir -m 700 own; touch own/file")
+    (attacker.home / "empty").mkdir(0o700)
+    create_directory(attacker.home / "public", 0o755)
+    os.chown(create_directory(attacker.home / "group", 0o750), 0, UID)
+    create_directory(attacker.directory / "protected")
+    for name in ("own", "empty", "public", "group", "../protected"):
+        assert service_paths.ensure_directory(f"{attacker.home}/{name}", service_paths.Permissions(0o775, UID, UID))
+
+
+def test_amtool_reads_a_file_that_no_other_user_can_replace(attacker: Attacker) -> None:
+    checked = []
+
+    def check(path: str) -> tuple[int, str]:
+        checked.append(Path(path))
+        assert not service_paths.is_exposed(path)
+        return 0, ""
+
+    files = ConfigFiles(f"{attacker.home}/alertmanager.yml", grp.getgrgid(0).gr_name, check, None)
+    files.check(files.plan_install(b"{}", {}))
+    assert not checked[0].parent.exists()
+
+
+def test_size_of_the_data_excludes_link_targets(attacker: Attacker) -> None:
+    attacker.run("touch vault.db; mkdir raft; echo 1234 > raft/raft.db")
+    attacker.run("ln -s ../private a; ln -s ../../private/file raft/b")
+    assert inspect_data(attacker.home)["data_bytes"] == 5
+    attacker.run(f"mkdir -p {'d/' * 40}")
+    with pytest.raises(FileError, match="levels of subdirectories"):
+        inspect_data(attacker.home)
