@@ -242,7 +242,7 @@ class FaultInjector:
             raise DrillError(
                 f"Cannot roll back the fault: {_describe_failure(state['rollback'], status, output)} The fault is "
                 "still active. The rollback timer on this host will retry. To roll back manually: "
-                f"{describe_command(state['rollback'])}"
+                f"{describe_command(state['rollback'])} (the complete command is in {self._state_file(fault.name)})."
             )
         if timer_file.exists():
             state.update(rolled_back_at=timer_file.read_text().strip(), rolled_back_by="timer")
