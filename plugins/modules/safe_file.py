@@ -82,17 +82,16 @@ path:
 
 import base64
 import os
-import tempfile
 from pathlib import Path
 from typing import Any, Optional
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import service_paths
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError, explain, new_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError, new_file
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.owned_files import Content
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.paths import (
     discard_tree,
-    make_temporary_directory,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.validation import make_validation_directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 _MAX_BYTES = 16 * 1024 * 1024
@@ -152,13 +151,7 @@ def _build_content(options: dict[str, Any], before: Optional[Content]) -> Conten
 
 def _validate(module: SecurityDrModule, data: bytes) -> None:
     path, command = module.params["path"], module.params["validate"]
-    try:
-        directory = make_temporary_directory(tempfile.gettempdir(), "custodes-")
-    except OSError as error:
-        raise FileError(
-            f"Cannot create a temporary directory in {tempfile.gettempdir()}: {explain(error)}. {path} was not "
-            "changed. Set TMPDIR to another directory."
-        ) from error
+    directory = make_validation_directory("custodes-", FileError, f"{path} was not changed")
     copy = str(Path(directory, Path(path).name))
     try:
         with new_file(copy, sync=False) as file:

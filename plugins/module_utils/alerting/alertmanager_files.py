@@ -14,7 +14,6 @@ import hashlib
 import json
 import os
 import re
-import tempfile
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
@@ -24,8 +23,9 @@ from urllib.parse import urlsplit
 from ..host.directories import open_directory
 from ..host.files import FileError, explain
 from ..host.owned_files import Change, Content, put, read
-from ..host.paths import discard_tree, make_temporary_directory, remove_empty_directory, set_up_directory
+from ..host.paths import discard_tree, remove_empty_directory, set_up_directory
 from ..host.untrusted import load_json
+from ..host.validation import make_validation_directory
 from .errors import AlertingError
 from .prometheus import Http
 
@@ -201,13 +201,7 @@ class ConfigFiles:
         after = next((change.after for change in changes if change.path == self.dest), None)
         if after is None:
             return
-        try:
-            directory = make_temporary_directory(tempfile.gettempdir(), "custodes-")
-        except OSError as error:
-            raise AlertingError(
-                f"Cannot create a temporary directory: {explain(error)}. Nothing was changed. Set TMPDIR to another "
-                "directory."
-            ) from error
+        directory = make_validation_directory("custodes-", AlertingError)
         temp_path = os.path.join(directory, os.path.basename(self.dest))
         try:
             put(temp_path, after._replace(mode=0o600))

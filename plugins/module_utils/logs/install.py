@@ -12,7 +12,6 @@ from __future__ import annotations
 import http.client
 import os
 import re
-import tempfile
 import time
 import urllib.request
 from collections.abc import Callable, Mapping, Sequence
@@ -25,11 +24,11 @@ from ..host.paths import (
     discard_tree,
     is_masked,
     make_directory,
-    make_temporary_directory,
     open_for_reading,
     remove_file,
 )
 from ..host.untrusted import MAX_BYTES, read_response
+from ..host.validation import make_validation_directory
 from .errors import LogsError
 from .fluent_bit import PRIMARY, SECONDARY
 
@@ -162,13 +161,7 @@ class Installation:
                     "Nothing was changed."
                 )
             return False
-        try:
-            directory = make_temporary_directory(tempfile.gettempdir(), "custodes-fluent-bit-")
-        except OSError as error:
-            raise LogsError(
-                f"Cannot create a temporary directory in {tempfile.gettempdir()}: {explain(error)}. Nothing was "
-                "changed. Set TMPDIR to another directory."
-            ) from error
+        directory = make_validation_directory("custodes-fluent-bit-", LogsError)
         try:
             temp_paths = {
                 file.path: os.path.join(directory, os.path.basename(file.path)) for file in self._files_to_validate

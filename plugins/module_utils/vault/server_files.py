@@ -15,14 +15,14 @@ import os
 import pwd
 import re
 import stat
-import tempfile
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import NamedTuple, Optional
 
 from ..host.files import explain
 from ..host.owned_files import NOT_OURS, Content, put, read
-from ..host.paths import discard_tree, make_temporary_directory, set_up_directory
+from ..host.paths import discard_tree, set_up_directory
+from ..host.validation import make_validation_directory
 from ..redaction import find_inline_secrets
 from .config_changes import find_harmful_changes, hide_secrets
 from .errors import VaultConfigError
@@ -207,13 +207,7 @@ class ServerFiles:
     def _stage(self) -> Iterator[str]:
         """Create the temporary directory for the validation. Root can write to it; Vault's user can only read it."""
         desired, user = self._desired, self._desired.user
-        try:
-            stage = make_temporary_directory(tempfile.gettempdir(), "vault-check-")
-        except OSError as error:
-            raise VaultConfigError(
-                f"Cannot create a temporary directory in {tempfile.gettempdir()}: {explain(error)}. Nothing was "
-                "changed. Set TMPDIR to another directory."
-            ) from error
+        stage = make_validation_directory("vault-check-", VaultConfigError)
         try:
             set_up_directory(stage, 0o750, self._root[0], user.gid)
             set_up_directory(f"{stage}/data", 0o700, user.uid, user.gid)
