@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import json
 import re
-import ssl
 import threading
 from collections.abc import Iterator
 from dataclasses import replace
@@ -50,7 +49,7 @@ class Client(threading.Thread):
             try:
                 connect(self.bundle, self.port)
                 self.successful_connections += 1
-            except ssl.SSLError as error:
+            except OSError as error:
                 self.tls_errors.append(str(error))
 
     def stop(self) -> None:

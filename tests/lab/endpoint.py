@@ -32,7 +32,9 @@ class TlsServer:
                 with suppress(OSError), connection:
                     connection.settimeout(30)
                     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-                    context.load_cert_chain(self.file)
+                    # OpenSSL opens the file twice, so a renewal in between would pair a certificate with another key.
+                    with self.file.open("rb") as pem:
+                        context.load_cert_chain(f"/proc/self/fd/{pem.fileno()}")
                     with context.wrap_socket(connection, server_side=True) as tls_socket:
                         tls_socket.recv(1)
 
