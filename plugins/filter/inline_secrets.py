@@ -17,7 +17,8 @@ version_added: 1.0.0
 description:
   - Roles use this filter to refuse a secret before they write it to a file that other users can read.
   - The filter recognizes keys such as C(password) and C(secret_id), credentials in URLs and headers, private keys, and
-    command arguments such as C(--token VALUE). It does not recognize a secret that has an ordinary name.
+    command arguments such as C(--token VALUE), also inside escaped JSON. It does not recognize a secret that has an
+    ordinary name.
 author: the custodes.security_dr authors (@custodes)
 options:
   _input:

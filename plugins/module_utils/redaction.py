@@ -11,6 +11,7 @@ host names and ``true``. Instead, the invocation shows only the values that are 
 from __future__ import annotations
 
 import base64
+import json
 import re
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
@@ -49,11 +50,14 @@ _VAULT_TOKEN = r"\bhv[sbr]\.(?=[\w-]{0,40}[A-Z])[\w-]{20,}"  # noqa: S105 - a pa
 _KEY_SHARE = r"(?<![\w.+/-])(?=(?:[a-z\d+/]{0,40}[A-Z]){5})[A-Za-z\d+/]{43}[A-Za-z\d+/=](?![\w.+/=-])"
 _PRIVATE_KEY = r"(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(?:-----END [A-Z ]*PRIVATE KEY-----|\Z)"
 _SCHEME = r"(?i:bearer|basic|token|geniekey|apikey|splunk)"
-_VALUE = rf"""(?:"((?:[^"\\\n]|\\.)*)"|'([^'\n]*)'|(?:{_SCHEME} +)?([^\s"'&,;]+))"""
-# Such a value names a file or a variable, or begins a nested structure.
-_INDIRECT_VALUE = r"[$%@{\[].*|(~|\.\.?)?(/[\w.-]+)+|null|true|false"
-# The value is not included, so that the search also finds the inner assignment of Environment=TOKEN=value.
-_ASSIGNMENT = r"""(?<![\w.-])([\w.-]{1,80})(?:["']?[ \t]*[=:][ \t]*|(?<=\w)[ \t]+)"""
+# In escaped JSON, a value ends at the first quote that has the same escaping as its opening quote.
+_ESCAPED_VALUE = r'(\\{1,15})"((?:\1\\\1[\\"]|.)*?)(?=\1"|\n|\Z)'
+_JSON_ESCAPE = r'\\(?:["\\/nrt]|u[0-9A-Fa-f]{4})'
+_VALUE = rf"""(?:{_ESCAPED_VALUE}|"((?:[^"\\\n]|\\.)*)"|'([^'\n]*)'|(?:{_SCHEME} +)?([^\s"'&,;]+))"""
+# A value that matches is not a secret: it names a file or a variable, or begins a nested structure.
+_INDIRECT_VALUE = r"""(?:[\\"']*\$|[%@{\[]).*|(~|\.\.?)?(/[\w.-]+)+|null|true|false"""
+# The match ends before the value, so that the search also finds the inner assignment of Environment=TOKEN=value.
+_ASSIGNMENT = r"""(?<![\w.-])([\w.-]{1,80})(?:(?:\\*["'])?[ \t]*[=:][ \t]*|(?<=\w)[ \t]+)"""
 _BLOCK_SCALAR = r"(?m)^(( *)(?:- )?([\w.-]{1,80}): *[|>][+-]?\n)(?:\2 .*\n?|\n)+"
 # The meaning of a short option depends on the program: -p is also a port, or the beginning of -print.
 _ARGUMENTS = r"(?: +[^\s;|&]+){0,40}?"
@@ -189,7 +193,7 @@ class Redactor:
         return secrets
 
     def _hide_basic_credentials(self, match: re.Match[str]) -> str:
-        # Decoding also recognizes credentials that a message has shortened.
+        # Compare the decoded text, so that credentials are recognized even if the message has truncated them.
         scheme, encoded = match[1] or "", match[2]
         decoded = base64.b64decode(encoded[: len(encoded) // 4 * 4]).decode(errors="replace")
         start = decoded.partition(":")[2][:MIN_SECRET_LENGTH]
@@ -222,7 +226,7 @@ class Redactor:
         if not isinstance(value, str):
             return value
         if key == "diff":
-            # The previous content of a file has secrets that are no longer in the options.
+            # The previous content of a file may have secrets that are no longer in the options, so search for them too.
             return self.text(hide_in_file(value))
         return self.text(value) if key in _TEXT_RESULTS else _replace(value, self._in_data)
 
@@ -244,7 +248,7 @@ def hide_in_file(content: str, *, is_message: bool = False) -> str:
 
 def describe_command(argv: Sequence[str]) -> str:
     """Return a command for a message. It ends before the first option or script, which may hold an unknown secret."""
-    words = list(takewhile(re.compile(r"[\w/][\w./-]*|--quiet").fullmatch, argv))
+    words = list(takewhile(re.compile(r"[\w/][\w./-]*").fullmatch, argv))
     return " ".join(words if len(words) == len(argv) else [*words, HIDDEN])
 
 
@@ -294,8 +298,23 @@ def _find_urls(name: str, text: str) -> list[_Url]:
     return [_Url.parse(url) for url in urls if not url.startswith(_REFERENCE)]
 
 
+def _unescape(text: str) -> Iterator[str]:
+    """Yield the text, and then the text after the removal of each level of JSON escaping, up to four levels."""
+    yield text
+    for _level in range(4):
+        text, count = re.subn(_JSON_ESCAPE, lambda escape: str(json.loads(f'"{escape[0]}"')), text)
+        if not count:
+            return
+        yield text
+
+
 def _find_secrets(path: tuple[str, ...], text: str) -> list[str]:
-    """Return the parts of a value that its name or its syntax marks as secrets."""
+    """Return the parts of a value that its name or its syntax marks as secrets, both escaped and unescaped."""
+    secrets = (secret for form in _unescape(text) for secret in _find_literal_secrets(path, form))
+    return [form for secret in secrets for form in _unescape(secret)]
+
+
+def _find_literal_secrets(path: tuple[str, ...], text: str) -> list[str]:
     if not text or text.startswith(_REFERENCE):
         return []
     if re.fullmatch(_CONFIDENTIAL_NAME, path[-1]) or "PRIVATE KEY-----" in text:

@@ -285,7 +285,7 @@ def test_no_task_shows_a_command_of_the_operator() -> None:
             assert task.get("no_log") is True, file
 
 
-def test_digits_of_other_scripts_are_not_base64() -> None:
+def test_non_ascii_digits_are_not_base64() -> None:
     text = "server\uff10\uff11 is \u0663\u0663\u0663\u0663\u0663\u0663\u0663\u0663"
     assert redaction.Redactor({}).text(text) == text
 
@@ -300,3 +300,38 @@ def test_diff_hides_the_whole_value(content: str) -> None:
 def test_message_shows_a_command_only_up_to_its_first_option() -> None:
     assert redaction.describe_command(["systemctl", "start", "loki.service"]) == "systemctl start loki.service"
     assert redaction.describe_command(["/bin/sh", "-c", f"X=a,{SECRET} false"]) == "/bin/sh (hidden)"
+    assert redaction.describe_command(["tool", "--quiet", SECRET]) == "tool (hidden)"
+
+
+@pytest.mark.parametrize("depth", [1, 2, 3])
+@pytest.mark.parametrize("secret", ["Sesame", 'Open "Sesame", Sesame', "Sesame\\", "S\u00e9 Sesame"])
+def test_finds_and_hides_a_secret_in_escaped_json(secret: str, depth: int) -> None:
+    text = json.dumps({"secret_id": secret, "user": "alice"})
+    for _level in range(depth):
+        text = json.dumps({"body": text})
+    options = {"command": ["curl", "-d", text]}
+    assert redaction.find_inline_secrets(options) == ["command"]
+    assert redaction.Redactor(options).text(f"refused {secret}") == "refused (hidden)"
+    for shown in (redaction.Redactor(options).text(text), redaction.hide_in_file(text)):
+        assert "Sesame" not in shown
+        assert "alice" in shown
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        r'Environment="LOGIN={\"password\":\"Sesame\"}"',
+        r'{"url": "https:\/\/user:Sesame@host"}',
+        r'{"env": "A=b\nSECRET_ID=Sesame\nC=d"}',
+        r'{"body": "{\u0022token\u0022: \u0022Sesame\u0022}"}',
+        r'{"run": "curl -H \"Authorization: Bearer Sesame\""}',
+    ],
+)
+def test_json_escapes_do_not_conceal_a_secret(text: str) -> None:
+    assert redaction.find_inline_secrets({"unit": text}) == ["unit"]
+    assert redaction.Redactor({"unit": text}).text("refused Sesame") == "refused (hidden)"
+
+
+@pytest.mark.parametrize("value", ["", "$TOKEN", r"\$TOKEN", '"$TOKEN"', "'$TOKEN'", "$(cat /etc/token)", "/etc/token"])
+def test_accepts_a_reference_in_escaped_json(value: str) -> None:
+    assert redaction.find_inline_secrets({"command": ["sh", "-c", rf'curl -d "{{\"token\": \"{value}\"}}"']}) == []

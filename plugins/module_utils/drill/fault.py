@@ -74,7 +74,7 @@ def systemd_fault(name: str, unit: str) -> Fault:
         f"systemctl stop {unit}",
         ["systemctl", "stop", unit],
         ["systemctl", "start", unit],
-        ["systemctl", "is-active", "--quiet", unit],
+        ["systemctl", "is-active", unit],
     )
 
 
@@ -344,7 +344,8 @@ class FaultInjector:
 
     def _directory_error(self, action: str, error: OSError) -> FileError:
         advice = (
-            "The state holds a command that this user runs. Use a directory that no other user can write to or replace."
+            "The state file contains the rollback command, so another user who changes the file could run any command "
+            "as this user. Use a directory that no other user can write to or replace."
             if is_refusal(error)
             else "Set `become: true`."
         )

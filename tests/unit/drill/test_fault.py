@@ -72,7 +72,7 @@ def test_second_injection_changes_nothing(host: Host, tmp_path: Path) -> None:
     assert host.commands_run == ["systemctl is-active"]
 
 
-def test_roll_back_stops_the_timer(host: Host, tmp_path: Path) -> None:
+def test_rollback_stops_the_timer(host: Host, tmp_path: Path) -> None:
     host.injector(tmp_path).inject(LOKI, 600, 5)
     host.time += timedelta(seconds=7)
     result = host.injector(tmp_path).roll_back(LOKI, 5)
@@ -99,7 +99,7 @@ def test_rolled_back_by_the_timer(host: Host, tmp_path: Path) -> None:
     assert "systemctl start" in host.commands_run, "the timer's rollback may have failed"
 
 
-def test_service_healthy_before_the_rollback(host: Host, tmp_path: Path) -> None:
+def test_rollback_is_attributed_to_other_if_the_service_is_already_healthy(host: Host, tmp_path: Path) -> None:
     host.injector(tmp_path).inject(LOKI, 600, 5)
     host.active = True
     assert host.injector(tmp_path).roll_back(LOKI, 5)["fault"]["rolled_back_by"] == "other"
@@ -114,7 +114,7 @@ def test_rollback_command_may_fail_if_the_service_is_healthy(host: Host, tmp_pat
     assert list(tmp_path.iterdir()) == []
 
 
-def test_inject_again_after_the_timer(host: Host, tmp_path: Path) -> None:
+def test_fault_can_be_injected_again_after_the_timer_rolled_it_back(host: Host, tmp_path: Path) -> None:
     host.injector(tmp_path).inject(LOKI, 600, 5)
     host.active = True
     (tmp_path / "logs.rolled-back").write_text("2026-11-27T09:10:00.000Z\n")
@@ -145,7 +145,7 @@ def test_failed_rollback_script_writes_no_timestamp(tmp_path: Path) -> None:
 
 def test_no_fault_is_injected_into_an_unhealthy_service(host: Host, tmp_path: Path) -> None:
     host.active = False
-    with pytest.raises(DrillError, match=r"Nothing was injected: 'systemctl is-active --quiet loki.service'"):
+    with pytest.raises(DrillError, match=r"Nothing was injected: 'systemctl is-active loki.service'"):
         host.injector(tmp_path).inject(LOKI, 600, 5)
     assert host.commands_run == ["systemctl is-active"]
     assert list(tmp_path.iterdir()) == []
