@@ -13,6 +13,7 @@ version_added: 1.0.0
 description:
   - The module queries the receiver's API until the API returns an alert that contains O(marker). Only then does the
     alert count as delivered.
+  - The module searches the first 100 open alerts. It warns if the alert is not among them and there may be more.
   - A webhook receiver must provide a URL that returns the received alerts.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
@@ -105,6 +106,7 @@ from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import (
     API,
+    PAGE_SIZE,
     Receiver,
     build_auth_headers,
     wait_for,
@@ -156,6 +158,12 @@ def _wait_for_alert(module: SecurityDrModule) -> dict[str, Any]:
         return bool(found and (found["acknowledged"] or not options["acknowledged"]))
 
     delivered, seconds, problem = wait_for(poll, options["wait"])
+    # This is not a problem in the result, because a drill tests the API with a marker that does not exist yet.
+    if not arrived and receiver.is_incomplete:
+        module.warn(
+            f"The module searched only the first {PAGE_SIZE} open alerts of {hide_url(url)}, so it may have missed the "
+            "alert. Close the alerts that you no longer need."
+        )
     if not delivered and arrived and not problem:
         problem = "The alert arrived, but no operator acknowledged it."
     return {

@@ -95,6 +95,8 @@ options:
   state:
     description:
       - V(absent) restores the configuration from before the first run, and removes the secrets.
+      - If another user can change the C(.orig) file, the module warns and does not run amtool on that file.
+        Alertmanager still checks the configuration when it reloads.
     type: str
     choices: [present, absent]
     default: present
@@ -212,7 +214,8 @@ def _configure(module: SecurityDrModule) -> dict[str, Any]:
         changes = files.plan_install(config, {name: secrets.value(name, "This") for name in sorted(secrets.used)})
     else:
         changes = files.plan_removal()
-    files.check(changes)
+    if warning := files.check(changes):
+        module.warn(warning)
     # An interrupted run may have written the files without reloading Alertmanager.
     stale = (bool(changes) or options["state"] == "present") and files.needs_reload(changes)
     changed = bool(changes) or stale

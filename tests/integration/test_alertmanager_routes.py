@@ -155,7 +155,7 @@ def ansible(ansible: Ansible) -> Ansible:
     return ansible
 
 
-def test_check_install_and_remove(site: Site, ansible: Ansible) -> None:
+def test_module_checks_installs_and_removes_the_configuration(site: Site, ansible: Ansible) -> None:
     pid = site.server.pid
     check_run, install_run, *rerun = ansible.run(check_and_apply_twice("alertmanager_config", **site.options()))
     assert [check_run["changed"], install_run["changed"], *(result["changed"] for result in rerun)] == [
@@ -184,7 +184,7 @@ def test_check_install_and_remove(site: Site, ansible: Ansible) -> None:
 
 def test_errors_are_reported_and_change_nothing(site: Site, ansible: Ansible, tmp_path: Path) -> None:
     incomplete_secrets = {name: value for name, value in SECRETS.items() if name != "pagerduty"}
-    # Only amtool checks this address.
+    # This address has no port. Only amtool detects that error.
     smtp = {**OPTIONS["smtp"], "smarthost": "mail.example.com"}
     # amtool accepts this configuration, but Alertmanager rejects it.
     no_ca = {**ALL_RECEIVERS, "hook": {**ALL_RECEIVERS["hook"], "ca_cert": "/nowhere/ca.pem"}}
@@ -215,6 +215,19 @@ def test_errors_are_reported_and_change_nothing(site: Site, ansible: Ansible, tm
     assert site.metric("alertmanager_config_last_reload_successful") == 1
 
 
+def test_removal_checks_the_relative_templates_of_the_previous_configuration(ansible: Ansible, tmp_path: Path) -> None:
+    dest, original = tmp_path / "alertmanager.yml", tmp_path / "alertmanager.yml.orig"
+    dest.write_bytes(serialize_config({}))
+    original.write_text("{templates: ['*.tmpl'], route: {receiver: a}, receivers: [{name: a}]}")
+    original.chmod(0o644)
+    (tmp_path / "broken.tmpl").write_text('{{ define "x" }')
+    program = str(debian_program(PACKAGE, "amtool"))
+    removal = task("alertmanager_config", state="absent", dest=str(dest), group=GROUP, amtool=program, reload=False)
+    (result,) = ansible.run([removal])
+    assert f"amtool rejects {original}" in result.get("msg", "")
+    assert dest.read_bytes() == serialize_config({})
+
+
 def test_missing_alertmanager_allows_removal_but_fails_installation_with_advice(ansible: Ansible) -> None:
     options = {**OPTIONS, "secrets": SECRETS, "dest": "/nowhere/alertmanager.yml"}
     removed, install_run = ansible.run(
@@ -227,7 +240,7 @@ def test_missing_alertmanager_allows_removal_but_fails_installation_with_advice(
     assert "The directory /nowhere does not exist. Install Alertmanager first." in install_run["msg"]
 
 
-def test_a_run_interrupted_before_the_reload_is_completed(site: Site, ansible: Ansible) -> None:
+def test_next_run_reloads_after_an_interrupted_run(site: Site, ansible: Ansible) -> None:
     ansible.run([task("alertmanager_config", **site.options(reload=False))])
     assert not site.uses(site.dest.read_bytes())
     check_run, install_run, rerun = ansible.run(

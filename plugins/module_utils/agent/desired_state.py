@@ -152,13 +152,6 @@ class Host:
         )
 
 
-def parse_interpreter(agent: bytes) -> Optional[str]:
-    """Return the interpreter from an installed agent's shebang line, or None if the content is not an agent."""
-    first_line = agent[:300].split(b"\n", 1)[0]
-    match = re.match(rb"#!(/\S+) -IS?\Z", first_line)
-    return os.fsdecode(match.group(1)) if match else None
-
-
 def build_desired_files(host: Host, desired: DesiredState, agent: bytes, interpreter: str) -> list[File]:
     """Return all expected files in write order. The units come last, because they use the other files.
 

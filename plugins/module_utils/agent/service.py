@@ -18,6 +18,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any, NamedTuple, Optional
 
+from ..detection.rollout import MAX_SUMMARY_ITEMS
 from ..host.files import explain, new_file
 from ..host.paths import (
     discard_tree,
@@ -41,9 +42,9 @@ from .desired_state import (
     credential_names,
     credential_path,
     find_unused_credentials,
-    parse_interpreter,
 )
 from .errors import ServiceError
+from .zipapp import parse_interpreter
 
 CommandRunner = Callable[[Sequence[str], Mapping[str, str]], tuple[int, str, str]]
 """Runs a program with additional environment variables. Returns exit code, standard output, standard error."""
@@ -56,8 +57,6 @@ PURGE_PATTERNS = {
 }
 """Files that a purge deletes in these directories. Other files there are kept."""
 JOURNAL_LINES = 20
-MAX_SUMMARY_ITEMS = 10
-"""Maximum number of findings, and of blind spots, to return for one host."""
 
 _PROPERTIES = ("Id", "LoadState", "ActiveState", "UnitFileState", "NeedDaemonReload", "Result")
 
@@ -259,7 +258,7 @@ class Service:
                     stream.write(content)
 
     def _get_staged_content(self, file: File, interpreter: str) -> bytes:
-        """Return the content to validate. If the agent is missing, units name Python: systemd needs an executable."""
+        """Return the content to validate. Units run Python if the agent is missing, or systemd would reject them."""
         if file.description.startswith("unit ") and not self._exists(self.desired.path):
             return file.content.replace(f"={self.desired.path} ".encode(), f"={interpreter} ".encode())
         return file.content

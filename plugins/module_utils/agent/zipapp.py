@@ -16,6 +16,7 @@ import hashlib
 import io
 import json
 import os
+import re
 import subprocess
 import zipfile
 from collections.abc import Callable, Iterator, Mapping
@@ -160,9 +161,8 @@ def compile_bytecode(interpreter: str, files: Mapping[str, bytes]) -> dict[str, 
 
 def parse_interpreter(content: bytes) -> Optional[str]:
     """Return an installed agent's interpreter, or None if the content is not an agent."""
-    first_line = content.split(b"\n", 1)[0]
-    words = first_line[2:].split() if first_line.startswith(b"#!") else []
-    return os.fsdecode(words[0]) if words else None
+    match = re.match(rb"#!(/\S+) -IS?\n", content)
+    return os.fsdecode(match[1]) if match else None
 
 
 def describe(content: bytes) -> str:

@@ -24,6 +24,7 @@ from ..host.directories import open_directory
 from ..host.files import FileError, explain
 from ..host.owned_files import Change, Content, put, read
 from ..host.paths import discard_tree, remove_empty_directory, set_up_directory
+from ..host.service_paths import is_exposed
 from ..host.untrusted import load_json
 from ..host.validation import make_validation_directory
 from .errors import AlertingError
@@ -196,21 +197,40 @@ class ConfigFiles:
         paths = [os.path.join(self.secrets_directory, name) for name in names if name not in names_to_keep]
         return [Change(path, read(path, MAX_FILE_BYTES), None) for path in paths]
 
-    def check(self, changes: Sequence[Change]) -> None:
-        """Run amtool on the configuration, in a temporary file that no other user can read or replace."""
+    def check(self, changes: Sequence[Change]) -> Optional[str]:
+        """Run amtool on the configuration, in a file that no other user can change. Return a warning, if any."""
         after = next((change.after for change in changes if change.path == self.dest), None)
         if after is None:
-            return
+            return None
+        if Change(self._original, after, None) in changes:
+            return self._check_original(after)
+        # A generated configuration has no templates, so amtool can read it from any directory.
         directory = make_validation_directory("custodes-", AlertingError)
         temp_path = os.path.join(directory, os.path.basename(self.dest))
         try:
             put(temp_path, after._replace(mode=0o600))
-            code, output = self._check(temp_path)
+            self._run_amtool(temp_path, self.dest)
         finally:
             discard_tree(directory)
+        return None
+
+    def _check_original(self, original: Content) -> Optional[str]:
+        # amtool opens every template that the file names, and quotes the content in its errors. A user who can change
+        # the file could therefore expose any other file, even if amtool checked a private copy.
+        if original.uid not in (0, os.geteuid()) or original.mode & 0o022 or is_exposed(self._original):
+            return (
+                f"amtool did not check {self._original}, because another user can change that file. Alertmanager "
+                "checks the restored configuration when it reloads."
+            )
+        # Check the file in place, because amtool resolves relative templates from the file's directory.
+        self._run_amtool(self._original, self._original)
+        return None
+
+    def _run_amtool(self, path: str, label: str) -> None:
+        code, output = self._check(path)
         if code != 0:
-            output = output.replace(temp_path, self.dest).strip()[-1500:]
-            raise AlertingError(f"amtool rejects {self.dest}: {output} Nothing was changed.")
+            output = output.replace(path, label).strip()[-1500:]
+            raise AlertingError(f"amtool rejects {label}: {output} Nothing was changed.")
 
     def needs_reload(self, changes: Sequence[Change]) -> bool:
         """Return whether Alertmanager is running with a configuration other than the desired one."""

@@ -25,6 +25,8 @@ Send = Callable[..., Response]
 
 POLL_SECONDS = 0.5
 """Seconds between requests."""
+PAGE_SIZE = 100
+"""Number of alerts to request from a receiver, which is the maximum of each API. Only the first page is searched."""
 API = {
     "pagerduty": "https://api.pagerduty.com",
     "opsgenie": "https://api.opsgenie.com",
@@ -94,9 +96,13 @@ class Receiver:
         send: sends a request to the receiver's API. For a webhook, it requests the URL that returns
             the received alerts.
         url: the address to show in error messages.
+
+    Attributes:
+        is_incomplete: whether the last response was a full page, so that the receiver may have more alerts.
     """
 
     def __init__(self, kind: str, send: Send, url: str) -> None:
+        self.is_incomplete = False
         self._kind = kind
         self._send = send
         self._url = url
@@ -120,6 +126,7 @@ class Receiver:
         key = {"pagerduty": "incidents", "opsgenie": "data", "jsm": "values"}[self._kind]
         if not isinstance(response, Mapping) or not isinstance(response.get(key), list):
             raise AlertingError(f"{self._url} did not return a list of {key}: {body.strip()[:200]!r}.")
+        self.is_incomplete = len(response[key]) >= PAGE_SIZE
         for alert in response[key]:
             if isinstance(alert, dict) and marker in json.dumps(alert):
                 acknowledged = alert.get("status") == "acknowledged" or bool(alert.get("acknowledged"))
@@ -131,10 +138,10 @@ class Receiver:
             return ""
         if self._kind == "pagerduty":
             query = [("statuses[]", "triggered"), ("statuses[]", "acknowledged"), ("since", _format_rfc3339(since))]
-            return "/incidents?" + urlencode([*query, ("limit", "100")])
+            return "/incidents?" + urlencode([*query, ("limit", str(PAGE_SIZE))])
         if self._kind == "opsgenie":
-            return "/v2/alerts?limit=100&query=" + quote(f"status:open AND createdAt>{int(since * 1000)}")
-        return "/v1/alerts?size=100&query=" + quote("status:open")
+            return f"/v2/alerts?limit={PAGE_SIZE}&query=" + quote(f"status:open AND createdAt>{int(since * 1000)}")
+        return f"/v1/alerts?size={PAGE_SIZE}&query=" + quote("status:open")
 
 
 def build_auth_headers(kind: str, token: str) -> dict[str, str]:

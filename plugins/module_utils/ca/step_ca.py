@@ -37,6 +37,8 @@ else:
 MAX_RESPONSE_BYTES = 16 * 1024 * 1024
 MAX_LISTING_MIB = 64
 """Memory limit for all pages of provisioners together."""
+MAX_PAGES = 100
+"""Prevents an endless loop if a cursor repeats."""
 TOKEN_TTL_SECONDS = 300
 """Lifetime of a one-time token in seconds. Matches the step CLI."""
 
@@ -107,8 +109,8 @@ class StepCa:
         """Return all provisioners as step-ca describes them. Raises CaError."""
         entries: list[dict[str, Any]] = []
         cursor, size = "", 0
-        # The maximum page size is 100. The limit of 100 pages prevents an endless loop if a cursor repeats.
-        for number in range(100):
+        # The maximum page size is 100.
+        for number in range(MAX_PAGES):
             response = self._call("GET", f"provisioners?limit=100{f'&cursor={cursor}' if number else ''}")
             size += estimate_memory(response)
             if size > MAX_LISTING_MIB * 2**20:
@@ -120,8 +122,11 @@ class StepCa:
             entries += [entry for entry in page if isinstance(entry, dict)] if isinstance(page, list) else []
             cursor = str(response.get("nextCursor") or "")
             if not cursor:
-                break
-        return entries
+                return entries
+        raise CaError(
+            f"Cannot list the provisioners of {self.url}: the list has more than {MAX_PAGES} pages. Check that the url "
+            "option is the address of step-ca, and that no proxy removes the cursor from the request."
+        )
 
     def sign(self, name: str, request: str, provisioner: str, password: str, ttl: str = "") -> list[str]:
         """Sign a request with a one-time token from a JWK provisioner.
@@ -245,7 +250,7 @@ def _explain(error: Exception) -> str:
     if isinstance(error, LocationValueError):
         return "Correct the host name in the url option."
     if "TLS CA certificate bundle" in text:
-        return "The file in ca_cert does not exist on this host."
+        return "The file in the ca_cert option does not exist on this host."
     return "Check that step-ca is running."
 
 

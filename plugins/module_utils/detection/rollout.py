@@ -17,6 +17,8 @@ from ..notify.events import SEVERITIES
 from ..text import escape_line
 
 SUMMARY, UNFINISHED = "summary.json", "unfinished"
+MAX_SUMMARY_ITEMS = 10
+"""Maximum number of findings, and of blind spots, to return for one host."""
 MAX_ROWS = 40
 """Maximum number of hosts in the table, failed ones first. The JSON file contains all hosts."""
 _SEVERITY_ORDER = SEVERITIES[::-1]
@@ -129,7 +131,8 @@ def _build_row(host: str, entry: Mapping[str, Any]) -> tuple[str, ...]:
     counts, baseline = entry.get("counts") or {}, entry.get("baseline") or {}
     scanned = entry.get("version") is not None
     numbers = [str(counts.get(name, 0)) if scanned else "-" for name in _SEVERITY_ORDER]
-    blind_spots = str(len(entry.get("blind_spots") or [])) if scanned else "-"
+    count = len(entry.get("blind_spots") or [])
+    blind_spots = f"{count}{'+' if count >= MAX_SUMMARY_ITEMS else ''}" if scanned else "-"
     return (host, entry["state"], entry.get("version") or "-", baseline.get("state") or "-", *numbers, blind_spots)
 
 

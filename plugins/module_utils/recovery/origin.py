@@ -10,12 +10,12 @@ from __future__ import annotations
 
 import http.client
 import ssl
-import threading
-import time
 from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 from urllib.parse import SplitResult, urlsplit
 
+from ..host.deadline import SlowResponseError, finish_in_time
 from ..host.untrusted import load_json, read_response
 
 MAX_RESPONSE_BYTES = 64 * 1024
@@ -46,7 +46,9 @@ def query_node(url: str, ca_pem: str | None, timeout: float) -> dict[str, Any]:
         parts = urlsplit(url)
         if parts.scheme not in ("http", "https") or not parts.hostname:
             return {**result, "problem": "the address is not a valid URL"}
-        context = ssl.create_default_context(cadata=ca_pem) if parts.scheme == "https" else None
+        # Python rejects text that is not ASCII, but the comments of a CA bundle may contain such text.
+        ca_text = ca_pem and ca_pem.encode("ascii", "replace").decode()
+        context = ssl.create_default_context(cadata=ca_text) if parts.scheme == "https" else None
         try:
             return {**result, **_query_health(parts, context, timeout)}
         except ssl.SSLCertVerificationError as error:
@@ -67,19 +69,15 @@ def query_nodes(urls: Sequence[str], ca_pem: str | None, timeout: float) -> list
 
     Without this deadline, a server that sends one byte at a time could keep the request open for hours.
     """
-    timeout_result = {**_UNKNOWN, "reachable": True, "problem": "did not finish its response in time"}
-    responses: list[dict[str, Any]] = [{"url": url, **timeout_result} for url in urls]
 
-    def store_response(number: int, url: str) -> None:
-        responses[number] = query_node(url, ca_pem, timeout)
+    def query(url: str) -> dict[str, Any]:
+        try:
+            return finish_in_time(lambda: query_node(url, ca_pem, timeout), timeout)
+        except SlowResponseError:
+            return {"url": url, **_UNKNOWN, "reachable": True, "problem": "did not finish its response in time"}
 
-    threads = [threading.Thread(target=store_response, args=args, daemon=True) for args in enumerate(urls)]
-    for thread in threads:
-        thread.start()
-    deadline = time.monotonic() + 5 * timeout
-    for thread in threads:
-        thread.join(max(0.0, deadline - time.monotonic()))
-    return list(responses)
+    with ThreadPoolExecutor(len(urls) or 1) as pool:
+        return list(pool.map(query, urls))
 
 
 def _query_health(parts: SplitResult, context: ssl.SSLContext | None, timeout: float) -> dict[str, Any]:
@@ -124,9 +122,10 @@ def check_origin(
         return FAILED, (
             f"The source cluster, which the snapshot was taken from, is still running: {locations} reports its cluster "
             f"ID {cluster_id}. A restored copy would be a second cluster with that ID and older data. The copy would "
-            "revoke leases that are in use, and the source cluster would remove every node that reaches it. If the "
-            "source cluster works, do not recover it. If it has lost its quorum, use recover_vault_quorum.yml. If you "
-            "want a copy, isolate its nodes from the source cluster and set vault_recovery_origin_isolated to true."
+            "revoke leases that are in use. If the restored nodes can reach the source cluster, they "
+            "permanently leave their own cluster. If the source cluster works, do not recover it. If it has "
+            "lost its quorum, use recover_vault_quorum.yml. If you want a copy, isolate the new nodes from the source "
+            "cluster and set vault_recovery_origin_isolated to true."
         )
     if not origin_urls and not cluster_id:
         return (NOT_CHECKED, "Cannot check whether the source cluster is running: no manifest records its cluster ID")

@@ -45,6 +45,7 @@ def html(record: Record, directory: str) -> str:
         cluster=cluster,
         directory=directory,
         dynamic=dynamic[:MAX_ROWS],
+        dynamic_truncated=len(dynamic) > MAX_ROWS,
         failed=failed,
         skipped_checks=_list_skipped_checks(record, dynamic),
         objectives=_build_objective_rows(record),
@@ -131,7 +132,7 @@ def _collect_warnings(record: Record, manifest: Mapping[str, Any]) -> list[str]:
         for secret in record["secrets"]
         if secret.get("lease_revoked") is False
     ]
-    return messages[:MAX_ROWS]
+    return _limit_messages(messages)
 
 
 def _list_skipped_checks(record: Record, dynamic: Sequence[Record]) -> list[str]:
@@ -143,7 +144,12 @@ def _list_skipped_checks(record: Record, dynamic: Sequence[Record]) -> list[str]
         messages.append(_explain_no_dynamic_canaries(record))
     if record["redundant"] is None:
         messages.append("The playbook did not check whether the cluster tolerates the loss of a node.")
-    return messages[:MAX_ROWS]
+    return _limit_messages(messages)
+
+
+def _limit_messages(messages: list[str]) -> list[str]:
+    omitted = len(messages) - MAX_ROWS
+    return [*messages[:MAX_ROWS], f"And {omitted} more. See the JSON record."] if omitted > 0 else messages
 
 
 def _explain_no_dynamic_canaries(record: Record) -> str:

@@ -11,10 +11,12 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterable, Mapping, Sequence
+import stat
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple, Optional
 
+from ..host.directories import open_directory
 from ..host.files import FileError
 from ..host.owned_files import Change, Content
 from ..host.service_paths import put, read, resolve
@@ -229,8 +231,8 @@ class TrustStore:
                 )
             system = {key: pem for key, pem in self._system_roots().items() if key not in self._listed_fingerprints}
         if not (before and file.system and before.data.startswith(HEADER)):
-            # Skip this check for a bundle that this module wrote with the system roots. That bundle may contain roots
-            # that the distribution has removed since then.
+            # A bundle that this module wrote with the system roots is exempt from this check. It may contain roots
+            # that the distribution has removed since then, and the check would report those roots as unlisted.
             _reject_unlisted(path, existing, self._listed_fingerprints | set(system))
         _reject_expired(self._roots, existing, path)
         trusted.update(existing)
@@ -321,11 +323,8 @@ class TrustStore:
                     f"{self._managed_store.update[0]} succeeded, but {self._managed_store.bundle} does not contain "
                     f"{root.name}."
                 )
-            others = [
-                path
-                for path in _list_files(self._managed_store.anchors)
-                if root.fingerprint in _read_fingerprints(path)
-            ]
+            anchors = _list_files(self._managed_store.anchors)
+            others = [path for path in anchors if root.fingerprint in _read_fingerprints(path)]
             raise TlsError(
                 f"{self._managed_store.bundle} still trusts {root.name}: "
                 + (
@@ -381,8 +380,14 @@ def _format_aliases(entries: Mapping[str, str]) -> str:
     return "".join(f"{name} {fingerprint}\n" for name, fingerprint in sorted(entries.items()))
 
 
-def _list_files(directory: str) -> list[str]:
-    return [os.path.join(parent, name) for parent, _directories, names in os.walk(directory) for name in sorted(names)]
+def _list_files(path: str, levels: int = 16) -> Iterator[str]:
+    """Yield the files that an error message can name. Skip directories that are refused or nested too deeply."""
+    with suppress(OSError, FileError), open_directory(resolve(path)) as directory:
+        for name in directory.names():
+            if not stat.S_ISDIR(directory.mode(name)):
+                yield os.path.join(path, name)
+            elif levels:
+                yield from _list_files(os.path.join(path, name), levels - 1)
 
 
 def _read_fingerprints(path: str) -> Iterable[str]:

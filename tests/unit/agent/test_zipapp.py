@@ -184,6 +184,10 @@ class TestModule:
         install.check_and_apply_twice()
         assert agent.stat().st_mode & 0o7777 == 0o755
 
+    def test_interpreter_is_read_only_from_an_agent_file(self) -> None:
+        assert zipapp.parse_interpreter(b"#!/opt/python -IS\nPK") == "/opt/python"
+        assert zipapp.parse_interpreter(b"#!/bin/sh\nexit 0\n") is None
+
     def test_missing_directory(self, install: Runner, tmp_path: Path) -> None:
         result: dict[str, Any] = install.fails(path=str(tmp_path / "missing" / "custodes"))
         assert "Create the directory" in result["msg"]

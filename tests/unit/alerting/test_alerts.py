@@ -102,6 +102,13 @@ def test_an_undelivered_alert_is_not_found(kind: str, body: Any) -> None:
     assert Receiver(kind, Server(body), URL).find_alert(MARKER, 0) is None
 
 
+@pytest.mark.parametrize(("count", "is_incomplete"), [(99, False), (100, True)])
+def test_a_full_page_is_an_incomplete_search(count: int, is_incomplete: bool) -> None:
+    receiver = Receiver("jsm", Server({"values": [{"id": "other"}] * count}), URL)
+    assert receiver.find_alert(MARKER, 0) is None
+    assert receiver.is_incomplete is is_incomplete
+
+
 @pytest.mark.parametrize("kind", ["pagerduty", "opsgenie", "jsm"])
 def test_invalid_receiver_response_is_reported(kind: str) -> None:
     with pytest.raises(AlertingError, match=r"returned HTTP 401: .*token"):
@@ -116,7 +123,7 @@ def test_each_receiver_gets_the_token_in_its_own_header() -> None:
     assert alerts.build_auth_headers("webhook", "") == {}
 
 
-def test_wait_for_polls_until_there_is_a_result() -> None:
+def test_waiting_repeats_the_query_until_there_is_a_result() -> None:
     clock = iter(range(100))
     answers = iter([None, None, "there"])
     assert alerts.wait_for(lambda: next(answers), 50, lambda _seconds: None, lambda: next(clock)) == ("there", 3, "")

@@ -75,7 +75,7 @@ def test_signing_request() -> None:
     assert session.trust_env is False
 
 
-def test_pagination_ends_even_if_a_cursor_repeats() -> None:
+def test_pagination_fails_if_a_cursor_repeats() -> None:
     session = Session(
         **{
             "provisioners?limit=100": make_provisioner_page({"type": "ACME", "name": "acme"}, cursor="c1"),
@@ -84,7 +84,8 @@ def test_pagination_ends_even_if_a_cursor_repeats() -> None:
     )
     assert [provisioner["name"] for provisioner in make_client(session).provisioners()] == ["acme", "drill"]
     session.responses["provisioners?limit=100&cursor=c1"] = make_provisioner_page(DRILL_PROVISIONER, cursor="c1")
-    assert len(make_client(session).provisioners()) == 100
+    with pytest.raises(CaError, match="more than 100 pages"):
+        make_client(session).provisioners()
 
 
 @pytest.mark.parametrize(

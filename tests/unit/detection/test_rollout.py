@@ -131,3 +131,8 @@ def test_options_match_the_documentation(tmp_path: Path, monkeypatch: pytest.Mon
     validated = validated_spec(monkeypatch)
     run_task(True, directory=str(tmp_path))
     assert documented_options(documented.DOCUMENTATION) == accepted_options(validated)
+
+
+def test_table_marks_a_truncated_list_of_blind_spots() -> None:
+    host = {"state": "changed", "version": "1", "blind_spots": ["x"] * 10}
+    assert summary.format_table({"a": host}, [])[1].endswith(" 10+")

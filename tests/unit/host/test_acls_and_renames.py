@@ -11,7 +11,10 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_files import ConfigFiles
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_files import (
+    ConfigFiles,
+    serialize_config,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import paths, service_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.directories import Directory
@@ -79,7 +82,7 @@ def test_renamed_private_directory_stays_private(attacker: Attacker, operation: 
     assert (path.stat().st_mode, path.stat().st_uid, path.stat().st_gid) == (before.st_mode, 0, 0)
 
 
-def test_directory_that_hides_nothing_from_the_parents_owner_is_changed(attacker: Attacker) -> None:
+def test_permissions_are_changed_if_that_reveals_nothing_to_the_owner_of_the_parent(attacker: Attacker) -> None:
     attacker.run("mkdir -m 700 own; touch own/file")
     (attacker.home / "empty").mkdir(0o700)
     create_directory(attacker.home / "public", 0o755)
@@ -100,6 +103,21 @@ def test_amtool_reads_a_file_that_no_other_user_can_replace(attacker: Attacker) 
     files = ConfigFiles(f"{attacker.home}/alertmanager.yml", grp.getgrgid(0).gr_name, check, None)
     files.check(files.plan_install(b"{}", {}))
     assert not checked[0].parent.exists()
+
+
+@pytest.mark.parametrize(
+    ("place", "uid", "mode"), [("home", 0, 0o644), ("directory", UID, 0o644), ("directory", 0, 0o664)]
+)
+def test_amtool_does_not_read_a_previous_configuration_that_another_user_controls(
+    attacker: Attacker, place: str, uid: int, mode: int
+) -> None:
+    dest = getattr(attacker, place) / "alertmanager.yml"
+    dest.write_text("templates: [/etc/shadow]")
+    dest.chmod(mode)
+    os.chown(dest, uid, UID)
+    files = ConfigFiles(str(dest), grp.getgrgid(0).gr_name, lambda _path: pytest.fail("amtool ran"), None)
+    files.apply(files.plan_install(serialize_config({}), {}))
+    assert f"amtool did not check {dest}.orig" in (files.check(files.plan_removal()) or "")
 
 
 def test_size_of_the_data_excludes_link_targets(attacker: Attacker) -> None:

@@ -14,8 +14,14 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
 
+import certifi
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import check_origin, query_node
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.deadline import SlowResponseError
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.origin import (
+    check_origin,
+    query_node,
+    query_nodes,
+)
 from lab.pki import Authority
 
 ID = "45c5a04b-1d4e-4bd6-a2f8-d9d0a1c1ddbc"
@@ -80,6 +86,23 @@ def test_reports_a_response_that_is_not_http() -> None:
         response = query_node(f"http://127.0.0.1:{port}", None, 10)
     assert response["reachable"] is True
     assert response["problem"]
+
+
+def test_slow_node_does_not_hide_the_others(monkeypatch: pytest.MonkeyPatch) -> None:
+    def finish(request: Any, _timeout: float) -> Any:
+        if (result := request())["url"] == "slow":
+            raise SlowResponseError
+        return result
+
+    monkeypatch.setattr(f"{query_nodes.__module__}.finish_in_time", finish)
+    problems = [response["problem"] for response in query_nodes(["slow", "other"], None, 10)]
+    assert problems == ["did not finish its response in time", "the address is not a valid URL"]
+    assert query_nodes([], None, 10) == []
+
+
+def test_ca_bundle_may_have_comments_that_are_not_ascii() -> None:
+    bundle = "# Főtanúsítvány\n" + Path(certifi.where()).read_text(encoding="utf-8")
+    assert "refused" in query_nodes(["https://127.0.0.1:1"], bundle, 10)[0]["problem"]
 
 
 def test_reports_a_refused_connection() -> None:

@@ -137,7 +137,7 @@ def test_successful_recovery() -> None:
     assert "Warnings" not in text
 
 
-def test_failed_recovery_has_the_task_the_reason_and_the_next_step() -> None:
+def test_failed_recovery_shows_the_task_and_the_reason_and_the_next_step() -> None:
     text = render_text(FAILED, readable_at=None, secrets=[], redundant=None, steps=DATA["steps"][:1], restore="begun")
     assert (
         '✗ FAILED The task "Restore the snapshot" failed after the step "Choose the snapshot", 20 s after the '
@@ -271,6 +271,19 @@ def test_lists_a_dynamic_canary_that_was_not_issued() -> None:
     text = render_text(secrets=secrets, dynamic_canaries=["/database/creds/readonly/"], readable_at=None)
     assert "database/creds/readonly https://vault-1:8200 ✗ not issued the database refused" in text
     assert "Canaries on every node No canary was read." in text
+
+
+@pytest.mark.parametrize(
+    ("changed", "expected"),
+    [
+        ({"steps": [make_step("Step", 0, 1)] * 201}, "The JSON record lists all steps."),
+        ({"secrets": [DYNAMIC_CANARY] * 201}, "The JSON record lists all dynamic canaries."),
+        ({"checks": [{"name": "x", "result": "not checked", "detail": "y"}] * 300}, "more. See the JSON record."),
+    ],
+)
+def test_reports_omitted_rows(changed: dict[str, Any], expected: str) -> None:
+    assert expected in render_text(**changed)
+    assert expected not in render_text()
 
 
 def test_hides_secrets() -> None:

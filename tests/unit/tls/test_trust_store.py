@@ -286,6 +286,20 @@ class TestSystem:
             host.apply(make_root("new", NEW))
         assert host.state() == before
 
+    def test_search_for_other_files_follows_no_link(self, tmp_path: Path) -> None:
+        for name in ("anchors/kept/a.crt", "anchors/replaced/b.crt", "private/secret"):
+            (tmp_path / name).parent.mkdir(parents=True)
+            (tmp_path / name).touch()
+        anchors = tmp_path / "anchors"
+        anchors.chmod(0o777)
+        (anchors / "link").symlink_to(tmp_path / "private")
+        assert not list(trust_store._list_files(str(anchors / "link")))
+        paths = iter(trust_store._list_files(str(anchors)))
+        assert next(paths) == str(anchors / "kept/a.crt")
+        (anchors / "replaced").rename(tmp_path / "moved")
+        (anchors / "replaced").symlink_to(tmp_path / "private")
+        assert not any(path.endswith("secret") for path in paths)
+
     def test_root_in_another_file_fails_and_names_the_file(self, host: Host) -> None:
         (host.anchors / "theirs.crt").write_bytes(OLD.pem)
         host.update()
@@ -414,7 +428,7 @@ class TestBundles:
         assert host.state() == before
         assert not (tmp_path / "a.pem").exists()
 
-    def test_bundle_only_leaves_the_system_trust_store_unchanged(self, host: Host, tmp_path: Path) -> None:
+    def test_managing_only_a_bundle_leaves_the_system_trust_store_unchanged(self, host: Host, tmp_path: Path) -> None:
         store = TrustStore(parse_roots([make_root("old", OLD)], NOW), host.system, host.run, manage_system=False)
         store.apply(store.plan([BundleFile(str(tmp_path / "app.pem"))]))
         assert host.commands_run == []
@@ -542,7 +556,7 @@ class TestKeystores:
         Path(keystore.path).write_bytes(before + f"Alias name: old\n\n{OLD.pem.decode()}\n".encode())
         with pytest.raises(TlsError, match="alias theirs also contains it"):
             self.apply(keystore, absent_root)
-        # A present root may have several aliases.
+        # A root with the state `present` may have several aliases.
         assert not self.store(make_root("old", OLD)).plan((), [keystore]).changed
 
     def test_keytool_error(self, keystore: Keystore, keytool: Keytool) -> None:
