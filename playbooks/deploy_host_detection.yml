@@ -6,7 +6,7 @@
 # The first batch is a single host. If too many hosts fail, the playbook prints the batch summary and stops. To continue
 # with the remaining hosts, add: --limit @host-detection-rollout/unfinished
 #
-# Set these variables with -e or -e @FILE. Except for host_detection_hosts, they have no effect in the inventory.
+# Set these variables with -e or -e @FILE. Only host_detection_hosts can also be set in the inventory.
 #
 # host_detection_hosts  Host pattern. Default: all.
 # host_detection_batches  Sizes of the batches. The last size is repeated. Default: [1, "10%", "25%"].
@@ -32,14 +32,14 @@
         __check_limit_any_host_in: ["{{ host_detection_hosts | default('all') }}"]
 
 - name: Deploy host detection
-  # Inventory variables are not available in `hosts`, so read the `all` group's variables through localhost.
+  # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: "{{ host_detection_hosts | default(hostvars['localhost'].host_detection_hosts) | default('all') }}"
   strategy: ansible.builtin.linear
   serial: "{{ host_detection_batches | default([1, '10%', '25%']) }}"
   max_fail_percentage: "{{ host_detection_max_fail_percentage | default(10) }}"
   gather_facts: false
   become: true
-  # The last task marks failed and unreachable hosts as failed, so that the batch summary is printed first.
+  # The batch summary must be printed before the rollout stops. Errors are therefore ignored until the last task, which fails the affected hosts.
   ignore_unreachable: true
   tasks:
     - name: Install host detection, and save the error if it fails

@@ -3,8 +3,8 @@
 #
 #   ansible-playbook -i inventory custodes.security_dr.deploy_log_pipeline -e @log-backends.yml
 #
-# At the end, playbooks/prove_log_pipeline.yml logs one line on every host, and searches for it in every backend. That
-# playbook describes its variables. log_pipeline_backends is required.
+# At the end, playbooks/prove_log_pipeline.yml logs one line on every host, and searches for it in every backend. The
+# header of that file describes the log_pipeline_* variables. You must set log_pipeline_backends.
 #
 # With -e fluent_bit_state=absent, the playbook removes the pipeline and skips verification.
 #
@@ -23,7 +23,7 @@
         __check_limit_any_host_in: ["{{ log_pipeline_hosts | default('all') }}"]
 
 - name: Deploy the log pipeline
-  # Inventory variables are not available in `hosts`, so read the `all` group's variables through localhost.
+  # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: "{{ log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all') }}"
   strategy: ansible.builtin.linear
   become: true
@@ -32,8 +32,8 @@
       ansible.builtin.assert:
         that: log_pipeline_backends | default([]) | length >= 2
         fail_msg: >-
-          Set log_pipeline_backends to a list of at least two backends, in the format of the log_marker_info module.
-          The playbook searches them to verify log delivery. Nothing was changed.
+          Set log_pipeline_backends to a list of at least two backends, in the format of the backends option of the log_marker_info module.
+          The playbook searches these backends to verify log delivery. Nothing was changed.
         quiet: true
       when: fluent_bit_state | default('present') != 'absent'
   roles:

@@ -27,7 +27,7 @@
           - "{{ monitoring_watchdog_hosts | default('watchdog') }}"
 
 - name: Configure the receivers and routes of each Alertmanager
-  # Inventory variables are not available in `hosts`, so read the `all` group's variables through localhost.
+  # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: "{{ monitoring_alertmanager_hosts | default(hostvars['localhost'].monitoring_alertmanager_hosts) | default('alertmanager') }}"
   strategy: ansible.builtin.linear
   become: true

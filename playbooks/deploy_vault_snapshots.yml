@@ -23,7 +23,7 @@
           - "{{ 'localhost' if vault_snapshot_kubernetes_manifest | default('') else vault_snapshot_hosts | default('vault') }}"
 
 - name: Deploy Vault snapshots to hosts
-  # Inventory variables are not available in `hosts`, so read the `all` group's variables through localhost.
+  # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: "{{ vault_snapshot_hosts | default(hostvars['localhost'].vault_snapshot_hosts) | default('vault') }}"
   strategy: ansible.builtin.linear
   become: true

@@ -6,9 +6,9 @@
 #     -e @escrow.yml --ask-vault-pass
 #
 # vault_escrow_snapshot  Snapshot file or directory on the controller. If it is a directory, the newest intact snapshot is used.
-# vault_escrow_stores  Stores for the escrow snapshot, accessed from vault_escrow_host. Each store needs a prefix or directory
-#   that holds no other snapshots. A list of store options, such as {type: s3, bucket: ..., prefix: escrow/prod} or {type: filesystem, path: ...}.
-# vault_escrow_host  Isolated inventory host with Vault installed. It may reach the KMS and the stores. It must not reach any system
+# vault_escrow_stores  List of stores for the escrow snapshot, such as {type: s3, bucket: ..., prefix: escrow/prod} or {type: filesystem, path: ...}.
+#   vault_escrow_host connects to these stores. Each store needs a prefix or directory that holds no other snapshots.
+# vault_escrow_host  Isolated inventory host with Vault installed. The host is allowed to reach the KMS and the stores. It must not reach any system
 #   that Vault manages, because a restored copy of Vault revokes expired leases. Defaults to the controller.
 # vault_escrow_must_not_reach  List of host:port addresses, such as the databases that Vault manages. The playbook fails if
 #   vault_escrow_host can reach any of them.
@@ -57,7 +57,7 @@
         - not ansible_check_mode
 
 - name: Create the escrow snapshot
-  # Inventory variables are not available in `hosts`, so read the `all` group's variables through localhost.
+  # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: "{{ vault_escrow_host | default(hostvars['localhost'].vault_escrow_host) | default('localhost') }}"
   strategy: ansible.builtin.linear
   gather_facts: false

@@ -25,7 +25,7 @@
         __check_limit_any_host_in: ["{{ log_pipeline_hosts | default('all') }}"]
 
 - name: Verify log delivery from each host
-  # Inventory variables are not available in `hosts`, so read the `all` group's variables through localhost.
+  # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: "{{ log_pipeline_hosts | default(hostvars['localhost'].log_pipeline_hosts) | default('all') }}"
   strategy: ansible.builtin.linear
   become: true
@@ -35,7 +35,7 @@
       ansible.builtin.assert:
         that: log_pipeline_backends | default([]) | length >= 2
         fail_msg: >-
-          Set log_pipeline_backends to a list of at least two backends, in the format of the log_marker_info module.
+          Set log_pipeline_backends to a list of at least two backends, in the format of the backends option of the log_marker_info module.
           Every log line must reach every backend.
         quiet: true
 

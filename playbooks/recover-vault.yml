@@ -1,4 +1,5 @@
 ---
-# This file is an alias of recover_vault.yml for on-call engineers. The main file has an underscore, because collection playbook names require it.
+# This file is an alias of recover_vault.yml for on-call engineers.
+# The name of the main file has an underscore, because the name of a playbook in a collection cannot contain a hyphen.
 - name: Recover Vault
   ansible.builtin.import_playbook: recover_vault.yml

@@ -8,8 +8,8 @@
 #
 # Before you start, Vault must be running on every node, with an empty data directory. To replace a cluster that holds data, name
 # that cluster in vault_recovery_confirm. The nodes need nothing but Vault: the playbook uses Vault's API from the
-# controller. If the nodes are in the inventory, the playbook also connects to them. On the nodes, it locks the cluster against
-# a recovery from another controller, reads the free disk space, checks whether the source cluster still runs, and
+# controller. If the nodes are in the inventory, the playbook also connects to them. It then locks the nodes, so that
+# no other controller can start a recovery. It also reads the free disk space, checks whether the source cluster still runs, and
 # restarts Vault if the restore requires it.
 #
 # If the playbook fails or is killed, run it again to resume where it stopped.
@@ -38,7 +38,7 @@
         tasks_from: begin
 
 - name: Lock the nodes and read their free disk space
-  # A missing group would cause a warning. The pattern '!all' matches no host.
+  # Ansible warns about a group that does not exist. In that case, the play uses the pattern '!all', which matches no host.
   hosts: "{{ groups['vault'] | default('!all', true) }}"
   strategy: ansible.builtin.linear
   gather_facts: false
@@ -61,7 +61,7 @@
   module_defaults:
     group/custodes.security_dr.vault:
       ca_cert: "{{ __vault_recovery_ca_cert | default(omit, true) }}"
-      # Vault accepts these operations only in the root namespace. VAULT_NAMESPACE must not change that.
+      # Vault accepts these operations only in the root namespace. The empty value overrides VAULT_NAMESPACE.
       namespace: ""
   tasks:
     - name: Fail if another controller is recovering this cluster

@@ -54,7 +54,7 @@
         tasks_from: preflight
 
 - name: Lock the nodes
-  # A missing group would cause a warning. The pattern '!all' matches no host.
+  # Ansible warns about a group that does not exist. In that case, the play uses the pattern '!all', which matches no host.
   hosts: "{{ ['vault_quorum_survivors', 'vault_quorum_to_reset', 'vault_quorum_to_rejoin'] | select('in', groups | default([])) | default('!all', true) }}"
   strategy: ansible.builtin.linear
   gather_facts: false
@@ -135,7 +135,8 @@
   strategy: ansible.builtin.linear
   gather_facts: false
   any_errors_fatal: true
-  # Start one node at a time. If a node starts with its old data, the playbook stops it before it can form a quorum with another stale node.
+  # Start one node at a time. If a node starts with its old data, the playbook stops that node before it starts the next one.
+  # Two nodes with old data could otherwise form a quorum.
   serial: 1
   tasks:
     - name: Start Vault on the lost node, and check that it uses the empty directory

@@ -22,7 +22,7 @@
         __check_limit_any_host_in: ["{{ dr_drill_schedule_hosts | default('dr_drill_controller') }}"]
 
 - name: Schedule the weekly rehearsal
-  # Inventory variables are not available in `hosts`, so read the `all` group's variables through localhost.
+  # The `hosts` keyword cannot use inventory variables directly. localhost inherits the variables of the `all` group, so read them from localhost.
   hosts: "{{ dr_drill_schedule_hosts | default(hostvars['localhost'].dr_drill_schedule_hosts) | default('dr_drill_controller') }}"
   strategy: ansible.builtin.linear
   become: true

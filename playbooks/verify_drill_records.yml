@@ -5,7 +5,7 @@
 #
 # dr_drill_records           directory that contains the records.
 # dr_drill_known_sha256      a record hash that you stored elsewhere, such as in the last drill's ticket. Without this hash, the playbook
-#   cannot detect that the newest records were removed. Without this hash and without signatures, it cannot detect that all records were rewritten.
+#   cannot detect that the newest records were removed. If the records are also unsigned, it cannot detect that all records were rewritten.
 # dr_drill_verify_signature  options for the drill_signature module, such as {method: ssh, key: …, allowed_signers: …}.
 #
 # The playbook changes nothing. If it fails, see docs/guides/dr-drill-records.md.

@@ -1,5 +1,5 @@
 ---
-# Ansible skips a play without hosts and exits with status 0. If --limit excludes localhost, a recovery would
+# If a play has no hosts, Ansible skips the play and exits with status 0. If --limit excludes localhost, a recovery would
 # do nothing and look like a success. If --tags is used, the recovery would skip steps that later steps depend on.
 - name: Fail if --limit or --tags excludes required hosts or steps
   ansible.builtin.fail:

@@ -106,7 +106,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         super().fail_json(msg=escape_message(msg), **kwargs)
 
     def _log_invocation(self) -> None:
-        # AnsibleModule sends self.params to syslog or to the journal.
+        # AnsibleModule sends self.params to syslog or to the journal, so hide the secrets in them during this call.
         params: dict[str, Any] = self.params
         self.params: dict[str, Any] = describe_options(self.argument_spec, params)
         try:
@@ -119,7 +119,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         params = getattr(self, "params", {})
         invocation = {"module_args": describe_options(self.argument_spec, params)}
         result = {**Redactor(params).result(kwargs), "invocation": invocation}
-        # The secrets that vault_secret_info returns to a task with no_log must stay exact.
+        # Do not escape the secrets that vault_secret_info returns to a task with no_log: they must stay unchanged.
         super()._return_formatted(escape_result(result, keep="values" if self.hides_output else None))
 
     def warn(self, warning: str, **kwargs: Any) -> None:

@@ -61,8 +61,8 @@ issuers:
       V(old) for the previous SPIRE authority.
     - C(certificate) and its fields are null if the SPIRE bundle does not contain the certificate.
     - If a certificate is invalid, C(certificate) and its fields are null, C(error) contains the reason, and the module
-      warns. C(id) is empty if only the certificate identifies the issuer. C(state) can be V(unknown) if the module
-      cannot read a Vault issuer.
+      warns. For step-ca and SPIRE, C(id) is then empty, because the module gets the ID from the certificate. C(state)
+      can be V(unknown) if the module cannot read a Vault issuer.
   returned: success
   type: list
   elements: dict

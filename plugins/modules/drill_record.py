@@ -157,7 +157,7 @@ records:
   type: int
   sample: 4
 not_checked:
-  description: Kinds of tampering that the hashes cannot show, one sentence for each. The module never verifies
+  description: Kinds of tampering that the hash check cannot detect, one sentence for each. The module never verifies
     signatures. Use M(custodes.security_dr.drill_signature) for that.
   returned: when O(state=verified)
   type: list

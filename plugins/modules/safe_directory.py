@@ -16,8 +16,9 @@ description:
   - Follows a link that belongs to root or to the current user, if no other user can replace the link.
   - Creates missing parent directories with the current user as the owner and with mode 0755. Never changes the content
     of the directory.
-  - Refuses to give more users access to a private directory that is not empty, if another user could have renamed that
-    directory. Check mode does not detect this case.
+  - Does not give more users access to an existing directory that is private and not empty, if another user can rename
+    it. That user could have moved a directory with secrets to O(path). The module fails in this case, but check mode
+    does not detect it.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes

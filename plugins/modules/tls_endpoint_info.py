@@ -53,8 +53,8 @@ options:
   files:
     description:
       - PEM files to verify. Each file must contain the certificate first, followed by its intermediates.
-      - A file is invalid if its path has a link that another user could have created or renamed. Specify the target
-        of such a link instead.
+      - If a path contains a symbolic link that another user controls, the module reports the file as invalid. Specify
+        the target of the link instead.
     type: list
     elements: path
     default: []

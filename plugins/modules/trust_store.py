@@ -63,7 +63,7 @@ options:
     suboptions:
       path:
         description:
-          - Path to the keystore. A link that another user could have created or renamed is refused.
+          - Path to the keystore. The module fails if another user controls a symbolic link in this path.
         type: path
         required: true
       password_file:
@@ -85,7 +85,7 @@ options:
     suboptions:
       path:
         description:
-          - Path to the file, in an existing directory. A link that another user controls is refused.
+          - Path to the file, in an existing directory. The module refuses a symbolic link that another user controls.
         type: path
         required: true
       system:

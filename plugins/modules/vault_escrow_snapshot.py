@@ -103,7 +103,7 @@ options:
     description:
       - Parent directory for the temporary data of the ephemeral nodes. The module creates a subdirectory with mode 0700
         there. The free space must be at least six times the snapshot's C(state_size). Defaults to the system's
-        temporary directory. The module refuses a directory in which another user can replace that subdirectory.
+        temporary directory. The module refuses the directory if another user could replace the subdirectory.
     type: path
   timeout:
     description:

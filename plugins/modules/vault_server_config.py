@@ -40,7 +40,7 @@ options:
     type: path
     required: true
   user:
-    description: Name of the user that runs Vault, and of its group. In check mode, the user does not have to exist.
+    description: User that runs Vault. Its group must have the same name. In check mode, the user need not exist.
     type: str
     required: true
   config_file:

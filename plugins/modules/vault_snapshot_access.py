@@ -80,8 +80,8 @@ options:
       - Secret ID that is in use. If set, O(new_secret_id) creates a new secret ID only if the current one needs
         replacement. The current one needs replacement if Vault does not know it, or if half of its lifetime has passed.
         It also needs replacement if it does not match O(secret_id_ttl) or O(secret_id_cidrs).
-      - The module does not destroy this secret ID, but it destroys the secret ID that this one replaced. After you
-        install a new secret ID, run the module again with the new secret ID in this option.
+      - The module never destroys the current secret ID, only its predecessor. To destroy the old secret ID after you
+        install a new one, run the module again with the new secret ID in this option.
     type: str
 """
 

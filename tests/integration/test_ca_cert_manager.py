@@ -58,7 +58,7 @@ def run(
 
 def test_certificate_is_reissued_once_per_root_unless_a_server_uses_the_old_root(tmp_path: Path) -> None:
     options: dict[str, Any] = {"rows": certificate("a")}
-    # Interrupted before the second Certificate.
+    # Simulate a run that is interrupted before the second Certificate.
     assert run(tmp_path, "a", **options)[1] == {"a": 2}
     options["rows"] = [*certificate("a"), *certificate("b"), *certificate("other")]
     finished, revisions = run(tmp_path, "a", "b", **options)

@@ -221,7 +221,7 @@ def test_a_root_is_rotated(vault_site: VaultSite) -> None:
         assert "root-2 would be created" in check_run.flat_output
         assert [issuer.name for issuer in vault_site.pki.issuers()] == ["root-1"]
 
-        # The new root would expire first.
+        # The rotation is refused, because the new root would expire before the old root.
         assert_refused(
             rotate.run(ca_rotation_new="short", ca_rotation_ttl="24h"), "before root-1. No host was changed."
         )
@@ -232,7 +232,7 @@ def test_a_root_is_rotated(vault_site: VaultSite) -> None:
         assert_refused(broken, "self-signed and not in")
         assert vault_site.default_issuer_name() == "root-1"
 
-        # One host is missing.
+        # The rotation is refused, because --limit excludes host-2.
         assert_refused(
             rotate.run("--limit", "localhost,host-1"), "could not verify that these hosts trust root-2: host-2"
         )
@@ -313,12 +313,12 @@ def check_retirement_and_other_mounts(vault_site: VaultSite) -> None:
     ).run()
     assert_refused(steps, "run the playbook again with ca_rotation_retire set to that name")
     assert not vault_site.pki.issuer("root-1").revoked
-    # The check runs after the operator's tasks.
+    # The check of Vault's roles runs after the operator's activation tasks.
     assert "Vault's role other/web issues from CN=other, not from root-2" in steps.flat_output
     assert (vault_site.directory / "activated").read_text() == "root-2"
 
 
-def test_recovery_of_a_rebuilt_authority(vault_site: VaultSite) -> None:
+def test_playbook_recovers_a_rebuilt_authority(vault_site: VaultSite) -> None:
     """Recover from the loss of a mount and its key. The rebuilt mount has another root."""
     lost_issuer = vault_site.pki.issuer("default")
     vault_site.inventory_roots = [{"name": lost_issuer.name, "content": lost_issuer.certificate, "state": "present"}]
@@ -423,7 +423,7 @@ class FileCaSite:
         return result
 
 
-def test_rotation_with_roots_in_files(tmp_path: Path) -> None:
+def test_roots_in_files_are_rotated(tmp_path: Path) -> None:
     """An unreachable host stops the rotation. A host that was added later gets only the new root."""
     site = FileCaSite(
         tmp_path, Authority(tmp_path / "old", "old root"), Authority(tmp_path / "new", "new root"), "here", "later"

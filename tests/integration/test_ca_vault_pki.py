@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test root CA rotation in a real Vault, and that repeating a step changes nothing."""
+"""Test root CA rotation in a real Vault. Repeating a step must change nothing."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def test_a_root_is_rotated(lab: Lab) -> None:
     assert not pki.issuer("new").revoked
 
 
-def test_ca_modules_end_to_end(lab: Lab, ansible: Ansible) -> None:
+def test_ca_modules_work_end_to_end(lab: Lab, ansible: Ansible) -> None:
     cluster = lab.cluster("pki-modules", nodes=1)
     cluster.initialize()
     client = cluster.client()

@@ -91,7 +91,7 @@ def test_killed_drill_is_rolled_back_and_recorded(site: DrillLab, tmp_path: Path
         timer_file = Path(fault["directory"], f"{part.replace('_', '-')}.rolled-back")
         wait_for("the rollback timer has run", timer_file.exists, 120)
         wait_for("the service responds", partial(_is_responding, site, fault["commands"]["check"][-1]))
-    # Otherwise, the next drill would abort because of this alert.
+    # Wait for the alert to resolve, because a firing alert would abort the next drill.
     wait_for("the alert has resolved", lambda: not _fetch_alerts(site, "PrometheusDown"), 300)
     rerun = site.playbook(dr_drill_records=str(tmp_path)).run("--tags", "alerting")
     assert rerun.rc == 0, rerun.output
@@ -159,7 +159,7 @@ def test_next_drill_cleans_up_a_killed_restore_and_skips_a_damaged_snapshot(site
     assert list(tmp_path.glob("recovery-*/*.snap")) == []
 
 
-def test_records_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
+def test_records_are_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
     client, records = site.ca.client(), tmp_path / "records"
     client.sys.enable_secrets_engine("transit")
     client.secrets.transit.create_key("dr-drill", key_type="ed25519")
@@ -201,7 +201,7 @@ def test_records_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
     assert "There are no drill records" in verify.run(dr_drill_records=str(tmp_path / "another")).flat_output
 
 
-def test_next_part_runs_after_a_failed_part_and_its_alerts(site: DrillLab, tmp_path: Path) -> None:
+def test_next_part_waits_for_the_alerts_of_a_failed_part(site: DrillLab, tmp_path: Path) -> None:
     wrong_backend = {**site.variables["dr_drill_logs_secondary"], "query": '{job="another"}'}
     overrides = {
         "dr_drill_logs_secondary": wrong_backend,
@@ -251,7 +251,7 @@ def test_fault_without_effect_and_lost_alert_fail_their_parts(site: DrillLab, tm
 
 
 @pytest.mark.usefixtures("dr_cluster")
-def test_no_restore_if_the_dr_cluster_is_not_isolated(site: DrillLab, tmp_path: Path) -> None:
+def test_restore_is_refused_if_the_dr_cluster_is_not_isolated(site: DrillLab, tmp_path: Path) -> None:
     port = int(site.alertmanager.address.rpartition(":")[2])
     overrides = {"dr_drill_vault_unreachable": [{"host": "127.0.0.1", "port": port}]}
     run = site.drill_playbook(dr_drill_records=str(tmp_path), **overrides).run("--tags", "vault")
@@ -263,7 +263,7 @@ def test_no_restore_if_the_dr_cluster_is_not_isolated(site: DrillLab, tmp_path: 
 
 
 @pytest.mark.usefixtures("dr_cluster")
-def test_no_restore_if_the_dr_cluster_is_not_empty(site: DrillLab, tmp_path: Path) -> None:
+def test_restore_is_refused_if_the_dr_cluster_is_not_empty(site: DrillLab, tmp_path: Path) -> None:
     site.dr.initialize(shares=1, threshold=1, wait_voters=False)
     try:
         run = site.drill_playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault")
@@ -346,7 +346,7 @@ def test_no_drill_starts_during_another_or_after_tampering(site: DrillLab, tmp_p
         ({}, "nothing", "No part is selected, or a selected part does not exist"),
     ],
 )
-def test_invalid_settings(site: DrillLab, tmp_path: Path, changed: dict[str, Any], tags: str, expected: str) -> None:
+def test_bad_options_fail(site: DrillLab, tmp_path: Path, changed: dict[str, Any], tags: str, expected: str) -> None:
     directory = tmp_path / "records"
     run = site.drill_playbook(**{"dr_drill_records": str(directory), **changed}).run("--tags", tags)
     assert run.rc == 2
@@ -356,7 +356,7 @@ def test_invalid_settings(site: DrillLab, tmp_path: Path, changed: dict[str, Any
 
 # This must be the last test. The alert about the primary Prometheus server keeps firing and would abort other drills.
 @pytest.mark.usefixtures("dr_cluster")
-def test_all_parts(site: DrillLab, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_drill_runs_all_parts(site: DrillLab, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     # This drill runs every module from its AnsiballZ payload, as in production.
     site.env = FEWER_FORKS
     metrics = tmp_path / "drill.prom"

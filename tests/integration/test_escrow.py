@@ -37,7 +37,7 @@ def lab() -> Iterator[Lab]:
 @pytest.fixture(scope="module")
 def origin(lab: Lab) -> Iterator[Origin]:
     origin = make_origin(lab, nodes=1)
-    # Every restored copy starts this audit device too.
+    # Every cluster that is restored from the snapshot also starts this audit device.
     audit_options = {"file_path": str(lab.directory / "audit.log")}
     if origin.cluster.server.product == "Vault":
         origin.cluster.client().sys.enable_audit_device("file", options=audit_options)

@@ -202,7 +202,7 @@ def test_key_shares_unseal_a_restarted_cluster(lab: Lab) -> None:
     cluster.stop()
 
 
-def test_error_of_a_failed_start_has_the_reason(lab: Lab) -> None:
+def test_error_includes_the_reason_for_a_failed_start(lab: Lab) -> None:
     cluster = lab.cluster("unlucky", nodes=1)
     cluster.initialize(wait_voters=False)
     cluster.stop()
@@ -225,7 +225,7 @@ def test_error_names_a_missing_program(tmp_path: Path) -> None:
         server.start()
 
 
-def test_servers_end_with_a_killed_parent() -> None:
+def test_servers_stop_when_their_parent_is_killed() -> None:
     tests = Path(__file__).parents[1]
     with subprocess.Popen([sys.executable, "-c", _PARENT_SCRIPT], cwd=tests, stdout=subprocess.PIPE) as parent:
         assert parent.stdout is not None

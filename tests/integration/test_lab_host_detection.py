@@ -93,7 +93,7 @@ def test_receiver_refuses_invalid_settings(lab: Lab) -> None:
     assert control(lab, "PUT", "switch/nothing", {"state": "up"}).status_code == 400
 
 
-def test_receiver_can_switch_servers_of_the_lab(lab: Lab) -> None:
+def test_receiver_can_change_the_state_of_a_lab_server(lab: Lab) -> None:
     lab.receiver.switches["loki"] = lab.loki.become
 
     assert control(lab, "PUT", "switch/loki", {"state": "hung"}).status_code == 200

@@ -55,7 +55,7 @@ def backend(name: str, loki: Loki, ca_file: str) -> dict[str, Any]:
     return {"name": name, "type": "loki", "url": loki.url, "ca_cert": ca_file}
 
 
-def test_removing_the_pipeline_verifies_no_delivery(tmp_path: Path) -> None:
+def test_delivery_check_is_skipped_when_the_pipeline_is_removed(tmp_path: Path) -> None:
     inventory = tmp_path / "hosts.json"
     inventory.write_text(json.dumps({"all": {"hosts": {"one": {"ansible_connection": "local"}}}}))
     variables = {
@@ -76,7 +76,7 @@ def test_removing_the_pipeline_verifies_no_delivery(tmp_path: Path) -> None:
         f"fluent_bit_{name}": {"type": "http", "host": host, "port": 1, "tls": False}
         for name, host in (("primary", "10.0.0.1"), ("secondary", "10.0.0.2"))
     }
-    # Values from -e are strings. Half an hour needs 180 MB.
+    # Values from -e are strings. An outage of half an hour needs a queue of 180 MB.
     result = playbook.run(
         "--check", "-e", "fluent_bit_outage_hours=0.5", "-e", "fluent_bit_install=false",
         log_pipeline_backends=backends, fluent_bit_queue_max_bytes=170_000_000, **outputs,
@@ -110,7 +110,7 @@ def test_the_module_waits_for_a_late_line(loki_servers: tuple[Loki, Loki, str], 
     assert count_queries(secondary, ca_file) >= before + 2
 
 
-def test_a_missing_line_and_an_unavailable_backend(loki_servers: tuple[Loki, Loki, str], ansible: Ansible) -> None:
+def test_reports_missing_lines_and_backend_outages(loki_servers: tuple[Loki, Loki, str], ansible: Ansible) -> None:
     primary, _secondary, ca_file = loki_servers
     down = {"name": "down", "type": "loki", "url": "https://127.0.0.1:1", "ca_cert": ca_file}
     marker = f"drill-{uuid.uuid4()}"
@@ -158,7 +158,7 @@ def test_a_logged_query_does_not_match(loki_servers: tuple[Loki, Loki, str], ans
     assert [run["backends"]["one"]["found"] for run in (first, second, third)] == [False, False, True]
 
 
-def test_an_unknown_certificate_authority_and_a_wrong_address(
+def test_reports_an_unknown_certificate_authority_and_a_wrong_address(
     loki_servers: tuple[Loki, Loki, str], ansible: Ansible
 ) -> None:
     primary, _secondary, ca_file = loki_servers
@@ -179,7 +179,7 @@ def test_an_unknown_certificate_authority_and_a_wrong_address(
     assert "returned HTTP 404. Check the url option." in messages[2]
 
 
-def test_responses_that_do_not_prove_a_delivery(ansible: Ansible) -> None:
+def test_rejects_responses_that_do_not_prove_a_delivery(ansible: Ansible) -> None:
     marker = f"drill-{uuid.uuid4()}"
 
     def make_task(**changed: Any) -> Task:
@@ -258,7 +258,7 @@ def test_an_invalid_marker_is_refused(ansible: Ansible) -> None:
     assert "is not a valid marker" in result["msg"]
 
 
-def test_a_file_an_index_and_a_custom_query(tmp_path: Path, ansible: Ansible) -> None:
+def test_finds_the_marker_in_a_file_in_an_index_and_with_a_custom_query(tmp_path: Path, ansible: Ansible) -> None:
     marker = f"drill-{uuid.uuid4()}"
     (tmp_path / "all.log").write_text(f"one\n{json.dumps({'log': marker})}\n")
     with Receiver() as receiver:

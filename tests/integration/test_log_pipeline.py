@@ -202,7 +202,7 @@ def test_fluent_bit_accepts_every_output_in_both_formats(tmp_path: Path, config_
 
 
 @pytest.mark.parametrize("state", ["down", "hung"])
-def test_an_outage_of_the_primary(pipeline: Pipeline, state: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_primary_outage_loses_no_line(pipeline: Pipeline, state: str, capsys: pytest.CaptureFixture[str]) -> None:
     writer = pipeline.write()
     pipeline.primary.become(state)
     start_time, last = time.monotonic(), writer.count
@@ -227,8 +227,8 @@ def test_an_outage_of_the_primary(pipeline: Pipeline, state: str, capsys: pytest
     assert catch_up <= 30
 
 
-def test_many_files_and_a_long_outage_of_one_backend(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Fluent Bit has room for 128 chunks in memory: two minutes of one file, or seconds of many files."""
+def test_long_outage_with_many_files_loses_no_line(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    """Fluent Bit keeps 128 chunks in memory. One file fills them in two minutes, and many files in seconds."""
     files = [tmp_path / "many" / f"{number}.log" for number in range(60)]
     files[0].parent.mkdir()
     with Pipeline(tmp_path, inputs=[{"type": "files", "path": str(tmp_path / "many" / "*.log")}]) as pipeline:
@@ -330,7 +330,7 @@ def test_a_full_queue_drops_the_oldest_lines(tmp_path: Path, capsys: pytest.Capt
         assert max(lost) < last - 100
 
 
-def test_the_secondary_rejects_the_token(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_alerts_fire_if_the_secondary_rejects_the_token(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     with Receiver() as receiver:
         receiver.answer("ingest", 401)
         port = int(receiver.http.rpartition(":")[2])
@@ -343,7 +343,7 @@ def test_the_secondary_rejects_the_token(tmp_path: Path, capsys: pytest.CaptureF
             alert_seconds = time.monotonic() - start_time
             is_current = max(pipeline.lines(pipeline.primary)) > writer.count - 5 * RATE
             assert pipeline.firing("LogPipelineDown") == {"secondary"}
-            # If the output type is `http`, Fluent Bit drops the lines after this response.
+            # If the output type is `http`, Fluent Bit drops the lines after an HTTP 401 response.
             wait_for("an alert on dropped lines", lambda: pipeline.firing("LogPipeline.*Dropped") == {"secondary"}, 60)
             count = writer.stop()
             pipeline.wait_complete(pipeline.primary, count, 10)

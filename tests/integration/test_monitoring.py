@@ -133,8 +133,8 @@ def test_every_alert_arrives_in_time(site: Site, capsys: pytest.CaptureFixture[s
         )
 
     wait_for("all targets are up on both Prometheus servers", healthy, 90)
-    time.sleep(60)  # The rates need data. Also verifies that no alert fires meanwhile.
-    # Each of the two Vault clusters has one node.
+    time.sleep(60)  # Collect samples for rate(), and check that no unexpected alert fires meanwhile.
+    # VaultNoFailureTolerance may fire, because each of the two Vault clusters has only one node.
     assert site.arrived() <= {"VaultNoFailureTolerance"}
     start_time = site.stopped_at = time.monotonic()
     site.overdue = True

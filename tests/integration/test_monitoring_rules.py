@@ -157,7 +157,7 @@ def test_a_second_run_changes_nothing_and_does_not_reload(secondary: Site) -> No
     assert secondary.prometheus.loaded_at() == before
 
 
-def test_a_run_interrupted_before_the_reload_is_completed(secondary: Site) -> None:
+def test_next_run_reloads_after_an_interrupted_run(secondary: Site) -> None:
     file = secondary.rules / "monitoring-health.yml"
     text = file.read_text()
     file.write_text(text.replace("alert: PrometheusDown", "alert: PrometheusOther"))
@@ -221,7 +221,7 @@ def test_files_that_prometheus_rejects_are_rolled_back(secondary: Site) -> None:
     before, scrape = secondary.files(), secondary.rules.with_name("scrape.yml")
     jobs = scrape.read_text()
     operator_file = secondary.rules / "theirs.yml"
-    # The operator's own file, which is not loaded yet. promtool checks only the role's files.
+    # Prometheus rejects this file of the operator at the next reload. promtool checks only the role's files.
     operator_file.write_text("groups: {}")
     changed = {
         "monitoring_rules_labels": {"team": "a"},
@@ -308,7 +308,7 @@ def make_configure_playbook(site: Site, directory: Path) -> Playbook:
         "monitoring_rules_install": True,
         "monitoring_rules_directory": str(directory / "rules"),
         "monitoring_rules_promtool": str(PROMTOOL),
-        # Select every component of the monitoring-health rule file, because those alerts have a time limit.
+        # Select every component of monitoring-health, because a test checks the time limit of those alerts.
         "monitoring_rules_components": ["alertmanager", "vault", "fluent_bit", "loki", "certificates"],
         "monitoring_rules_targets": {"prometheus": ["a:9090", "b:9090"], "fluent-bit": ["h:2020"]},
         "monitoring_rules_alertmanagers": ["a:9093"],
@@ -348,7 +348,7 @@ def test_the_operators_configuration_is_kept_and_not_shown(site: Site, tmp_path:
     assert backup.read_text() == OPERATOR_CONFIG
 
 
-def test_link_of_the_prometheus_user_is_refused(site: Site, tmp_path: Path) -> None:
+def test_link_owned_by_the_prometheus_user_is_refused(site: Site, tmp_path: Path) -> None:
     with start_attacker() as attacker:
         attacker.run("ln -s ../private/file prometheus.yml")
         run = make_configure_playbook(site, tmp_path)

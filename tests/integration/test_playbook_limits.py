@@ -31,7 +31,7 @@ def write_inventory(directory: Path) -> Path:
 
 
 def run(directory: Path, playbook: str, *arguments: str) -> tuple[int, str]:
-    # The playbooks write relative paths to PWD.
+    # Set PWD, because the playbooks resolve relative output paths against it.
     env = {**FEWER_FORKS, "PWD": str(directory)}
     finished = Playbook({}, directory / "run", write_inventory(directory), playbook, env).run(*arguments)
     return finished.rc, finished.flat_output

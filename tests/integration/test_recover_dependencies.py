@@ -41,7 +41,7 @@ def recovery(origin: Origin, directory: Path) -> Playbook:
     return replace(playbook, env=FORKED_MODULES)
 
 
-def test_rekey_and_lost_audit_directory_are_named_before_the_restore(lab: Lab, tmp_path: Path) -> None:
+def test_reports_a_rekey_and_a_lost_audit_directory_before_the_restore(lab: Lab, tmp_path: Path) -> None:
     origin = make_origin(lab, nodes=1, awskms=False, database=False)
     cluster, client, playbook = origin.cluster, origin.cluster.client(), recovery(origin, tmp_path)
     cluster.configure(unsafe_allow_api_audit_creation=True)
@@ -80,7 +80,7 @@ def test_rekey_and_lost_audit_directory_are_named_before_the_restore(lab: Lab, t
     assert finished.record["postcheck"]["unchecked"] == []
 
 
-def test_expired_lease_newer_secret_id_and_quota(lab: Lab, tmp_path: Path) -> None:
+def test_recovery_handles_an_expired_lease_a_newer_secret_id_and_a_quota(lab: Lab, tmp_path: Path) -> None:
     origin = make_origin(lab, nodes=1)
     if not origin.seed.dynamic_canaries:
         pytest.skip("this build of the server has no database engine")

@@ -113,7 +113,7 @@ def test_nodes_need_the_audit_stanzas_and_no_self_initialization(lab: Lab, ansib
     assert client.write("sys/audit-hash/main", input="x")["hash"] == audit_hash
 
 
-def test_backup_login_and_canary_in_a_sealed_namespace(lab: Lab, ansible: Ansible, tmp_path: Path) -> None:
+def test_recovers_a_cluster_with_a_sealed_namespace(lab: Lab, ansible: Ansible, tmp_path: Path) -> None:
     origin = make_origin(lab, nodes=1, database=False)
     cluster, client = origin.cluster, origin.cluster.client()
     created = client.write("sys/namespaces/team", seal='seal "shamir" { shares = 1, threshold = 1 }')

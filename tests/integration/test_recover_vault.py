@@ -265,7 +265,7 @@ def test_record_has_every_canary(total: TotalLossRecovery) -> None:
 
 
 @pytest.mark.both_products
-def test_record_is_private_and_also_in_markdown(total: TotalLossRecovery) -> None:
+def test_record_is_private_and_has_a_markdown_version(total: TotalLossRecovery) -> None:
     record = total.finished.record_file
     page = record.with_suffix(".md")
     assert [file.stat().st_mode & 0o777 for file in (record, page)] == [0o600, 0o600]
@@ -380,7 +380,7 @@ def assert_replaced(origin: Origin, finished: Finished) -> None:
     assert sum(safety.key_counts.values()) > sum(restored.key_counts.values())
 
 
-def test_replaces_confirmed_data_after_a_safety_snapshot(serving: Origin, tmp_path: Path) -> None:
+def test_replaces_data_after_confirmation_and_a_safety_snapshot(serving: Origin, tmp_path: Path) -> None:
     playbook = serving.playbook(
         tmp_path,
         login=serving.seed.recovery,

@@ -124,7 +124,7 @@ def test_recovery_finishes_after_a_kill_at_every_step_and_a_wrong_login(single: 
 
     # Running modules still finish, as they do when the controller loses its terminal.
     first.wait_for_task(INITIALISE)
-    # A task is shown before its module runs.
+    # Ansible prints a task's name before the module runs, so wait for the module's effect.
     wait_for("the module has initialized the node", lambda: node.health() != 501)
     first.kill()
     temporary_token = json.loads((playbook.directory / "init.json").read_text())["root_token"]

@@ -128,7 +128,7 @@ def test_snapshot_is_not_restored_while_its_origin_is_live(origin: Origin, tmp_p
 
 def test_origin_that_returns_after_the_preflight_stops_the_restore(lab: Lab, origin: Origin, tmp_path: Path) -> None:
     copy = lab.cluster("late", nodes=1)
-    # A node that is stopped while it joins cannot join again.
+    # Wait for all nodes first, because a node that is stopped while it joins cannot join again.
     origin.cluster.wait_ready_all()
     origin.cluster.stop()
     run = recovery(origin, copy.nodes[0], tmp_path).start()

@@ -28,7 +28,7 @@ def promtool() -> str:
 
 
 def run(*command: str) -> None:
-    # For each test, promtool preallocates a file of 128 MiB. That is slow if TMPDIR is a file system in memory.
+    # Unset TMPDIR. For each test, promtool preallocates a file of 128 MiB, which is slow on a file system in memory.
     environment = {name: value for name, value in os.environ.items() if name != "TMPDIR"} | Server.base_env
     result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stdout + result.stderr

@@ -312,7 +312,7 @@ def test_full_disk_does_not_affect_the_copy_in_the_bucket(run: BackupJob, tiny: 
     assert list(tiny.iterdir()) == []
 
 
-def test_full_disk_for_the_metrics_is_a_warning(run: BackupJob, tiny: Path) -> None:
+def test_warns_if_the_metrics_disk_is_full(run: BackupJob, tiny: Path) -> None:
     (tiny / "fill").write_bytes(b"x" * 4 * 2**20)
     report = run.run(metrics_file=str(tiny / "x.prom"))
     assert report.result == "success"
@@ -335,7 +335,7 @@ def test_reports_a_destroyed_secret_id(run: BackupJob, small: VaultCluster) -> N
     assert run.metric('last_run_result{result="failed"}') == 1
 
 
-def test_leader_is_killed_during_the_download(
+def test_handles_the_loss_of_the_leader_during_the_download(
     run: BackupJob, large: VaultCluster, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     node, vault = large.nodes[0], _as_root(large)
@@ -407,7 +407,7 @@ def test_modules_store_list_and_download_a_snapshot(ansible: Ansible, run: Backu
     assert json.loads(Path(f"{path}.json").read_text()) == backups[1]["snapshot"]
 
 
-def test_newest_snapshot_is_damaged_in_the_store(lab: Lab, ansible: Ansible, run: BackupJob, tmp_path: Path) -> None:
+def test_fetch_skips_a_damaged_snapshot(lab: Lab, ansible: Ansible, run: BackupJob, tmp_path: Path) -> None:
     overrides = {"destinations": run.destinations(s3={"retention": None})}
     old, new = run.run(**overrides).snapshot, run.run(_make_future_clock(1), **overrides).snapshot
     assert old is not None
@@ -488,7 +488,7 @@ def test_killed_runs_leave_only_valid_snapshots(run: BackupJob, small: VaultClus
             status, duration = run_and_kill(0 if number % 10 == 9 else rng.uniform(0.01, run_seconds))
             killed += status == 9
             if status == 0:
-                # If the first run was slow, most of the others would end before they are killed.
+                # Use the shortest duration. Otherwise, after a slow first run, most runs would end before the kill.
                 run_seconds = min(run_seconds, duration)
             assert status in (0, 9)
             valid_counts = _assert_all_valid(run.stores, verified)

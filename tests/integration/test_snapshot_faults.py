@@ -203,7 +203,7 @@ def _wait_for_successor(cluster: VaultCluster, standby: VaultNode) -> VaultNode:
     return successor
 
 
-def test_leader_is_killed_during_a_snapshot(
+def test_snapshot_fails_if_the_leader_is_killed(
     healthy_cluster: VaultCluster, directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     leader, standby, dest = healthy_cluster.leader(), _standby(healthy_cluster), directory / "x.snap"
@@ -223,7 +223,7 @@ def test_leader_is_killed_during_a_snapshot(
     assert _names(directory) == ["x.snap", "x.snap.json"]
 
 
-def test_leader_hangs_during_a_snapshot(
+def test_snapshot_fails_if_the_leader_hangs(
     ansible: Ansible, healthy_cluster: VaultCluster, directory: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     leader, standby, dest = healthy_cluster.leader(), _standby(healthy_cluster), directory / "x.snap"

@@ -295,7 +295,7 @@ def test_timer_takes_the_next_snapshot(site: Site) -> None:
     )
     assert finished.rc == 0, finished.output
     wait_for("the timer has taken a snapshot", lambda: len(site.snapshots()) > len(before), 60)
-    # If a run takes more than five seconds, the timer starts the next one immediately.
+    # Stop the timer, because it starts the next run immediately if a run takes more than five seconds.
     site.run("systemctl", "stop", "custodes-snapshot.timer")
     wait_for("the service has ended", lambda: site.show(SERVICE, "ActiveState") == "inactive")
     assert site.show(SERVICE, "Result") == "success"

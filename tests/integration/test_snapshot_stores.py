@@ -455,7 +455,7 @@ def test_fully_configured_bucket_has_no_warnings(moto: Moto) -> None:
     assert f"the bucket is in {moto.region}, but the region option is us-west-2" in region_warning
 
 
-def test_denied_bucket_checks_are_only_warnings(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
+def test_only_warns_if_bucket_checks_are_denied(moto: Moto, bucket: str, faulty: FaultyS3) -> None:
     store = make_store(moto, bucket, endpoint_url=faulty.endpoint, retries=0)
     faulty.fail("denied")
     warnings = store.warnings()

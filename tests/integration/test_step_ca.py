@@ -34,7 +34,7 @@ def client(server: StepCaServer) -> StepCa:
     return StepCa(server.url, str(server.root_file))
 
 
-def test_health_roots_and_provisioners(server: StepCaServer, client: StepCa) -> None:
+def test_client_reads_health_roots_and_provisioners(server: StepCaServer, client: StepCa) -> None:
     client.check_health()
     assert client.roots() == [server.root_file.read_text()]
     assert len(client.intermediates()) == 1
@@ -56,7 +56,7 @@ def test_each_certificate_has_a_new_serial(server: StepCaServer, client: StepCa)
     assert len(serials) == 2
 
 
-def test_rejected_requests(server: StepCaServer, client: StepCa, tmp_path: Path) -> None:
+def test_rejected_requests_raise_an_error(server: StepCaServer, client: StepCa, tmp_path: Path) -> None:
     name = "drill.example.com"
     with pytest.raises(CaError, match="cannot be decrypted"):
         client.sign(name, create_csr(name), PROVISIONER, "wrong")
@@ -71,7 +71,7 @@ def test_rejected_requests(server: StepCaServer, client: StepCa, tmp_path: Path)
         StepCa("https://127.0.0.1:1").check_health()
 
 
-def test_ca_modules_end_to_end(server: StepCaServer, ansible: Ansible) -> None:
+def test_ca_modules_work_end_to_end(server: StepCaServer, ansible: Ansible) -> None:
     ansible.secrets.append(server.password)
     connection = {"provider": "step_ca", "url": server.url, "ca_cert": str(server.root_file)}
     issue = {"name": "drill.example.com", "provisioner": PROVISIONER, "provisioner_password": server.password}

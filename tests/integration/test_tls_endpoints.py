@@ -40,7 +40,7 @@ def start_hanging_server(stack: ExitStack) -> int:
     return int(server.getsockname()[1])
 
 
-def test_result_of_each_endpoint(authority: Authority, stack: ExitStack) -> None:
+def test_reports_the_result_of_each_endpoint(authority: Authority, stack: ExitStack) -> None:
     bundle = Bundle(authority.ca_file.read_bytes(), str(authority.ca_file))
     valid_port = serve(stack, authority.issue("valid"))
     expired = serve(stack, authority.issue("expired", expired=True))
@@ -71,7 +71,7 @@ def test_result_of_each_endpoint(authority: Authority, stack: ExitStack) -> None
 
 
 @pytest.mark.parametrize("version", [ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3])
-def test_server_that_requires_a_client_certificate(
+def test_scans_a_server_that_requires_a_client_certificate(
     authority: Authority, stack: ExitStack, version: ssl.TLSVersion
 ) -> None:
     bundle = Bundle(authority.ca_file.read_bytes(), str(authority.ca_file))
@@ -100,7 +100,7 @@ def test_server_that_requires_a_client_certificate(
     assert fields["valid"], fields["reason"]
 
 
-def test_thousand_endpoints_with_some_that_hang(authority: Authority, stack: ExitStack) -> None:
+def test_scans_a_thousand_endpoints_even_if_some_hang(authority: Authority, stack: ExitStack) -> None:
     bundle = Bundle(authority.ca_file.read_bytes(), str(authority.ca_file))
     valid_port = serve(stack, authority.issue("many"))
     hanging_port = start_hanging_server(stack)

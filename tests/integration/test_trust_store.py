@@ -30,7 +30,7 @@ needs_keytool = pytest.mark.skipif(KEYTOOL is None, reason="there is no keytool:
 RootSpec = tuple[str, Authority, str]
 
 
-# keytool spends half of its CPU time on optimizing code that runs once.
+# Without these options, keytool spends half of its CPU time on optimizing code that runs only once.
 JVM_OPTIONS = ("-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC")
 
 
@@ -195,7 +195,7 @@ def test_failed_update_is_rolled_back(
 
 @needs_keytool
 @pytest.mark.parametrize("kind", ["PKCS12", "JKS"])
-def test_java_keystore(tmp_path: Path, pki: Callable[[str], Authority], kind: str) -> None:
+def test_manages_roots_in_a_java_keystore(tmp_path: Path, pki: Callable[[str], Authority], kind: str) -> None:
     password, path = tmp_path / "password", tmp_path / "trust"
     password.write_text("changeit\n")
     password.chmod(0o600)

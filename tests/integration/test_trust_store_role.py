@@ -99,7 +99,7 @@ def make_scan(authority: Authority) -> list[Mapping[str, Any]]:
     return [{"name": "www:443", "anchor": {"fingerprint_sha256": fingerprint}, "checked_at": now}]
 
 
-def test_configmap_follows_the_same_rules(site: Site, tmp_path: Path) -> None:
+def test_configmap_follows_the_same_rules_as_hosts(site: Site, tmp_path: Path) -> None:
     old, new = Authority(tmp_path / "old", "Old"), Authority(tmp_path / "new", "New")
     check_run = site.converge("--check", trust_store_roots=[make_root("old", old)])
     assert (check_run.rc, site.configmap) == (0, {}), check_run.output

@@ -289,7 +289,7 @@ def test_leader_is_found_if_the_listener_redacts_addresses(lab: Lab, ansible: An
 
 
 @pytest.mark.skipif(server().product == "Vault", reason="permanent non-voters take OpenBao, or Vault Enterprise")
-def test_redundant_does_not_wait_for_a_permanent_non_voter(lab: Lab) -> None:
+def test_redundancy_check_does_not_wait_for_a_permanent_non_voter(lab: Lab) -> None:
     cluster = lab.cluster("non-voter", awskms=False)
     cluster.stop()
     node = cluster.nodes[-1]

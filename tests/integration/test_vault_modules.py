@@ -66,7 +66,7 @@ def test_detects_a_secret_in_the_output(ansible: Ansible) -> None:
 
 
 @pytest.mark.both_products
-def test_health_of_the_active_node_and_a_standby(ansible: Ansible, cluster: VaultCluster, standby: VaultNode) -> None:
+def test_reports_health_of_leader_and_standby(ansible: Ansible, cluster: VaultCluster, standby: VaultNode) -> None:
     leader = cluster.leader()
     without_token = [
         *check_and_apply_twice("vault_health_info", url=leader.address),
@@ -111,7 +111,7 @@ def test_health_has_the_autopilot_state_with_a_privileged_token(
 
 
 @pytest.mark.both_products
-def test_health_of_unavailable_nodes(ansible: Ansible, fresh: VaultCluster) -> None:
+def test_reports_the_health_of_unavailable_nodes(ansible: Ansible, fresh: VaultCluster) -> None:
     unreachable = f"https://127.0.0.1:{free_port()}"
     uninitialized, down = ansible.run(
         [
@@ -133,7 +133,7 @@ def test_health_of_unavailable_nodes(ansible: Ansible, fresh: VaultCluster) -> N
 
 
 @pytest.mark.both_products
-def test_cluster_info_with_every_goal(ansible: Ansible, cluster: VaultCluster, seeded: Seed) -> None:
+def test_cluster_info_supports_every_wait_for_value(ansible: Ansible, cluster: VaultCluster, seeded: Seed) -> None:
     goals = ("reachable", "unsealed", "serving", "redundant")
     results = ansible.run(
         [
@@ -205,7 +205,7 @@ def test_init_writes_the_keys_to_a_file(ansible: Ansible, fresh: VaultCluster, t
 
 
 @pytest.mark.both_products
-def test_init_returns_the_keys_with_no_log_and_they_unseal(ansible: Ansible, fresh: VaultCluster) -> None:
+def test_init_returns_working_unseal_keys_if_no_log_is_set(ansible: Ansible, fresh: VaultCluster) -> None:
     connection = _connection_options(fresh)
     runs = check_and_apply_twice("vault_operator_init", no_log=True, key_threshold=2, **connection)
     created, rerun = ansible.run_by_playbook(runs)[1:4:2]

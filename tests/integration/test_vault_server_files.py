@@ -103,7 +103,7 @@ def test_vault_starts_on_an_ipv6_address(lab: Lab, tmp_path: Path) -> None:
     )
     assert f'cluster_addr  = "https://[::1]:{node.cluster_port}"' in config
     assert 'http_read_timeout = "20m"' in config
-    # Vault parses a .json file as JSON.
+    # Use the suffix .hcl, because Vault would parse a .json file as JSON.
     node.config_file = node.config_file.with_suffix(".hcl")
     node.config_file.write_text(config)
     node.command = [*node.command[:-1], str(node.config_file)]

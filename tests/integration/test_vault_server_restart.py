@@ -75,7 +75,7 @@ def nodes(lab: Lab, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator
             VaultNode.stop(node)
 
         monkeypatch.setattr(node, "stop", stop)
-    # The first host of a play is the one that run_once chooses.
+    # Put a host without Vault first, because run_once chooses the first host of a play.
     inventory["a"] = {"hosts": {"a-host-without-vault": {"ansible_connection": "local"}}}
     file = tmp_path / "inventory.json"
     file.write_text(json.dumps(inventory))
@@ -100,7 +100,7 @@ def test_restarts_never_overlap(nodes: Nodes, tmp_path: Path) -> None:
         environment = {**FEWER_FORKS, **CONFIGURATION}
         result = Playbook(variables, tmp_path / "run", inventory, str(file), environment).run("--limit", limit)
         assert result.rc == 0, result.output
-        # Ansible quotes messages in its output.
+        # Ansible doubles the single quotes in messages. Undo that.
         return result.flat_output.replace("''", "'")
 
     output = run(play("vault"), play("vault", strategy="{{ pinned }}"))

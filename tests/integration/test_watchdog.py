@@ -84,7 +84,7 @@ def site(tmp_path: Path) -> Iterator[Site]:
             alertmanager.start()
             prometheus.start()
             alerts = f"{alertmanager.url}/api/v2/alerts?filter=alertname%3D%22Watchdog%22"
-            # Prometheus discovers Alertmanager after the first alert, and sends the alert again a minute later.
+            # Prometheus discovers Alertmanager too late for the first alert. Wait for the resend a minute later.
             wait_for("the Watchdog in Alertmanager", lambda: bool(requests.get(alerts, timeout=5).json()), 120)
             yield Site(prometheus, alertmanager, receiver, command)
         finally:
@@ -101,7 +101,7 @@ def test_notifies_the_webhook_of_failures_silences_and_recoveries(site: Site) ->
     site.alertmanager.kill()
     site.until(("new", "main"), 120)
     site.alertmanager.start()
-    # Prometheus sends the alert again every minute. Until then, Alertmanager has no alerts.
+    # The restarted Alertmanager has no alerts until Prometheus resends them, which happens every minute.
     site.until(("resolved", "main"), 120)
     assert len(site.events()) == 4
     silence = {

@@ -120,7 +120,7 @@ def test_finds_the_files_to_check() -> None:
 
 
 def test_module_utils_have_no_circular_or_upward_imports() -> None:
-    """Check both files and packages. `host` imports no other package, because they all depend on it."""
+    """Check both files and packages. `host` imports no other package, because all others depend on `host`."""
     utils_directory = PLUGINS / "module_utils"
     files: dict[str, set[str]] = {}
     packages: dict[str, set[str]] = {}
@@ -268,7 +268,7 @@ def test_boolean_role_options_use_the_bool_filter(role: str) -> None:
 
 @pytest.mark.parametrize("path", sorted((ROOT / "playbooks").glob("*_*.yml")), ids=lambda path: path.name)
 def test_play_sets_the_linear_strategy(path: Path) -> None:
-    """If ANSIBLE_STRATEGY=free applied, rolling restarts would overlap and pause and add_host would fail."""
+    """With ANSIBLE_STRATEGY=free, rolling restarts would overlap, and `pause` and `add_host` tasks would fail."""
     for play in yaml.safe_load(path.read_text(encoding="utf-8")):
         if "hosts" in play:
             assert play.get("strategy") == "ansible.builtin.linear", play["name"]

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test that a server cannot block a request by sending its response byte by byte, just before each read timeout."""
+"""Test that a server cannot block a request by sending one byte of its response just before each read timeout."""
 
 from __future__ import annotations
 
@@ -75,5 +75,5 @@ def test_slow_response_is_an_error(url: str, send: Callable[[str], None]) -> Non
 
 @pytest.mark.slow
 @pytest.mark.parametrize("url", ["headers"], indirect=True)
-def test_slow_kms_is_a_problem(url: str) -> None:
+def test_slow_kms_is_reported_as_a_problem(url: str) -> None:
     assert _check_kms(url) == {"problem": "SlowResponseError"}

@@ -94,5 +94,5 @@ def test_module_escapes_its_whole_result_except_secret_values(no_log: bool, caps
     assert {name: result[name] for name in kept} == kept
 
 
-def test_hide_secrets_escapes_the_output_of_other_modules() -> None:
+def test_hide_secrets_function_escapes_the_output_of_other_modules() -> None:
     assert hide_secrets("\x1b[2J") == "\\x1b[2J"

@@ -49,7 +49,7 @@ class Detect:
 
     @staticmethod
     def parse_service_args(argv: Sequence[str]) -> Optional[SimpleNamespace]:
-        """Return the options if argv matches the systemd unit's arguments. This avoids argparse (10% of scan time)."""
+        """Return the options if argv matches the systemd unit's arguments. Skipping argparse saves 10% of a scan."""
         if len(argv) != 4 or list(argv[:3]) != ["detect", "--run", "--config"]:
             return None
         defaults = {"last": False, "rebaseline": False, "check_config": False, "yes": False, "json": False}
@@ -68,7 +68,7 @@ class Detect:
                 out.write(f"{options.config} is valid.\n")
                 return OK
             if os.geteuid() != 0:
-                raise ConfigError("Run this as root. Other users see only their own processes and files.")
+                raise ConfigError("Run this command as root. Other users see only their own processes and files.")
             if options.rebaseline:
                 return _rebaseline(_load_settings(config), options, out)
             report, code = _load_last_report(config) if options.last else _scan(config, record=options.run)
@@ -132,7 +132,7 @@ def _rebaseline(settings: Settings, options: Any, out: TextIO) -> int:
         out.write("".join(f"{line}\n" for line in lines) or "There are no changes since the last baseline.\n")
         if options.yes:
             return True
-        out.write("The new baseline treats all of this as legitimate. To continue, type yes: ")
+        out.write("The new baseline treats the current state as legitimate. To continue, type yes: ")
         out.flush()
         return sys.stdin.readline().strip() == "yes"
 

@@ -116,8 +116,8 @@ def format_report(report: Mapping[str, Any]) -> str:
         lines.append(f"  {snapshot['size']} bytes, Raft index {snapshot['index']}, {keys} keys")
     for destination in report["destinations"]:
         status = "verified" if destination["verified"] else "no new snapshot"
-        kept_count = "unknown" if destination["kept"] is None else destination["kept"]
-        lines.append(f"  {destination['label']}: {status}, {kept_count} kept, {len(destination['pruned'])} pruned")
+        kept = "number of kept snapshots unknown" if destination["kept"] is None else f"{destination['kept']} kept"
+        lines.append(f"  {destination['label']}: {status}, {kept}, {len(destination['pruned'])} pruned")
         lines += [f"    {destination['prune_problem']}"] if destination["prune_problem"] else []
     lines += [f"  {report['skipped']}"] if report["skipped"] else []
     lines += [f"  Warning: {warning}" for warning in report["warnings"]]

@@ -64,7 +64,7 @@ class Secrets:
         if str(name) not in self._values and ("://" in str(name) or looks_like_token(str(name))):
             raise AlertingError(
                 f"{owner} has a value that looks like a secret in an option that takes the name of a secret. Move the "
-                "value to the secrets option under a name, and use that name here."
+                "value to the secrets option, give it a name there, and use that name instead of the value."
             )
         if not re.fullmatch(r"[A-Za-z0-9_-][A-Za-z0-9_.-]*", str(name)):
             raise AlertingError(
@@ -80,7 +80,7 @@ class Secrets:
         if not isinstance(value, str) or not value.strip():
             raise AlertingError(f"{owner} needs the secret {name}, which is empty or not a string.")
         if len(value.strip().splitlines()) > 1:
-            # Alertmanager would report this only when it sends the next notification.
+            # Fail now, because Alertmanager would report the line break only when it sends the next notification.
             raise AlertingError(
                 f"{owner} uses the secret {name}, which has more than one line. Remove the line breaks."
             )
@@ -226,7 +226,7 @@ def _validate_http_url(owner: str, url: Any, option: str) -> str:
 
 def _build_webhook(owner: str, options: Mapping[str, Any], secrets: Secrets) -> dict[str, Any]:
     if ("url" in options) == ("url_secret" in options):
-        raise AlertingError(f"{owner} needs either url or url_secret (the name of a secret).")
+        raise AlertingError(f"{owner} needs either the url option or url_secret (the name of a secret).")
     secret = options.get("url_secret")
     url = _validate_http_url(owner, secrets.value(secret, owner) if secret else options["url"], secret or "url")
     token = options.get("token_secret")

@@ -44,7 +44,8 @@ def open_authority(module: Module) -> Iterator[Any]:
         yield Spire(module.run_command, options["spire_server"], options["spire_socket"])
     elif not options["validate_certs"]:
         raise CaError(
-            "Cannot use step-ca without verifying its certificate. Set ca_cert to its root and validate_certs to true."
+            "Cannot use step-ca without verifying its certificate. Set the ca_cert option to the root certificate of "
+            "step-ca, and set validate_certs to true."
         )
     else:
         from .step_ca import StepCa  # noqa: PLC0415

@@ -183,7 +183,7 @@ class VaultPki:
         """Revoke an issuer permanently. Return whether anything changed. A dry run changes nothing.
 
         Raises:
-            CaError: the issuer is the default or a role uses it. Revoking it would stop new certificates.
+            CaError: the issuer is the default or a role uses it. Revoking it would stop certificate issuance.
         """
         issuer = self.issuer(reference)
         if issuer.revoked:

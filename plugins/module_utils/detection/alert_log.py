@@ -184,7 +184,7 @@ def _terminate_line(handle: int, size: int) -> None:
 
 
 def _rotate(directory: int, name: str, keep: int) -> None:
-    """Rename the log and the rotated files. If an interrupted rotation left a gap in the numbers, stop at the gap."""
+    """Rename the log and the rotated files. If an interrupted rotation left a number unused, rename only up to it."""
     numbers = range(1, keep + 1)
     gap = next((number for number in numbers if not _exists(directory, f"{name}.{number}")), keep)
     for number in range(gap, 0, -1):

@@ -215,7 +215,8 @@ def _make_change_finding(change: Change, reader: Reader) -> Finding:
     current = {} if change.after is None else _collect_current_evidence(change.path, change.after, reader)
     if change.before is not None:
         before = change.before
-        # The old content is gone, so only the recorded owner and mode show whether a user could read it.
+        # Show the old hash only if the users who control the link could read the old content. That content is gone,
+        # so the check uses the recorded owner and mode.
         users = reader.find_users(change.path.rpartition("/")[0]) if before.kind == "link" else ()
         is_withheld = change.after is not None and change.after.sha256 and "sha256" not in current["after"]
         if is_withheld or not is_permitted(users, before.uid, before.mode, 0o044):
@@ -258,7 +259,7 @@ def _collect_facts(item: Item, reader: Reader) -> dict[str, Any]:
 
 
 def _collect_current_evidence(path: str, item: Item, reader: Reader) -> dict[str, Any]:
-    """Return the facts and an excerpt. Omit the hash and the excerpt if a user's link would disclose the content."""
+    """Return the facts and an excerpt. Omit hash and excerpt if a user has linked to a file that they cannot read."""
     content = reader.read_evidence(path) if item.sha256 else None
     if content is None:
         return {"after": _collect_facts(item._replace(sha256=""), reader)}

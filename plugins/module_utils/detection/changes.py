@@ -32,7 +32,7 @@ class Change(NamedTuple):
 
 
 def diff_items(old: Mapping[str, Item], new: Mapping[str, Item]) -> list[Change]:
-    """Return all differences by path. Ignore the rule of an item: it changes when a timer starts to use a unit."""
+    """Return all differences by path. Ignore Item.rule, because a unit's rule changes when a timer begins to use it."""
     differences = []
     for path in sorted(old.keys() | new.keys()):
         before, after = old.get(path), new.get(path)

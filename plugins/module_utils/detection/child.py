@@ -65,7 +65,7 @@ class Child:
         if pid is not None:
             os.close(self._source)
             with suppress(ProcessLookupError, ChildProcessError):
-                os.kill(pid, signal.SIGKILL)  # its process ID is not reused before it is reaped
+                os.kill(pid, signal.SIGKILL)  # safe: the process ID is not reused until waitpid() returns
                 os.waitpid(pid, 0)
 
     def _read(self) -> bytes:

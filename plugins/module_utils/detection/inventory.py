@@ -33,7 +33,7 @@ MAX_ENTRIES_PER_RUN = 100_000
 """Maximum number of entries to read per run for each user. The limit is ten times higher for root."""
 ROOT_UID = 0
 MAX_FULL_BUDGETS = 4
-"""All users except root together may use this many budgets. This limits the duration of a scan."""
+"""Combined limit for all non-root users, as a multiple of the per-user limit. This limits the duration of a scan."""
 
 _CHUNK = 128 * 2**10
 _KINDS = {
@@ -123,7 +123,7 @@ class _LimitExceededError(OSError):
 
 
 class _Budget:
-    """A per-run limit for each user, so that a user cannot prevent the scan of the files of root or another user."""
+    """A separate per-run limit for each user, so that one user's files cannot use up the limit of other users."""
 
     def __init__(self, user_limit: int, root_limit: int) -> None:
         self._user_limit, self._root_limit = user_limit, root_limit
@@ -157,7 +157,7 @@ class Reader:
         self._skipped_directories = self._resolver.skipped_directories
         self._bytes = _Budget(MAX_HASHED_BYTES, MAX_HASHED_BYTES)
         self._entries = _Budget(MAX_ENTRIES_PER_RUN, 10 * MAX_ENTRIES_PER_RUN)
-        # A resolved path no longer shows whose links led to it, so the routes to its directory are kept.
+        # A resolved path does not show which users' links led to it, so the reader stores that route separately.
         self._entry_routes: dict[Optional[os.DirEntry[str]], Route] = {}
         self._item_routes: dict[str, set[Route]] = {}
         self._results: dict[Callable[[Reader], Any], Any] = {}
@@ -174,7 +174,7 @@ class Reader:
         return self._resolver.resolve(path)[0]
 
     def _trace(self, path: str, entry: Optional[os.DirEntry[str]] = None) -> tuple[str, Route]:
-        """Return the resolved path and its route. If the path names `entry`, the route starts with its listing."""
+        """Return the resolved path and its route. If `entry` is given, prepend the route to the entry's directory."""
         real_path, route = self._resolver.resolve(path)
         return real_path, self._entry_routes.get(entry, Route()).join(route)
 
@@ -187,7 +187,7 @@ class Reader:
                 path = path.rpartition("/")[0]
 
     def is_foreign(self, directory: str, entry: os.DirEntry[str]) -> bool:
-        """Return whether the entry was listed through the link of a user who does not control its directory."""
+        """Return whether a user's link led to the entry, although that user does not control the entry's directory."""
         linkers = self._entry_routes.get(entry, Route()).linkers
         return bool(linkers) and not linkers.issubset(self.find_users(directory))
 
@@ -245,8 +245,8 @@ class Reader:
         """Return the resolved path of a directory ("" if it does not exist) and up to MAX_ENTRIES unsorted entries.
 
         Args:
-            visited: directories to skip, as pairs of resolved path and charged user; this directory is added.
-            entry: the entry that `path` names, if it comes from another listing.
+            visited: directories to skip, as pairs of resolved path and Route.payer. The method adds this directory.
+            entry: the directory entry for `path`, if an earlier listing returned one.
         """
         try:
             real_path, route = self._trace(path, entry)
@@ -302,7 +302,7 @@ class Reader:
         """Return the start of a file as text, or "" if it does not exist or cannot be read.
 
         Args:
-            entry: the entry that `path` names. If it is given, the bytes count against the budget.
+            entry: the directory entry for `path`. If it is given, the bytes count against the budget.
         """
         try:
             if entry is None:
@@ -316,7 +316,7 @@ class Reader:
             return ""
 
     def record_error(self, inventory: Inventory, path: str, error: OSError) -> None:
-        """Record why a path could not be read, unless nothing exists there."""
+        """Record why a path could not be read. Ignore a path that does not exist."""
         if isinstance(error, SkippedError):
             if error.kind:
                 message = f"{error.directory} was not scanned: it is a network or FUSE file system ({error.kind})."

@@ -162,8 +162,8 @@ def run(
 ) -> dict[str, Any]:
     """Scan, record the findings, send the alerts and return the report. On success, `problem` is None.
 
-    If the findings cannot be saved, each run still sends them, because a full disk must not suppress alerts. Unsaved
-    findings are not logged, because each run would log them again.
+    If the state file cannot be saved, each run still sends the findings to the webhooks, because a full disk must not
+    suppress alerts. These findings are not written to alerts.log, because each run would write them again.
 
     Args:
         background: see scan_host().

@@ -12,7 +12,7 @@ set accept_package_changes to false.
 
 Changes of owner or mode and new setuid files are never accepted, because the checksums do not cover owner and mode.
 Deletions are never accepted, because no list names the package of a deleted file. A link is accepted if a package
-contains it, or if a package script created it to enable a unit. A link of the second kind is accepted even if an
+contains it, or if a package script created it to enable a unit. A link that a script created is accepted even if an
 administrator has since disabled the unit.
 """
 
@@ -53,7 +53,7 @@ class _Candidate(NamedTuple):
 
 
 _Lookups = dict[str, list[tuple[str, _Candidate]]]
-"""Maps a path as dpkg lists it to pairs of the changed path and the candidate file."""
+"""Each key is a path in dpkg's lists. Each value is a list of (changed path, candidate file) pairs."""
 
 
 def find_owning_packages(reader: Reader, changes: Sequence[Change]) -> dict[str, str]:
@@ -75,7 +75,7 @@ def find_owning_packages(reader: Reader, changes: Sequence[Change]) -> dict[str,
 
 
 def _find_candidate(reader: Reader, change: Change) -> Optional[_Candidate]:
-    """Return the file that a package must contain to accept the change, or None if the change is never accepted."""
+    """Return the file to look up in the packages, or None if this kind of change is never accepted."""
     after = change.after
     if after is None or after.rule in _NEVER_ACCEPTED_RULES or not change.path.startswith(_PACKAGE_PREFIXES):
         return None

@@ -106,7 +106,8 @@ class Proc:
     def find_live_thread(self, pid: str) -> str | None:
         """Return a running thread of a process whose main thread has exited, or None."""
         task = f"{self.root}/{pid}/task"
-        # The link count is the number of threads plus 2. This cheap check skips the hundreds of kernel threads.
+        # The link count is the number of threads plus 2, so less than 4 means that there is no other thread.
+        # This cheap check skips the hundreds of kernel threads.
         if os.stat(task).st_nlink < 4:
             return None
         for thread in sorted(os.listdir(task), key=int)[1:9]:

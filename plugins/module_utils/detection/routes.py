@@ -40,7 +40,7 @@ class Route(NamedTuple):
 
     @property
     def payer(self) -> int:
-        """The user whose budget applies: the first one, who decides on the rest of the path, or else root."""
+        """The user whose budget applies: the first of `users`, who controls the rest of the path. Defaults to root."""
         return self.users[0] if self.users else 0
 
     def join(self, rest: Route) -> Route:
@@ -114,12 +114,15 @@ class Resolver:
 
 
 def is_permitted(users: Iterable[int], owner: int, mode: int, bits: int) -> bool:
-    """Return whether all users certainly have access. Their groups are unknown, so `bits` covers group and others."""
+    """Return whether all users certainly have access.
+
+    The users' groups are unknown, so `bits` must contain the permission bits for both group and others.
+    """
     return mode & bits == bits or all(uid == owner for uid in users)
 
 
 def read_as(root: str, real_path: str, route: Route, limit: int) -> bytes:
-    """Return the start of a regular file, unless a user may have linked to it without permission to read it.
+    """Return the start of a regular file. Refuse if a user who cannot read the file may have linked to it.
 
     Each directory is opened by descriptor, because a user can replace it with a link after it was resolved.
     Raises OSError.
@@ -141,7 +144,7 @@ def read_as(root: str, real_path: str, route: Route, limit: int) -> bytes:
         handle = os.open(name, OPEN_FLAGS, dir_fd=parent)
         stack.callback(os.close, handle)
         status = os.fstat(handle)
-        # A user may also have created a hard link.
+        # If the file has several hard links, any user who controls the path may have created one, so check them all.
         users = route.users if status.st_nlink != 1 else route.linkers
         if not stat.S_ISREG(status.st_mode) or not is_permitted(users, status.st_uid, status.st_mode, 0o044):
             raise denied

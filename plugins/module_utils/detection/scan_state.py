@@ -7,7 +7,7 @@ A finding is opened when a scan first detects it. The finding is resolved when i
 blind spots and no longer detects it. Each finding creates a "new" event, then reminders, and then a "resolved" event.
 
 One-shot findings create only the "new" event. A finding is one-shot if its severity is info, or if its rule reports a
-past event (Rule.is_past_event). It is removed silently after it has not been detected for one reminder interval.
+past event (Rule.is_past_event). If no scan detects it for one reminder interval, it is removed without an event.
 
 The following sequence logs every event exactly once, no matter when a run is killed::
 

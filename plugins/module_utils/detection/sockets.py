@@ -54,7 +54,8 @@ def parse_tcp(chunks: Iterable[bytes], ports: frozenset[int]) -> tuple[list[Sock
     connections = []
     for chunk in chunks:
         for socket in _parse_matching_lines(chunk, pattern, "tcp"):
-            # The kernel lists all listeners first. An incoming connection is in the same table as its listener.
+            # The kernel lists all listeners first, in the same table as their incoming connections. A connection is
+            # therefore incoming if its local port is already in `listeners`.
             if socket.peer_port == 0:
                 listeners.setdefault(socket.port, []).append(socket)
             elif socket.port not in listeners:

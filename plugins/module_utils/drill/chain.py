@@ -85,8 +85,8 @@ def list_unchecked(records: Sequence[tuple[str, Record]], known_sha256: Optional
     if not known_sha256 or known_sha256 not in hashes:
         return [
             (
-                "No known hash was compared, so the hashes cannot show that the newest records were removed or that "
-                "all records were rewritten."
+                "No known hash was compared. Without one, this check cannot detect whether the newest records "
+                "were removed or all records were rewritten."
             )
         ]
     position = hashes.index(known_sha256)
@@ -94,8 +94,8 @@ def list_unchecked(records: Sequence[tuple[str, Record]], known_sha256: Optional
         return []
     return [
         (
-            f"The known hash belongs to {records[position][0]}, so the hashes cannot show that later records were "
-            "removed, added or rewritten."
+            f"The known hash belongs to {records[position][0]}, which is not the newest record. This check cannot "
+            "detect whether later records were removed, added or rewritten."
         )
     ]
 

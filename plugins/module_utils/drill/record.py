@@ -3,7 +3,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Maintain the drill record from start to finish, including the lock, the journal and the open findings.
 
-The journal is saved to disk after each change, so that a killed drill gets a record, too.
+The journal is saved to disk after each change, so that the next drill can write the record of a killed drill.
 Format of a record: docs/reference/schemas/drill-record.schema.json.
 """
 
@@ -299,8 +299,8 @@ def _carry_over_findings(
             closure["id"] == item["id"] and item["closed"] and _get_closure_key(item["closed"]) == entry
             for item in past_findings
         ):
-            # An earlier drill already applied this closure, and the operator has left it in the variables. Ignore it:
-            # if the finding was reopened since, only a new closure may close the finding again.
+            # An earlier drill already used this entry to close the finding, and the entry is still in the variables.
+            # Ignore the entry: if the finding was reopened since then, only a new entry may close it again.
             continue
         if finding is None:
             if any(closure["id"] == item["id"] for item in past_findings):

@@ -83,7 +83,8 @@ class SshSigner:
 
     def _check(self, arguments: Sequence[str], digest: str, signature: str) -> str | None:
         """Return the output of ssh-keygen, or None if it rejects the signature."""
-        # Not through host/: the file is created exclusively under a random name, and a signature is public.
+        # The helpers in host/ are not needed: tempfile creates a new file with a random name, and a signature is
+        # not a secret.
         with tempfile.NamedTemporaryFile("w", suffix=".sig") as file:
             file.write(signature)
             file.flush()

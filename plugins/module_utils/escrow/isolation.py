@@ -37,7 +37,7 @@ def check_isolation(
     for target in targets:
         match = _TARGET.fullmatch(target)
         if match is None or not 0 < int(match.group(2)) < 65536:
-            raise EscrowError(f"'{target}' in must_not_reach is not HOST:PORT. Nothing was started. Correct it.")
+            raise EscrowError(f"'{target}' in must_not_reach is not HOST:PORT. Nothing was started. Fix that entry.")
         addresses.append((match.group(1), int(match.group(2))))
 
     reachable_targets = [

@@ -231,9 +231,9 @@ class EphemeralNode:
             "api_addr": self.address,
             "cluster_addr": f"https://{LOOPBACK}:{cluster_port}",
             "disable_mlock": True,
-            # Vault 2 and OpenBao 2.5.3 generate a root token from key shares only if both this option and the
-            # listener option below are set. Other versions only log that the options are unknown. This is safe because
-            # only this host can reach the node.
+            # To generate a root token from key shares, Vault 2 needs this option, and OpenBao 2.5.3 needs the listener
+            # option below. Other versions only log that the options are unknown. Allowing unauthenticated access is
+            # safe, because only this host can reach the node.
             "enable_unauthenticated_access": ["generate-root"],
             "storage": {
                 "raft": {"path": str(self.directory / "data"), "node_id": "escrow", "performance_multiplier": "1"}

@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Load CA certificates from a file. OpenSSL does not get the path, because it follows links and blocks on a FIFO."""
+"""Load CA certificates from a file. Pass only the content to OpenSSL, which would follow links and block on a FIFO."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ def create_tls_context(ca_file: str | None) -> ssl.SSLContext:
     if not ca_file:
         return ssl.create_default_context()
     text = read_regular(ca_file, MAX_BYTES).decode("ascii", "ignore")
-    # With empty text, Python would trust the system's CAs.
+    # Reject an empty file, because Python would then trust the system's CAs instead.
     if not text:
         raise ssl.SSLError(0, "it has no certificate")
     return ssl.create_default_context(cadata=text)

@@ -14,7 +14,7 @@ TIMEOUTS_PER_REQUEST = 5
 """Total time for a request, as a multiple of the timeout of each step, such as connecting or reading."""
 
 MIN_PROGRESS_BYTES = 1024 * 1024
-"""A transfer of any length has to make this much progress in the time that a request may take."""
+"""Minimum number of bytes that a download must receive in each period of TIMEOUTS_PER_REQUEST timeouts."""
 
 _T = TypeVar("_T")
 

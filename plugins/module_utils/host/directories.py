@@ -65,7 +65,7 @@ class Directory:
         return not _is_trusted(self) or self.is_writable_by_acl or _is_writable_by_other_group(self)
 
     def protects(self, entry: os.stat_result) -> bool:
-        """Return whether no untrusted user can replace the entry, if necessary because of the sticky bit as in /tmp."""
+        """Return whether only trusted users can replace the entry. A sticky bit, as on /tmp, is taken into account."""
         is_sticky = bool(self.status.st_mode & stat.S_ISVTX)
         return not self.is_shared() or (is_sticky and {self.status.st_uid, entry.st_uid} <= {0, os.geteuid()})
 

@@ -68,8 +68,8 @@ def set_up_directory(path: PathName, mode: int, uid: int = -1, gid: int = -1) ->
 def set_permissions(parent: Directory, child: Directory, mode: int, uid: int, gid: int) -> None:
     """Set the mode and owner of an open subdirectory. -1 keeps an ID.
 
-    A user who can write to the parent can give any subdirectory the expected name. Therefore, refuse to widen the
-    access to a directory with content that this user cannot read yet.
+    A user who can write to the parent could rename a private subdirectory to the expected name, and would then get
+    access to it. Therefore, refuse to widen the access to a directory with content that this user cannot read yet.
     """
     old = child.status
     is_parents_owner = old.st_uid == parent.status.st_uid != 0

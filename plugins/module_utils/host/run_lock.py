@@ -47,7 +47,7 @@ def locked(directory: Name, run_kind: str) -> Iterator[None]:
             pid = file.read(32).decode("ascii", "replace").strip() or "unknown"
             raise BusyError(
                 f"Another {run_kind} is in progress, process id {pid} ({path}). Wait until it ends, or stop it if it "
-                "hangs: the next run cleans up after it."
+                "hangs. The next run cleans up after a stopped run."
             ) from None
         # Ignore a failed write: only the error message needs the process ID. The kernel enforces the lock.
         with suppress(OSError):

@@ -19,7 +19,7 @@ Family = tuple[str, str, Sequence[tuple[Mapping[str, str], Any]]]
 
 
 def render_gauges(prefix: str, families: Iterable[Family]) -> str:
-    """Return the content of the file. Omit samples with the value None, and families that have no other samples."""
+    """Return the content of the file. Omit samples with the value None, and families that are then empty."""
     lines: list[str] = []
     for name, text, samples in families:
         metrics = [

@@ -104,7 +104,7 @@ def _validate_backend(backend: Backend) -> None:
     if backend.type == "http" and backend.query:
         _build_body(backend, "marker", 0)
     if backend.type == "http" and not re.search(r"\{(marker|pattern)\}", backend.url + backend.query):
-        raise LogsError(f"{name}: neither url nor query contains {{marker}}, so the query cannot find the line.")
+        raise LogsError(f"{name}: neither the url nor the query option has {{marker}}, so no line can be found.")
     _create_tls_context(backend)
 
 
@@ -116,7 +116,8 @@ def _validate_url(backend: Backend) -> None:
         if complete and _HEADER.fullmatch(backend.url) and " " not in backend.url:
             return
     raise LogsError(
-        f"{backend.name}: url must have the form https://HOST:PORT or http://HOST:PORT, without credentials."
+        f"{backend.name}: the url option must have the form https://HOST:PORT or http://HOST:PORT, without "
+        "credentials."
     )
 
 

@@ -66,7 +66,7 @@ def append_to_file(marker: str, path: str, line_format: str = "plain") -> float:
     except OSError as error:
         raise LogsError(
             f"Cannot append a line to {path}: {error.strerror}. Specify a regular file in an existing directory. "
-            "Fluent Bit must read this file, and it must not be a symbolic link."
+            "The file must be one that Fluent Bit reads, and must not be a symbolic link."
         ) from error
     return now
 

@@ -72,8 +72,8 @@ def warnings(outputs: Mapping[str, Mapping[str, Any]]) -> list[str]:
     """Return warnings about accepted options that can lose lines. See fluent_bit.build_sections() for `outputs`."""
     return [
         f"The {alias} output has the type es, which silently drops lines that the server rejects because of a field "
-        "type conflict or overload. The opensearch type retries these lines. It also supports Elasticsearch, with a "
-        "user and password."
+        "type conflict or overload. The opensearch type retries these lines. That type also supports Elasticsearch, "
+        "with a user and password."
         for alias, output in outputs.items()
         if output.get("type") == "es"
     ]
@@ -197,8 +197,8 @@ def _check_ca_file(alias: str, output: Mapping[str, Any], root: str) -> Iterator
     except OSError as error:
         reason = "it has no valid PEM certificates" if isinstance(error, ssl.SSLError) else error.strerror
         yield (
-            f"The {alias} output's ca_file is {file}: {reason}. Fluent Bit would fail to connect. Its --dry-run "
-            "does not detect this problem."
+            f"The {alias} output's ca_file is {file}: {reason}. Fluent Bit would fail to connect, and "
+            "fluent-bit --dry-run does not detect this problem."
         )
 
 

@@ -179,7 +179,10 @@ class _Sender:
                 self._send_all(destination, self._spool.pending_resolutions(destination.name), destinations_left)
 
     def _get_retry_delay(self, destination: Destination) -> float:
-        """Return the seconds until the next attempt, or 0 if the delay is too long because the clock was set back."""
+        """Return the seconds until the next attempt.
+
+        A delay above MAX_RETRY_AFTER means that the clock was set back. In that case, return 0.
+        """
         remaining: float = self._spool.state(destination.name)["not_before"] - self._clock()
         return remaining if 0 < remaining <= MAX_RETRY_AFTER else 0.0
 

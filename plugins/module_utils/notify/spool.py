@@ -145,7 +145,7 @@ class Spool:
     def _pending_destinations(self, entry: Entry) -> list[str]:
         """Return the destinations that must still get this event. There are none for "resolved" events.
 
-        A `delivery.rejected` event is not sent to the destination that it is about, unless there is no other.
+        A `delivery.rejected` event is not sent to the destination that it is about, unless no other one exists.
         """
         event = entry["event"]
         if event["state"] == "resolved":

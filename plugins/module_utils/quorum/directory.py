@@ -187,7 +187,7 @@ def _measure(directory: Directory, names: Sequence[str], depth: int = 0) -> int:
         raise OSError(0, f"it has more than {_MAX_DEPTH} levels of subdirectories")
     size = 0
     for name in names:
-        # A running Vault deletes old Raft snapshots.
+        # An entry may disappear during the scan, because a running Vault deletes old Raft snapshots.
         with suppress(FileNotFoundError):
             status = os.stat(name, dir_fd=directory.handle, follow_symlinks=False)
             if stat.S_ISREG(status.st_mode):
@@ -273,7 +273,7 @@ def _move(data_directory: Directory, backup_name: str, entries: Sequence[str]) -
     with suppress(FileExistsError):
         os.mkdir(backup_name, 0o700, dir_fd=data_directory.handle)
     with data_directory.open_subdirectory(backup_name) as backup_directory:
-        # Set the owner first, so that a killed run leaves no private directory that the next run must refuse.
+        # Set the owner first. Otherwise a killed run could leave a private directory, which the next run would refuse.
         status = data_directory.status
         set_permissions(data_directory, backup_directory, status.st_mode & 0o777, status.st_uid, status.st_gid)
         for name in entries:

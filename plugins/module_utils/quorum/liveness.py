@@ -31,7 +31,7 @@ def check_single_cluster(nodes: Sequence[Node]) -> Optional[str]:
 
 
 def may_have_peers_json(nodes: Sequence[Node], earlier_plan: Mapping[str, Any]) -> bool:
-    """Return True if the earlier run may have written peers.json. A run writes it after copying the survivor's data."""
+    """Return True if the earlier run may have written peers.json. A run writes it only after it copies the data."""
     copy = f"{BACKUP_PREFIX}{earlier_plan['timestamp']}"
     return any(copy in node.data.get("backups", [copy]) for node in nodes if node.name in earlier_plan["survivors"])
 

@@ -115,14 +115,14 @@ def _check_lost_directories(lost_nodes: Sequence[Node]) -> list[str]:
 
 def _build_follow_ups(lost_nodes: Sequence[Node], without_host: Sequence[str]) -> list[str]:
     unreachable = [
-        f"{node.name} is unreachable: make sure that Vault never starts there again with its old data. Two such nodes "
-        "would form a second cluster."
+        f"{node.name} is unreachable: make sure that Vault never starts there again with its old data. Two lost nodes "
+        "that start with their old data would form a second cluster."
         for node in lost_nodes
         if not node.connected
     ]
     unknown = [
         f"{name} has no host in the inventory: make sure that Vault never starts there again with its old data. Two "
-        "such nodes would form a second cluster."
+        "lost nodes that start with their old data would form a second cluster."
         for name in without_host
     ]
     return unreachable + unknown
@@ -204,9 +204,10 @@ def _create_plan(nodes: Sequence[Node], lost: Sequence[str]) -> Plan:
         return result
     voters = [peer["id"] for peer in peers if not peer["non_voter"]]
     voting = [node for node in survivors if ids[node.name] in voters]
-    # This count can miss a node that was recently promoted to voter, because a follower's data may be outdated. That is
-    # safe. If such voters and the other survivors form a majority, they either elect a leader (reported above), or they
-    # are sealed and hold every committed write.
+    # A follower's data may be outdated, so `voting` can miss a node that was recently promoted to voter. The survivors
+    # may then be a majority although this check does not detect it. That is safe in both possible cases. If they are
+    # unsealed, they elect a leader, which is reported above. If they are sealed, they hold every committed write, so
+    # the recovery loses no data.
     if len(voting) * 2 > len(voters):
         voter_states = ", ".join(f"{node.name} is {node.health.get('state')}" for node in voting)
         problems.append(
@@ -239,7 +240,7 @@ def _check_host_matches(
     """Return a problem for each host that cannot be matched to exactly one of Vault's nodes."""
     peer_list = ", ".join(f"{peer['id']} at {peer['address']}" for peer in peers)
     unknown = [name for name, node_id in ids.items() if node_id is None]
-    # If there are as many hosts as Raft peers, only the survivors need a node_id.
+    # If there are as many hosts as Raft peers, assume that every peer has a host. Only survivors then need a node_id.
     unmatched_names = unknown if len(ids) != len(peers) else [node.name for node in survivors if node.name in unknown]
     problems = [
         f"Cannot match the host {name} to one of Vault's nodes: {peer_list}. Set vault_quorum_node_id for that host to "

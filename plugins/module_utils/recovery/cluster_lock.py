@@ -59,7 +59,8 @@ def lock_cluster(
         raise _make_locked_error(other, f"{conflicts[0]['path']} on {', '.join(hosts)}")
     nodes_locked = any(result.get("locked") for result in results)
     if nodes_locked and store.get("type") == "s3":
-        # The bucket may be lost too. A recovery that reads its snapshot from a directory must not wait for the bucket.
+        # Use a short timeout, because the bucket may be lost too. A recovery that reads its snapshot from a directory
+        # must not wait for the bucket.
         store = {**store, "timeout": 5, "retries": 0}
     problems = [
         (f"{result['item']}: {result.get('problem') or result.get('msg') or 'no response'}") for result in results
@@ -112,7 +113,7 @@ def _refuse_if_locked(
     store: Store, holder: Mapping[str, Any], nodes: Sequence[str], force_unlock: str, now: datetime
 ) -> None:
     for name in store.list_locks():
-        # Anyone with the backup credentials can write here, so an invalid lock file must not prevent a recovery.
+        # Ignore invalid lock files. Anyone with the backup credentials can write one, and it must not block a recovery.
         with suppress(FileError, LookupError, TypeError, ValueError):
             other = store.read_manifest(name) or {}
             valid = name == _get_lock_name(other) and abs(now - datetime.fromisoformat(other["since"])) < EXPIRES_AFTER

@@ -56,8 +56,8 @@ def _create_secret_id(client: VaultClient, path: str) -> dict[str, Any]:
         raise VaultConfigError(
             f"Cannot use {path}: its role ID contains a brace. Create a token with policies instead."
         )
-    # Unlock the role, because failed logins with a secret ID that is newer than the snapshot may have locked it out.
-    # Old versions have no lockout, so an error from the unlock request is ignored.
+    # Unlock the role. Logins with a secret ID that is newer than the snapshot fail, and may have locked the role out.
+    # Ignore an error from the unlock request, because old versions have no lockout.
     accessor = (client.request("GET", "sys/auth").get("data") or {}).get(f"{mount}/", {}).get("accessor")
     if accessor:
         with suppress(VaultApiError):

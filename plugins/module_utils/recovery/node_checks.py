@@ -92,7 +92,8 @@ def _check_file(path: Path, mode: str) -> str | None:
         return (
             f"{missing}{existing} is read-only for the server (with systemd, add the log directory to ReadWritePaths)"
         )
-    # The server would create the directory with the mode of the file, 0600, and only root can enter such a directory.
+    # A missing directory is a problem unless the server runs as root. The server would create the directory with the
+    # mode of the file, 0600, and only root can enter such a directory.
     if missing and os.geteuid() != 0:
         return f"{path.parent} does not exist"
     if not os.access(existing, os.W_OK):

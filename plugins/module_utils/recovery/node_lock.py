@@ -119,7 +119,7 @@ def _read(directory: Directory, path: str) -> dict[str, Any] | None:
         return None
     if not lock_ids:
         return None
-    # A lock with a damaged file still counts.
+    # The host counts as locked even if the lock file is damaged.
     with suppress(FileError, FileNotFoundError):
         return {**read_json(f"{path}/{lock_ids[0]}", _MAX_LOCK_BYTES), "id": lock_ids[0]}
     return {"id": lock_ids[0]}

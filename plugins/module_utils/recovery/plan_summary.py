@@ -18,7 +18,7 @@ READ_TIMEOUT = 30
 """Vault's default for the http_read_timeout of a listener, in seconds. Vault aborts an upload that takes longer."""
 
 PERMISSIONS = (
-    "The login must exist in the snapshot and cannot be tested before the restore. Its policy needs:",
+    "The credentials must exist in the snapshot and cannot be tested before the restore. Their policy needs:",
     "  read on the canaries. Without this permission, the data is restored, but the run fails.",
     "  read on sys/storage/raft/autopilot/state. Without this permission, the fault tolerance stays unknown.",
     "  update on sys/leases/revoke. Without this permission, dynamic canary credentials stay valid until they expire.",
@@ -66,7 +66,7 @@ def _describe_snapshot(snapshot: Mapping[str, Any], now: datetime) -> Iterator[s
         yield f"Taken: {taken_at}, {_format_age(taken_at, now)} ago. Data written since then will be lost."
     if snapshot.get("verified") is False:
         yield "Check mode does not download the snapshot. If it is damaged, the recovery uses an older one."
-        yield "In check mode, these values are from the manifest. A real recovery reads them from the snapshot."
+        yield "Check mode takes the snapshot's details from the manifest. A real recovery reads them from the snapshot."
     megabytes = (snapshot.get("size") or (snapshot.get("manifest") or {}).get("size") or 0) / 1e6
     if megabytes > READ_TIMEOUT:
         yield (

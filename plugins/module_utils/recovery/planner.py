@@ -64,7 +64,7 @@ def plan_recovery(
         journal = None
     restore = journal.restore if journal else None
     init_file = directory / INIT_FILE
-    # Keys that this recovery did not create belong to another cluster, which may be running.
+    # Use the keys only if this recovery created them. Other keys belong to another cluster, which may be running.
     owns_keys = bool(journal and (journal.data.get("initializing") or journal.data.get("temporary_cluster_id")))
     root_token = _read_root_token(init_file) if owns_keys else None
     if root_token and restore == "begun" and writes:

@@ -242,7 +242,7 @@ def _is_recovered(inputs: PlanInputs) -> bool:
 def _reads_on_standby(node: Mapping[str, Any]) -> bool:
     """Return whether the node, as a standby, would serve reads with the mounts from before the restore.
 
-    If the seal type is Shamir, a node joins after the restore and only has the restored mounts.
+    The result is False for a Shamir seal: such a node joins after the restore, so it has only the restored mounts.
     """
     return (node["seal"] or {}).get("type") != "shamir" and serves_reads_on_standby(node["product"], node["version"])
 

@@ -61,7 +61,8 @@ class Recovery:
                 ) from error
             lock.acquire(self.directory, lock.current_holder(), "recovery")
         previous = Journal.load(self.directory)
-        # Reuse the previous lock ID, because the locks of a killed run still exist, even if its journal is renamed.
+        # Reuse the previous lock ID, even if the journal is renamed below. The locks of a killed run still exist, and
+        # they would block a run with a new ID.
         lock_id = lock_id or (previous.data.get("lock_id", "") if previous is not None else "")
         if previous is not None and previous.is_abandoned(now):
             if self.writes:
@@ -139,7 +140,8 @@ class Recovery:
             )
         record = build_record(journal, run_result, now)
         result = {"changed": self.writes, "journal": journal.data, "record": record, "summary": summary_lines(record)}
-        # Keep the cluster locked if a failed run may have changed nodes: only a run with this directory can resume it.
+        # Keep the cluster locked if a failed run may have changed nodes. Only a run that uses this directory can resume
+        # the recovery.
         result["keeps_lock"] = run_result.status != RECOVERED and journal.may_have_changed_nodes()
         if not self.writes:
             return result

@@ -166,7 +166,8 @@ def _check_seal_key(passport: Mapping[str, Any], hosts: Hosts) -> Iterator[Risk]
     for host, result in hosts.items():
         # Skip aliases that differ from the snapshot's key ID, because only the KMS can resolve them.
         keys = [key for key in result.get("key_ids", ()) if "alias/" not in key or key == key_id]
-        # A KMS reports the full resource name of a key, and a configuration may have only the last part.
+        # Compare only the last part of the configured key. A KMS reports the full resource name, but a configuration
+        # may omit the other parts.
         matches = key_id in keys if is_static else any(key.split("/")[-1] in key_id.split("/") for key in keys)
         if not keys or not (is_static or result.get("kms")):
             unchecked.append(host)
@@ -199,7 +200,7 @@ def _check_clocks(nodes: Mapping[str, int], hosts: Hosts, store: int | None, sna
                 "certificates and signed requests. Synchronize the clocks.",
                 abs(offset) > CLOCK_LIMIT and name != "the snapshot store",
             )
-    # Raft's certificates are valid from 30 seconds before their creation.
+    # Raft's certificates are valid from 30 seconds before their creation. A node that is further behind rejects them.
     if nodes and (spread := max(nodes.values()) - min(nodes.values())) > 30:
         yield Risk(
             "clock", f"The clocks of the nodes differ by {spread} s, so they may reject each other's certificates."

@@ -195,7 +195,7 @@ class SnapshotReader:
                 self._finish_part()
 
     def _expect(self, part: str, size: int, on_complete: Callable[[bytes], None], streamed: bool = False) -> None:
-        """Read `size` bytes and pass them to `on_complete` unless they are streamed. `part` is used in messages."""
+        """Read `size` bytes, then call `on_complete` with them (empty if `streamed`). Messages call them `part`."""
         self._part, self._part_size, self._part_offset = part, size, 0
         self._on_complete, self._streamed = on_complete, streamed
         if not size:

@@ -33,7 +33,7 @@ from .stores.base import Store, StoredSnapshot
 from .verification import verify_new_copy
 
 MAX_QUEUED_CHUNKS = 8
-"""Queue length per destination, in chunks (CHUNK in vault/client.py). These 2 MiB keep a destination busy."""
+"""Queue length per destination, in chunks (CHUNK in vault/client.py). A full queue (2 MiB) keeps a destination busy."""
 
 CANCEL_SECONDS = 20.0
 """Seconds to wait for a cancelled destination."""
@@ -168,7 +168,7 @@ class Upload:
         with suppress(queue.Empty):
             while True:
                 self._queue.get_nowait()
-        # No other thread adds to the queue, so it has space.
+        # The queue is now empty and no other thread adds to it, so this call cannot fail.
         self._queue.put_nowait(None)
 
     def join(self, timeout: float | None = None) -> None:
@@ -177,7 +177,7 @@ class Upload:
             self._thread.join(timeout)
 
     def prune(self, now: datetime, own_names: Collection[str]) -> None:
-        """Delete old snapshots according to the retention rules. `select_expired` describes `own_names`.
+        """Delete old snapshots according to the retention rules. For `own_names`, see `select_expired`.
 
         A failure is only a warning, because the new copy is verified.
         """

@@ -57,9 +57,10 @@ class Copy:
             return flag_if_misdated(self.entry, self.store.read_manifest(self.entry.name))
 
     def compared_manifest(self) -> dict[str, Any] | None:
-        """Return `manifest`. Also flag a copy of an older snapshot if a snapshot in between has a higher Raft index.
+        """Return the result of `manifest`, and also flag this snapshot if it duplicates an outdated one.
 
-        With extra requests, this method detects a copy even if its manifest was edited to match. Raises FileError.
+        The original is outdated if a snapshot dated between the two has a higher Raft index. This check needs extra
+        requests, but it detects a duplicate even if its manifest was edited to match the new name. Raises FileError.
         """
         manifest = self.manifest()
         if manifest is None or manifest.get("flagged"):
@@ -68,7 +69,7 @@ class Copy:
         return {**manifest, "flagged": reason} if reason else manifest
 
     def describe_repetition(self, sha256: str | None, index: int) -> str | None:
-        """Return the reason to flag this checksum and Raft index as a copy of an outdated snapshot, or None.
+        """Return the reason to flag the snapshot if its checksum and index show that it is an outdated copy, or None.
 
         The other fields of the manifest are ignored, because the writer of a copy can edit them.
         """
@@ -84,9 +85,9 @@ class Copy:
         return None
 
     def find_higher_index(self, index: int) -> str | None:
-        """Return the name of a recent, older snapshot whose Raft index is higher than `index`, or None."""
+        """Return the name of a snapshot taken shortly before this one, with a Raft index above `index`, or None."""
         for entry, other in self._read_older(self.listing):
-            # Ignore escrow snapshots, because the seal migration increases their index.
+            # Ignore escrow snapshots. The seal migration increases their index, so a higher index is normal.
             if not other.get("escrow_of") and (other.get("index") or 0) > index:
                 return entry.name
         return None
@@ -137,7 +138,7 @@ def correct_date(entry: StoredSnapshot, manifest: Mapping[str, Any] | None) -> S
 
 
 def affects_one_item(error: FileError) -> bool:
-    """Return whether the store works, and only one snapshot or manifest is damaged or refused."""
+    """Return whether the store works, and only one snapshot or manifest is damaged or inaccessible."""
     return isinstance(error, ManifestError) or getattr(error, "status", None) in (400, 403, 404, 405, 409)
 
 
@@ -154,7 +155,7 @@ def isolate_store(store: Store) -> Iterator[None]:
 
 
 def list_store(store: Store, name: str | None = None) -> list[Copy]:
-    """Return the copies in one store, newest first. `list_copies` describes `name`. Raises FileError."""
+    """Return the copies in one store, newest first. For `name`, see `list_copies`. Raises FileError."""
     entries = []
     with isolate_store(store):
         for entry in _list_or_look_up(store, name):
@@ -170,7 +171,7 @@ def list_store(store: Store, name: str | None = None) -> list[Copy]:
 def list_copies(stores: Sequence[Store], name: str | None = None) -> tuple[list[Copy], list[dict[str, str]]]:
     """Return all copies in all stores, and the stores that could not be read.
 
-    If a store refuses the listing and `name` is set, only that snapshot is looked up in the store.
+    If a store refuses to list its snapshots and `name` is set, look up only the snapshot with that name.
     Raises FileError if no store could be read.
     """
     copies: list[Copy] = []

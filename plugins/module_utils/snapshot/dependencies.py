@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Read a cluster's dependencies from its API for the manifest, because they are encrypted in the snapshot.
+"""Read a cluster's dependencies for the manifest. They come from the API, because the snapshot stores them encrypted.
 
 Source: Vault's API documentation. docs/reference/snapshot-manifest.md describes the fields.
 """

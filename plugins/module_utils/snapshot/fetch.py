@@ -210,7 +210,8 @@ def _find_first_usable(
     tried: set[str] = set()
     other_seals: list[Copy] = []
     skipped = ""
-    # A copy whose manifest the store refuses is queued again with that error, behind the copies that can be compared.
+    # If the store refuses to return the manifest of a copy requested by name, that copy moves to the end of the queue,
+    # with the error. Copies that can be compared with their manifest are therefore tried first.
     queue = [(copy, "") for copy in chosen]
     for copy, refusal in queue:
         name = copy.entry.name
@@ -234,7 +235,8 @@ def _find_first_usable(
                 continue
             flagged = (manifest or {}).get("flagged")
             if flagged and not by_name:
-                # Flagged snapshots do not count as tried, because many of them may be newer than the last valid one.
+                # Flagged snapshots do not count as tried. If they did, they could use up all candidates before the
+                # search reaches a valid snapshot.
                 rejected.append(_reject(copy, f"it is flagged: {flagged}"))
                 continue
             if skip_newest and skipped in ("", name):
@@ -242,7 +244,8 @@ def _find_first_usable(
                 continue
             fetched = load_copy(copy, manifest)
         except (FileError, SnapshotError, _RejectedError) as error:
-            # Archived snapshots do not count as tried, because they may be newer than the copies in another store.
+            # Archived snapshots do not count as tried. If they did, they could use up all candidates before the search
+            # reaches an older, readable copy in another store.
             if getattr(error.__cause__, "code", None) != "InvalidObjectState":
                 tried.add(name)
             rejected.append(_reject(copy, str(error)))

@@ -197,7 +197,8 @@ class _Run:
             client.logout()
         self.report.snapshot = snapshot.manifest
         self._set_result(snapshot)
-        # A forged manifest can flag a healthy snapshot. That snapshot must not lose its protection.
+        # A forged manifest in a store can cause a healthy snapshot to be flagged. If the snapshot is healthy compared
+        # with this host's last valid one, remember it anyway, so that the retention rules still protect it.
         is_healthy = not snapshot.flagged or (
             self.state.last_good and not self._compare_with_own(snapshot.info, origin)
         )
@@ -220,8 +221,8 @@ class _Run:
     ) -> dict[str, Any]:
         # Send these requests after the download, so that they cannot use up the download's rate limit quota.
         dependencies = read_dependencies(Survey(leader), info.passport, self.settings.recovery_role)
-        # Do not warn about mounts, which a recovery can list itself. If the snapshot has no audit salt, the cluster has
-        # no audit devices, so do not warn about those either.
+        # Do not warn about unreadable mounts, because a recovery can list them itself. Do not warn about unreadable
+        # audit devices if the snapshot has no audit salt, because the cluster then has no audit devices.
         unneeded = {"mounts"} if "audit" in info.key_counts else {"mounts", "audit_devices"}
         self.report.warnings += [
             f"The snapshot is complete, but its manifest lacks '{section}', which a recovery uses for its checks. "
@@ -254,7 +255,7 @@ class _Run:
     def _get_flag_reason(self, info: SnapshotInfo, origin: Origin) -> str | None:
         last_manifest = self._find_last_valid_manifest()
         reason = backup.get_flag_reason(info, origin, last_manifest, self.settings.max_key_loss_percent)
-        # A newer manifest in a store may be forged to hide a loss of data.
+        # Also compare with this host's own last snapshot: a manifest in a store may be forged to hide a loss of data.
         reason = reason or self._compare_with_own(info, origin)
         if reason is None and last_manifest is not None and last_manifest.get("cluster_id") != origin.cluster_id:
             self.report.warnings.append(
@@ -263,7 +264,7 @@ class _Run:
                 "a destination, each needs its own prefix."
             )
         if reason is not None and self.settings.accept_flagged:
-            self.report.warnings.append(f"Accepted because of accept_flagged: {reason}.")
+            self.report.warnings.append(f"Accepted because the accept_flagged option is set: {reason}.")
             return None
         return reason
 

@@ -34,14 +34,15 @@ def render(result: str, values: Mapping[str, Any], destinations: Sequence[tuple[
 
     Args:
         result: one of RESULTS.
-        values: values, keyed as in _RUN_METRICS, and ``product`` and ``version``.
+        values: a value for each key of _RUN_METRICS, and for ``product`` and ``version``.
             Values that are None or missing are omitted.
-        destinations: label and values of each destination, keyed as in _DESTINATION_METRICS, and
+        destinations: label and values of each destination. The keys are those of _DESTINATION_METRICS, plus
             ``previous_generations``.
     """
     families: list[Family] = [(name, text, [({}, values.get(name))]) for name, text in _RUN_METRICS.items()]
     result_samples = [({"result": outcome}, int(outcome == result)) for outcome in RESULTS]
-    families.append(("last_run_result", "1 for the result of the last run.", result_samples))
+    result_help = "Whether the last run ended with the result that the result label names (1) or not (0)."
+    families.append(("last_run_result", result_help, result_samples))
     if values.get("product"):
         server = {"product": values["product"], "version": values.get("version") or ""}
         families.append(("server_info", "Product and version that created the last snapshot.", [(server, 1)]))

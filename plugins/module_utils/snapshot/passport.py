@@ -87,7 +87,7 @@ class PassportCollector:
             # Keep only the first two segments, because the rest of a login path can contain the user name.
             path = b"/".join(path.split(b"/")[:2])
         elif _TOKEN_HASH.match(suffix):
-            # This is a response-wrapping token. Its lease has the path of the wrapped request, but counts as a token.
+            # This lease belongs to a response-wrapping token, but has the wrapped request's path. Count it as a token.
             path = overflow
         else:
             path, overflow, limit = namespace + path, OTHER.encode(), MAX_ITEMS - 2
@@ -134,7 +134,7 @@ def is_root_lease_path(path: str) -> bool:
 
 
 def _read_field(message: bytes, *numbers: int) -> bytes:
-    """Return a nested, length-delimited protobuf field. Raises IndexError if it is missing, and ValueError."""
+    """Return a nested, length-delimited protobuf field. Raises IndexError (missing) or ValueError (malformed)."""
     for number in numbers:
         stream = io.BytesIO(message)
         while (tag := _read_varint(stream)) != number << 3 | 2:

@@ -26,10 +26,11 @@ def select_expired(
     own_names: Collection[str],
     on_skip: Callable[[Copy, str], None],
 ) -> list[StoredSnapshot]:
-    """Return the snapshots to delete, oldest first. Keep a snapshot if the rules cannot read its manifest.
+    """Return the snapshots to delete, oldest first. Keep a snapshot if its manifest cannot be read.
 
-    Anyone who can write to the store can add files that look like valid snapshots. Therefore a snapshot is also kept if
-    the rules keep it when they count only the snapshots that this host took.
+    Anyone who can write to the store can add files that look like valid snapshots. The rules are therefore applied
+    twice: first counting all valid snapshots, then counting only those that this host took. A snapshot is deleted only
+    if both passes select it.
 
     Args:
         entries: all snapshots in the store, newest first.

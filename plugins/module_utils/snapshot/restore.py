@@ -205,8 +205,8 @@ def restore(
             f"{_describe_read_timeout(leader)}"
         ) from error
     timestamps.append(monotonic())
-    # Vault sends its response and locks its state for the restore at the same time. Wait for that lock: on a busy
-    # cluster, normal writes also raise the Raft index, which would look like a finished restore.
+    # Vault sends its response and locks its state for the restore at the same time. Wait until Vault holds that lock.
+    # Until then, normal writes on a busy cluster can raise the Raft index, which would look like a finished restore.
     sleep(0.2)
     # Allow 30 seconds for an election, plus the time to load the data at 8 MB/s.
     standby_timeout = 30 + info.state_size / 8e6
@@ -264,7 +264,7 @@ def _wait_reloaded(
             problem = f"it is {health.state}, raft index {health.raft_applied_index}"
             if health.standby:
                 deadline = min(deadline, monotonic() + standby_timeout)
-            # A node that is loading the snapshot may report its own address as the leader's. That is not a change.
+            # A node that is loading the snapshot may report its own address as the leader's. That is not a new leader.
             leader_changed = not health.is_leader and health.leader_address not in (
                 before.leader_address,
                 leader.connection.url,
@@ -287,7 +287,8 @@ def _wait_reloaded(
 
 
 def _has_reloaded(health: NodeHealth, before: NodeHealth) -> bool:
-    # OpenBao 2.7.2 returns 200 for sys/health during the restore. If it then seals itself, only sys/leader fails.
+    # Also require a response from sys/leader (is_leader). OpenBao 2.7.2 returns 200 for sys/health during the restore.
+    # If it then seals itself, only sys/leader fails.
     if health.http_status != 200 or health.is_leader is None:
         return False
     return health.raft_applied_index is None or health.raft_applied_index > (before.raft_applied_index or 0)

@@ -90,7 +90,7 @@ class Settings:
             raise ConfigError("The configuration needs state_directory, a directory for the lock and the state.")
         vault = dict(config.get("vault") or {})
         for name, variable in _ENVIRONMENT_FALLBACKS.items():
-            # An empty namespace is the root namespace. Empty options never fall back to the environment.
+            # Empty options do not fall back to the environment, because an empty namespace is the root namespace.
             if vault.get(name) is None:
                 vault[name] = read_variable(environ, variable)
         return cls(

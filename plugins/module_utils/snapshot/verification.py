@@ -36,8 +36,9 @@ def verify_copy(store: Store, name: str, sha256: str, read_back: bool) -> str:
         except SnapshotError as error:
             problem = str(error)
     raise StoreError(
-        f"The copy {name} in {store.label} is different from the data that was sent: {problem}. A recovery never "
-        "selects a copy automatically if it has no manifest. Check the disk and the network, then run this again."
+        f"The copy {name} in {store.label} is different from the data that was sent: {problem}. Without a "
+        "manifest, this copy is used for a recovery only if you request it by name. Check the disk and the network, "
+        "then run this again."
     )
 
 
@@ -50,8 +51,8 @@ def verify_new_copy(store: Store, name: str, sha256: str, read_back: bool, warn:
     try:
         method = verify_copy(store, name, sha256, read_back)
     except RefusedError as error:
-        # If the store refuses the download, use the checksum. A failed run would leave the read-back due, so every
-        # later run would fail in the same way.
+        # If the store refuses the download, use the checksum instead of failing. After a failed run, the next run tries
+        # the download again, so every later run would fail in the same way.
         if not read_back or not store.checksum_matches(name, sha256):
             raise
         warn(f"The copy in {store.label} was verified only by its checksum. {error}")

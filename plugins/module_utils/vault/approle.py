@@ -136,7 +136,7 @@ def _is_same_value(current: Any, desired: Any) -> bool:
 
 
 def _strip_host_prefix(value: str) -> str:
-    """Return a network of one address as that address, which is how Vault returns it in ``token_bound_cidrs``."""
+    """Remove the /32 or /128 from a single-address network, as Vault does in ``token_bound_cidrs``."""
     return value.removesuffix("/128" if ":" in value else "/32")
 
 
@@ -162,7 +162,8 @@ def check_secret_id_ttl(client: VaultClient, mount: str, ttl: int) -> None:
     if ttl == 0:
         return
     exists = f"{mount.strip('/')}/" in (_read(client, "sys/auth") or {})
-    # A new mount gets the server's limit. The token mount reports that limit, unless an operator has tuned it.
+    # A mount that does not exist yet will get the server's limit. Read that limit from the token mount, which reports
+    # it unless an operator has tuned that mount.
     tuning = _read(client, f"sys/auth/{mount.strip('/') if exists else 'token'}/tune") or {}
     maximum = tuning.get("max_lease_ttl")
     if isinstance(maximum, int) and 0 < maximum < ttl:

@@ -51,7 +51,7 @@ def _login_ldap(client: VaultClient, options: Options) -> None:
 
 
 def _login_cert(client: VaultClient, options: Options) -> None:
-    # OpenSSL opens these files by name. It would follow any link, and block on a FIFO.
+    # Check these files first. OpenSSL opens them by name, so it would follow any link and would block on a FIFO.
     for path in client.connection.client_cert or ():
         try:
             os.close(open_input(path))

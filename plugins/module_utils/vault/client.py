@@ -89,7 +89,7 @@ class Connection:
         except ValueError:
             port_is_valid = False
         if not port_is_valid or parts.scheme not in ("http", "https") or not parts.hostname:
-            # The text before an @ may be a password.
+            # Omit the text before an @ from the message, because it may be a password.
             raise VaultConfigError(
                 f"'{self.url.rpartition('@')[2]}' is not the address of a Vault server. Set the url option (or "
                 "VAULT_ADDR) to https://HOST:PORT."
@@ -173,7 +173,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
             kwargs["headers"] = {**(kwargs.get("headers") or {}), "X-Vault-Namespace": self._namespace}
         send = partial(RawAdapter.request, self, method, url, raise_exception=False, hooks=_HOOKS, **kwargs)
         timeout = kwargs.get("timeout", self._kwargs["timeout"])
-        # An upload takes as long as the size of its file requires.
+        # Limit the total time of every request except an upload, whose duration depends on the size of the file.
         if not hasattr(kwargs.get("data"), "read"):
             send = partial(finish_in_time, send, max(timeout) if isinstance(timeout, tuple) else timeout)
         if self._retries:
@@ -258,7 +258,7 @@ class VaultClient:
 
     @token.setter
     def token(self, value: Optional[str]) -> None:
-        # The exception that `requests` raises for an invalid header would contain the token.
+        # Validate the token here. Otherwise `requests` would reject the header with an error that contains the token.
         if value and not (value.isascii() and value.isprintable() and " " not in value):
             raise VaultConfigError(
                 "The token contains a space, a line break or another character that is not valid in a Vault token."

@@ -4,7 +4,8 @@
 """Find nodes that serve cached data from before a restore.
 
 An OpenBao standby that was unsealed during a restore keeps its old mounts and token cache, and still reports that it
-is healthy (tested with 2.6.2 and 2.7.2). It forwards most requests that fail, so reading a secret does not reveal this.
+is healthy (tested with 2.6.2 and 2.7.2). Reading a secret does not reveal the outdated cache, because the standby
+forwards most failing requests to the leader.
 """
 
 from __future__ import annotations

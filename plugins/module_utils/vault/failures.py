@@ -59,7 +59,7 @@ def is_transient(error: BaseException) -> bool:
 
 
 def _is_timeout(cause: BaseException) -> bool:
-    # In urllib3, a refused connection is a subclass of a connection timeout.
+    # Exclude a refused connection, which urllib3 defines as a subclass of a connection timeout.
     return isinstance(cause, (exceptions.Timeout, urllib3_exceptions.TimeoutError, TimeoutError)) and not isinstance(
         cause, urllib3_exceptions.NewConnectionError
     )
@@ -151,7 +151,7 @@ def _describe_proxy_problem(causes: list[BaseException], connect: float) -> str:
         return "the host name of the proxy cannot be resolved"
     if any(isinstance(cause, ConnectionRefusedError) for cause in causes):
         return "the proxy refused the connection"
-    # In urllib3, a failed connection is a subclass of a connection timeout.
+    # Check for a failed connection first, because urllib3 defines it as a subclass of a connection timeout.
     if any(isinstance(cause, urllib3_exceptions.NewConnectionError) for cause in causes):
         return f"no connection to the proxy ({_get_root_cause(causes)})"
     if any(isinstance(cause, (exceptions.ConnectTimeout, urllib3_exceptions.ConnectTimeoutError)) for cause in causes):

@@ -136,14 +136,14 @@ def unseal(
                 "After a restore, use the key shares that were valid when the snapshot was taken."
             ) from None
         # Stop when the progress is 0, which means that Vault has enough key shares. A joining node stays sealed for
-        # one more second, and another key share would start a new round.
+        # one more second. A key share sent during that second would start a new unseal attempt.
         if not status.get("sealed") or not status.get("progress"):
             break
     return _wait_for_migration(client) if migrate else seal_status(client)
 
 
 def _wait_for_migration(client: VaultClient) -> dict[str, Any]:
-    """Return the seal status. OpenBao cannot report it between the unseal and the migration (tested with 2.6.2)."""
+    """Wait for the seal status. OpenBao cannot report it between the unseal and the migration (tested with 2.6.2)."""
     deadline = time.monotonic() + client.connection.timeout
     while True:
         try:

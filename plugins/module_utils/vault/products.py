@@ -36,7 +36,7 @@ In older versions, an initialized node that uses auto-unseal reports the type of
 DECLARATIVE_AUDIT_SINCE = {OPENBAO: (2, 4)}
 """First versions with ``audit`` stanzas.
 
-The leader removes a declared audit device if its own configuration has no stanza for it (tested with 2.6 and 2.7).
+The leader removes a declared audit device that has no stanza in the leader's configuration (tested with 2.6 and 2.7).
 """
 
 COMPATIBLE_PRODUCTS = {((VAULT, (1, 14)), (OPENBAO, (2, 6)))}
@@ -104,11 +104,12 @@ def parse_version(version: Optional[str]) -> tuple[int, ...]:
 def detect_product(version: Optional[str], health: Mapping[str, Any]) -> Optional[str]:
     """Return VAULT or OPENBAO, or None if neither the version nor the field ``enterprise`` is reported.
 
-    OpenBao began with 2.0, as a fork of Vault 1.14. Vault has reported ``enterprise`` in sys/health since 1.16, which
-    covers every version number that the two products share (tested with Vault 1.21.0, OpenBao 2.6.2 and 2.7.2).
+    OpenBao began with 2.0, as a fork of Vault 1.14. Vault has reported ``enterprise`` in sys/health since 1.16. A
+    server with version 2.0 or later that omits this field is therefore OpenBao (tested with Vault 1.21.0, OpenBao 2.6.2
+    and 2.7.2).
     """
     if "enterprise" in health:
-        # A listener may redact the version.
+        # Check this field first, because a listener may redact the version.
         return VAULT
     if not version:
         return None

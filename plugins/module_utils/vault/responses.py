@@ -50,7 +50,7 @@ SCHEMAS: Mapping[str, Mapping[str, Any]] = {
     "sys/audit": _MOUNTS,
     "sys/policies/acl": {"data": {"keys": [str]}},
     "sys/internal/ui/mounts": {"data": {"auth": {str: {"accessor": str}}, "secret": {str: {"accessor": str}}}},
-    # The collection only compares this response with the response of another node.
+    # Any type is accepted, because the collection only compares this response with the response of another node.
     "sys/internal/ui/resultant-acl": {"data": object},
     "auth/token/lookup-self": {"data": {"policies": [str], "ttl": int}},
 }

@@ -78,7 +78,7 @@ def check_secret(client: VaultClient, path: str, values: bool = False, revoke_le
         return SecretCheck(path, False, problem=str(error))
     except VaultApiError as error:
         if error.status == 307:
-            # The standby has no connection to the leader yet, for example just after startup.
+            # The secret is not the problem: the standby has no connection to the leader yet, as happens after startup.
             raise
         if error.status == 404 and NO_BACKEND not in str(error):
             return SecretCheck(path, False, problem=f"The secret {path} does not exist at {client.connection.url}.")

@@ -34,8 +34,9 @@ MAX_FILE_BYTES = 1024 * 1024
 HIDDEN = "(hidden)\n"
 _MARKER = b"# Managed by Ansible (role custodes.security_dr.vault_server)."
 
-# These checks report false errors. The disk check also fails for other disks of the host, such as read-only images,
-# which are always full. The telemetry check reports any telemetry as an incomplete Stackdriver configuration.
+# Skip these checks, because they report false errors. The disk check fails if any disk of the host is full, and
+# read-only images are always full. The telemetry check reports any telemetry as an incomplete Stackdriver
+# configuration.
 _SKIPPED_CHECKS = ("Check Disk Usage", "Check Telemetry")
 _COLOR = re.compile(r"\x1b\[[0-9;]*m")
 # Vault only warns about an unknown option and ignores it. Treat this as an error, because it may be a typo.
@@ -238,7 +239,7 @@ class ServerFiles:
         command = [*transient, *environment, *diagnose, f"-config={stage}/vault.hcl"]
         code, out, err = self._run(command)
         if _CRASH in err:
-            # Retry without the auto-unseal check. OpenBao 2.6.2 and 2.7.2 crash in it, before they print any result.
+            # Retry without the auto-unseal check. OpenBao 2.6.2 and 2.7.2 crash in that check and print no result.
             code, out, err = self._run([*command, "-skip=Check Autounseal Encryption"])
         # Exit code 2 means that there are only warnings, or that the program crashed.
         if code not in (0, 2) or _CRASH in err or _UNKNOWN_OPTION in out:

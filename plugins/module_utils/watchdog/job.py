@@ -26,7 +26,7 @@ from ..host.untrusted import DataError, check_types, load_json, parse_timestamp
 from ..notify import delivery, spool, transport
 
 MAX_STEP_SECONDS = 60.0
-"""Maximum seconds that one run adds to the duration of a failure, so that downtime of this host does not count."""
+"""Maximum seconds that one run adds to the duration of a failure. The limit excludes this host's own downtime."""
 REPORTED = 1e9
 """Sentinel duration for a reported failure. It is kept until the target is healthy, even if the problem changes."""
 

@@ -1,5 +1,6 @@
 ---
-# The role sets the peers in a systemd drop-in, because the operator, not this role, manages the package's file with the command-line arguments.
+# The package has a file for Alertmanager's command-line arguments, but the operator manages that file. The role therefore sets the peers
+# in a systemd drop-in.
 - name: Check whether the drop-in exists
   ansible.builtin.stat:
     path: "{{ __alertmanager_routes_drop_in }}"
@@ -60,10 +61,10 @@
       when: (__alertmanager_routes_peers_changed and not ansible_check_mode) or __alertmanager_routes_peers_stale # noqa: no-handler
       register: __alertmanager_routes_restarted
 
-    # systemd reports a successful start even if the process exits a moment later.
+    # systemd reports a successful start even if the process exits a moment later, so the role checks Alertmanager itself.
     - name: Wait until Alertmanager responds
       ansible.builtin.uri:
-        # -vvv shows the URL, and this check needs no credentials.
+        # Remove any credentials from the URL, because -vvv shows the URL. This check works without them.
         url: "{{ alertmanager_routes_url | regex_replace('://.*@', '://') }}/-/ready"
         ca_path: "{{ alertmanager_routes_ca_cert | default(omit, true) }}"
         use_proxy: false

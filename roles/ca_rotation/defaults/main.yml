@@ -35,9 +35,9 @@ ca_rotation_reissue_tasks: ""
 ca_rotation_reissue_services: []
 ca_rotation_cert_manager: []
 
-# To retire the old root, set this to its name once none of its certificates are in use.
+# To retire the old root, set this option to its name. Do so only when no certificate from that root is in use.
 ca_rotation_retire: ""
 
-# Directory on the controller for the roots, copies of the hosts' trust stores, and the reissuance state. It contains no
+# Directory on the controller that stores the roots, copies of the hosts' trust stores, and the reissuance state. It contains no
 # secrets. Keep the directory until the rotation is complete.
 ca_rotation_directory: "{{ lookup('ansible.builtin.env', 'PWD') }}/ca-rotation"

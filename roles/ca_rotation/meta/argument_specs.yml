@@ -97,7 +97,7 @@ argument_specs:
             description: Mount path of the PKI secrets engine that contains the role. Defaults to C(ca_rotation_mount).
             type: str
           name:
-            description: DNS name of the test certificate. The role must allow it.
+            description: DNS name of the test certificate. The Vault PKI role must allow this name.
             type: str
             required: true
       ca_rotation_activate_tasks:

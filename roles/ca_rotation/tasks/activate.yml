@@ -25,7 +25,7 @@
   loop_control:
     label: "{{ item.role }}"
   register: __ca_rotation_probe_results
-  # The certificate is only a test, and its private key is discarded.
+  # This does not count as a change, because the certificate is only a test and its private key is discarded.
   changed_when: false
 
 - name: Fail if a Vault role does not issue from the new root

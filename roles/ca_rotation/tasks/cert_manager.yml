@@ -30,7 +30,7 @@
         state: absent
       no_log: true
 
-    # The revision increases with each issuance, so the role does not have to read the new Secret.
+    # The Certificate's revision increases with each issuance. The role waits for a higher revision, so it does not have to read the new Secret.
     - name: Wait until cert-manager has reissued the certificate
       kubernetes.core.k8s_info:
         <<: *certificate

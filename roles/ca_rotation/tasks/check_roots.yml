@@ -70,5 +70,6 @@
       {{ ca_rotation_new }} expires on {{ __ca_rotation_root_check.certificates[-1].not_after }}, before
       {{ ca_rotation_old }}. No host was changed. Create a root with another name and a longer lifetime.
     quiet: true
-  # Skip this check if servers already use the new root, as they do after a CA recovery. The replacement for a lost root may expire earlier.
+  # Skip this check if servers already use the new root, as they do after a CA recovery.
+  # A root that replaces a lost root is allowed to expire before the lost root.
   when: __ca_rotation_initial_scan.certificates | selectattr('chain_valid', 'defined') | selectattr('chain_valid') | length == 0

@@ -36,7 +36,7 @@ dr_drill_alertmanagers: []
 dr_drill_alertmanager_options: {}
 dr_drill_abort_labels: {severity: critical}
 dr_drill_abort_ignore: [Watchdog, DR_DRILL_TEST]
-# Seconds to wait for alerts caused by the drill to resolve before the next drill part starts.
+# Seconds to wait before the next drill part until the drill's own alerts resolve.
 dr_drill_alert_resolve_wait: 180
 # Options for the alert_receiver_info module, which checks that an alert arrived.
 dr_drill_receiver: {}

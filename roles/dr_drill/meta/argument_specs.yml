@@ -129,7 +129,7 @@ argument_specs:
         default: ["Watchdog", "DR_DRILL_TEST"]
       dr_drill_alert_resolve_wait:
         description:
-          - Seconds to wait for alerts caused by the drill to resolve before the next drill part starts.
+          - Seconds to wait before the next drill part until the drill's own alerts resolve.
             If an alert is still firing after this time, the drill aborts.
         type: int
         default: 180
@@ -174,7 +174,7 @@ argument_specs:
         default: []
       dr_drill_logs_marker_file:
         description:
-          - Log file that the test line is written to on each host. The file must be shipped to the backends. If empty,
+          - Log file on each host to which the drill writes the test line. The file must be shipped to the backends. If empty,
             the systemd journal is used.
         type: path
         default: ""

@@ -17,7 +17,7 @@
     url: "{{ item }}"
   loop: "{{ __dr_drill_vault_nodes }}"
   register: __dr_drill_node_health
-  # With auto-unseal, Vault reports the ID only after it has unsealed.
+  # With auto-unseal, Vault reports the cluster ID only after the node is unsealed, so the task retries.
   until: __dr_drill_node_health.initialized | default(none) is false or __dr_drill_node_health.cluster_id | default('', true) | length > 0
   retries: 10
   delay: 1
@@ -38,7 +38,7 @@
   vars:
     __dr_drill_open_db_hosts: "{{ __dr_drill_raft_info.results | selectattr('in_use', 'defined') | selectattr('in_use') | map(attribute='item') | list }}"
   block:
-    # A wrong path could delete another Vault instance's data.
+    # If dr_drill_vault_data_path is wrong, the tasks below could delete the data of another Vault instance.
     - name: Check that Vault has its database open in dr_drill_vault_data_path
       custodes.security_dr.vault_raft_peers_info:
         path: "{{ hostvars[item].dr_drill_vault_data_path | default(dr_drill_vault_data_path) }}"

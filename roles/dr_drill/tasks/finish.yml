@@ -14,7 +14,7 @@
   vars:
     __dr_drill_killed_records: "{{ [__dr_drill_directory] | product([__dr_drill_start_result.killed_record] | select) | map('path_join') | list }}"
   register: __dr_drill_signed
-  # An unsigned record is still valid. The task below reports the error.
+  # If signing fails, continue: an unsigned record is still valid. A later task reports the error.
   failed_when: false
   when: dr_drill_signature | length > 0 and not ansible_check_mode
 

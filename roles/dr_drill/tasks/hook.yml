@@ -15,7 +15,7 @@
   # The headers and the URL contain secrets.
   no_log: true
   register: __dr_drill_hook_response
-  # An unavailable incident tool must not fail the drill.
+  # The drill must not fail if the webhook is unavailable.
   failed_when: false
   when: not ansible_check_mode
 

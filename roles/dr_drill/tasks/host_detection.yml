@@ -48,7 +48,7 @@
       changed_when: true
       failed_when: false
 
-    # no_log also hides the reason for the failure.
+    # no_log hides the error of the previous task, so this task reports the error.
     - name: Fail if the scan failed
       ansible.builtin.fail:
         msg: >-

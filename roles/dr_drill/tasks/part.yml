@@ -57,8 +57,8 @@
         # If the DR cluster failed the preflight checks, its data does not belong to the drill and must be kept.
         - dr_drill_part != 'vault' or __dr_drill_state_file_written is defined
 
-    # Unlock the cluster only after its data is deleted. Otherwise, a drill from another controller could find production secrets
-    # on the cluster, or this cleanup could delete the data of that drill.
+    # Unlock the cluster only after its data is deleted. Otherwise, another controller could start a drill too early.
+    # That drill could find production secrets on the cluster, or lose its own data to this cleanup.
     - name: Unlock the DR cluster
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery

@@ -11,7 +11,7 @@
 - name: Fail if the rehearsal command contains a secret
   ansible.builtin.fail:
     msg: >-
-      Cannot schedule the rehearsal: dr_drill_schedule_command contains a secret, and every user can read a systemd unit. Nothing was
+      Cannot schedule the rehearsal: dr_drill_schedule_command contains a secret, and every user could read it in the systemd unit. Nothing was
       changed. Move the secret to a file that only {{ dr_drill_schedule_user }} can read, and pass that file with -e @FILE.
   when: "{'command': dr_drill_schedule_command} | custodes.security_dr.inline_secrets | length > 0"
 

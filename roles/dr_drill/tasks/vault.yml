@@ -104,7 +104,7 @@
     vault_recovery_directory: "{{ __dr_drill_directory }}/recovery-{{ __dr_drill_start_result.drill.id }}"
     vault_recovery_rto: "{{ dr_drill_vault_objective }}"
     vault_recovery_confirm: ""
-    # Production is running. The tasks above have checked that the DR cluster cannot reach it.
+    # The source cluster (production) is still running. That is safe, because the tasks above have checked that the DR cluster cannot reach it.
     vault_recovery_origin_isolated: true
     # The copy is deleted after the drill, so it does not have to tolerate the loss of a node.
     vault_recovery_redundancy_timeout: 1
@@ -170,8 +170,8 @@
         name: custodes.security_dr.vault_recovery
         tasks_from: initialize
 
-    # The cluster ID is saved only after the initialization. If a node reports the production cluster ID before this point, it has joined the production
-    # cluster, and the cleanup must not delete its data.
+    # The cleanup deletes the data of nodes that report the saved cluster ID, which is also the ID of the production cluster. The ID is therefore
+    # saved only after the initialization. A node that reports this ID earlier has joined the production cluster, and must keep its data.
     - name: Add the cluster ID of the snapshot to the state file
       ansible.builtin.copy:
         content: "{{ __dr_drill_initial_state | combine({'cluster_id': (__dr_drill_snapshot.manifest or {}).cluster_id | default('', true)}) | to_json }}\n"

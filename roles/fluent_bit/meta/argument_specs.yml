@@ -36,7 +36,7 @@ argument_specs:
         type: float
         default: 4
       fluent_bit_bytes_per_second:
-        description: Highest average log volume that you expect, in bytes per second.
+        description: Average log volume, in bytes per second. Use the highest average that you expect.
         type: int
         default: 100000
       fluent_bit_queue_max_bytes:

@@ -14,7 +14,7 @@ argument_specs:
         choices: [present, absent]
         default: present
       host_detection_purge:
-        description: Whether V(absent) also removes the baseline, the recorded findings and the logs.
+        description: Whether O(host_detection_state=absent) also removes the baseline, the recorded findings and the logs.
         type: bool
         default: false
       host_detection_processes:

@@ -6,8 +6,8 @@ monitoring_rules_state: present
 # false, it adds only the rules, and optionally a file with scrape jobs, to an existing Prometheus.
 monitoring_rules_install: false
 
-# Components that this Prometheus monitors, in addition to Prometheus itself. A secondary server that only monitors the primary needs
-# only [alertmanager].
+# Components that this Prometheus monitors, in addition to Prometheus itself. On a secondary server that monitors the primary,
+# [alertmanager] is enough.
 monitoring_rules_components: [alertmanager, vault, fluent_bit, loki, certificates, vault_snapshot, host_detection, dr_drill]
 # Name of this Prometheus server. It is added as a label to the Watchdog alert. Each Prometheus has its own heartbeat.
 monitoring_rules_name: "{{ inventory_hostname }}"

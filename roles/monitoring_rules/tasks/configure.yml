@@ -62,7 +62,7 @@
     mode: "{{ __monitoring_rules_config_stat.mode }}"
   when:
     - __monitoring_rules_present and monitoring_rules_install | bool and __monitoring_rules_config_unmanaged
-    # Keep the first copy. A later run would replace it with an intermediate state.
+    # Never overwrite an existing backup, because only the first backup contains the original configuration.
     - __monitoring_rules_existing.files | selectattr('path', 'in', __monitoring_rules_backup_files) | length == 0
   diff: false
   no_log: true
@@ -75,6 +75,6 @@
     mode: "{{ __monitoring_rules_config_stat.mode | default('0644') }}"
     validate: ["{{ monitoring_rules_promtool }}", check, config]
   when: __monitoring_rules_present and monitoring_rules_install | bool
-  # A configuration that the role wrote contains no secrets.
+  # Show the diff only if this role wrote the existing configuration. Any other configuration may contain secrets.
   diff: "{{ __monitoring_rules_show_diff and not __monitoring_rules_config_unmanaged }}"
   register: __monitoring_rules_configured

@@ -13,8 +13,8 @@
 
     - name: Start and reload Prometheus
       ansible.builtin.import_tasks: service.yml
-  # promtool checks each file separately, but Prometheus loads them together. If a rejected file stayed in place, the next
-  # Prometheus restart would fail.
+  # Prometheus can reject files that passed promtool, because promtool checks each file separately. If a rejected file stayed
+  # in place, the next Prometheus restart would fail.
   rescue:
     - name: Roll back to the previous files
       ansible.builtin.import_tasks: rollback.yml

@@ -42,7 +42,7 @@
   loop_control:
     label: "{{ item.name }}"
 
-# Fails before any file is changed if Prometheus does not respond, or does not accept a reload.
+# If Prometheus does not respond or does not accept a reload, the role fails here, before it changes any file.
 - name: Check that the existing Prometheus can be reloaded
   custodes.security_dr.prometheus_reload: "{{ __monitoring_rules_reload }}"
   check_mode: true

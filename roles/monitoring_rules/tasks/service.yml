@@ -10,7 +10,7 @@
     - not (ansible_check_mode and __monitoring_rules_configured is changed)
 
 # Unlike a restart, a reload does not interrupt monitoring. The module fails if Prometheus has not loaded the alerts
-# afterwards. In check mode, the package may not be installed yet.
+# afterwards. If the role installs Prometheus, check mode skips this task, because the package may not be installed yet.
 - name: Reload Prometheus and verify its alerts
   custodes.security_dr.prometheus_reload: "{{ __monitoring_rules_reload | combine({'force': __monitoring_rules_files_changed}) }}"
   when: not (ansible_check_mode and monitoring_rules_install | bool)

@@ -1,6 +1,6 @@
 ---
 # [{name: example-2026, content: "{{ lookup('ansible.builtin.file', 'example-2026.pem') }}", state: present}, …]
-# List both roots during a rotation. A root that is removed from the list stays trusted. To remove a root from the
+# List both roots during a rotation. If you only delete a root from this list, the host still trusts it. To remove a root from the
 # host, set its state to absent.
 trust_store_roots: []
 

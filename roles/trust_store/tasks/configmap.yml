@@ -1,5 +1,5 @@
 ---
-# If there are no roots, the key is emptied. The ConfigMap is kept, because it may have other keys.
+# If there are no roots, the task sets the role's key in the ConfigMap to an empty string. The ConfigMap is kept, because it may have other keys.
 - name: Apply the ConfigMap
   kubernetes.core.k8s:
     definition:

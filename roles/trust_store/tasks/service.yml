@@ -1,5 +1,5 @@
 ---
-# The systemd_service module would start stopped services, and would fail for services that cannot be reloaded.
+# This task runs systemctl, because the systemd_service module would start stopped services, and would fail for services that cannot be reloaded.
 - name: Reload or restart the running services
   ansible.builtin.command: # noqa: command-instead-of-module
     argv: [systemctl, try-reload-or-restart, "{{ item }}"]

@@ -55,7 +55,7 @@
     - __vault_recovery_prompt is not skipped
     - __vault_recovery_prompt.user_input | default('') | length == 0
 
-# From here on the survivors may be stopped. A later run must not mistake them for lost nodes.
+# The next steps stop Vault on the survivors. The plan is saved first, so that a later run does not mistake the stopped survivors for lost nodes.
 - name: Record the plan in the journal
   custodes.security_dr.vault_recovery_record:
     state: step

@@ -72,7 +72,7 @@ vault_recovery_start_command: systemctl start {{ __vault_recovery_product }}
 vault_recovery_data_path: /opt/{{ __vault_recovery_product }}/data
 # Kinds of risks that do not stop the recovery. The kinds are audit, seal_key, key_shares, leases and clock.
 vault_recovery_accept_risks: []
-# Missing log directories of audit devices that the playbook may create. The preflight lists them.
+# Audit log directories that the playbook may create if they are missing. The preflight lists the missing directories.
 vault_recovery_create_directories: []
 # Directories under which the playbook may create audit log directories.
 vault_recovery_directory_prefixes: [/var/log]

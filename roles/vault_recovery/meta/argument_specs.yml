@@ -132,7 +132,7 @@ argument_specs:
         type: int
         default: 120
       vault_recovery_redundancy_timeout:
-        description: Maximum number of seconds to wait until the cluster tolerates the loss of a node. V(0) does not wait.
+        description: Maximum number of seconds to wait until the cluster tolerates the loss of a node. If V(0), the playbook does not wait.
         type: int
         default: 120
       vault_recovery_directory:
@@ -188,7 +188,7 @@ argument_specs:
         elements: str
         default: []
       vault_recovery_create_directories:
-        description: Missing log directories of audit devices that the playbook may create. The preflight lists them.
+        description: Audit log directories that the playbook may create if they are missing. The preflight lists the missing directories.
         type: list
         elements: str
         default: []

@@ -1,5 +1,5 @@
 ---
-# The nodes stay locked only if the recovery has changed a node.
+# After a failure, the nodes stay locked only if the recovery has changed a node. This journal entry shows that the initialization changed none.
 - name: Record that this recovery has initialized no node
   custodes.security_dr.vault_recovery_record:
     state: step
@@ -8,7 +8,7 @@
     facts:
       initializing: false
 
-# The preflight found this node empty. If the node has joined a cluster since, that cluster may hold newer data.
+# The preflight found this node empty. If the node has joined a cluster since then, that cluster may hold newer data.
 - name: Fail if the first node joined a cluster after the preflight
   ansible.builtin.fail:
     msg: >-

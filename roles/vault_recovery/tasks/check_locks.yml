@@ -13,7 +13,7 @@
       register: __vault_recovery_locked
 
   rescue:
-    # If two recoveries start simultaneously, each may have locked some of the nodes.
+    # If two recoveries start simultaneously, each may have locked some of the nodes. Those locks would block both recoveries.
     - name: Unlock the nodes that this recovery has locked
       ansible.builtin.import_tasks: unlock.yml
       when: not __vault_recovery_run.keeps_lock | default(false)

@@ -17,7 +17,7 @@
   register: __vault_recovery_node_checks
   # If a node cannot be checked, the next task reports that as a note.
   failed_when: false
-  # failed_when does not cover a missing sudo password.
+  # ignore_errors is needed as well, because a missing sudo password fails the task despite failed_when.
   ignore_errors: true
 
 - name: Compare the snapshot with the nodes, the key shares and the clocks

@@ -5,7 +5,7 @@
     ca_certificates: "{{ __vault_recovery_ca | default(omit, true) }}"
   register: __vault_recovery_transit
 
-# Only an unsealed node reports its cluster ID.
+# Only an unsealed node reports its cluster ID, so a missing ID means that the transit cluster is unavailable.
 - name: Fail if the transit cluster is unavailable
   ansible.builtin.fail:
     msg: >-

@@ -13,7 +13,7 @@
     # A proxy can return these status codes after the leader has received the snapshot, so the restore may have started.
     - __vault_recovery_restored.msg is not search('HTTP 50[234]')
 
-# After the restore, the failed task may only show a symptom. The state of each node shows the cause.
+# If a task fails after the restore, its error may be only a symptom. The state of each node shows the cause.
 - name: Read the state of every node
   custodes.security_dr.vault_cluster_info:
     nodes: "{{ __vault_recovery_nodes }}"

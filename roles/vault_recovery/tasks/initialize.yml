@@ -1,6 +1,6 @@
 ---
-# This journal entry is written before the keys exist, so a later run knows that the keys in the directory are from this
-# recovery.
+# This journal entry is written before Vault creates the temporary keys. If a later run finds keys in the recovery directory,
+# the entry shows that they belong to this recovery.
 - name: Record the start of the initialization
   custodes.security_dr.vault_recovery_record:
     state: step
@@ -39,8 +39,8 @@
 
 - name: Wait until the temporary cluster has a leader
   custodes.security_dr.vault_cluster_info:
-    # The first node leads a cluster that was just initialized. In a resumed run, another node may be the leader. If the
-    # seal type is Shamir, no other node is unsealed yet.
+    # Query only the first node if it was just initialized, or if the seal type is Shamir (no other node is unsealed yet).
+    # Otherwise, this is a resumed run, and any node may be the leader.
     nodes: >-
       {{ __vault_recovery_nodes[:1] if __vault_recovery_plan.action == 'initialize' or __vault_recovery_plan.seal_type == 'shamir'
       else __vault_recovery_nodes }}
@@ -69,7 +69,7 @@
   failed_when: false
   when: vault_recovery_auth | length == 0
 
-# no_log also hides the reason for the failure.
+# no_log hides the error of the previous task, so this task reports the error.
 - name: Fail if Vault cannot generate a root token from key shares
   ansible.builtin.fail:
     msg: "{{ __vault_recovery_root_check.msg }} Nothing was restored: the nodes have an empty temporary cluster."

@@ -1,7 +1,7 @@
 ---
 # The source cluster is the cluster that the snapshot was taken from. If it is still running, the restored copy is a
-# second cluster with the same ID, and the source cluster removes any restored node that contacts it. The requests come from
-# the nodes to recover, because these nodes may be able to reach a cluster that the controller cannot.
+# second cluster with the same ID, and the source cluster removes any restored node that contacts it. The target nodes send
+# the queries, because they may be able to reach the source cluster even if the controller cannot.
 - name: Query the source cluster from every node
   custodes.security_dr.vault_origin_info:
     urls: "{{ __vault_recovery_origin_urls }}"

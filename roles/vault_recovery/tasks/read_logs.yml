@@ -15,7 +15,7 @@
   ignore_unreachable: true
   register: __vault_recovery_node_logs
   failed_when: false
-  # failed_when does not cover a missing sudo password.
+  # ignore_errors is needed as well, because a missing sudo password fails the task despite failed_when.
   ignore_errors: true
 
 - name: Search the logs from the controller if the nodes are not in the inventory

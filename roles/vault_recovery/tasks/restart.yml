@@ -4,7 +4,7 @@
 # - A node that is not part of this recovery joins later. Nodes that still have the temporary cluster's Raft keys in
 #   memory reject that node with `tls: unrecognized name`.
 # - Standbys of OpenBao 2.5 and newer serve reads, and use the mounts from before the restore until they restart.
-# All nodes restart simultaneously. In a cluster less than a day old, a node that restarts alone loses its Raft connection.
+# All nodes restart simultaneously, because a node that restarts alone loses its Raft connection if the cluster is less than a day old.
 - name: Check that every node has the restored keys and a leader
   custodes.security_dr.vault_cluster_info:
     nodes: "{{ __vault_recovery_nodes }}"
@@ -12,7 +12,7 @@
     wait_timeout: "{{ vault_recovery_wait_timeout }}"
   register: __vault_recovery_key_check
   failed_when: __vault_recovery_key_check.error_type | default('') not in ['', 'VaultMissedRestoreError']
-  # If the seal type is Shamir, no node can miss the restored keys, and the nodes are still sealed. For other seals, the
+  # Skip this check for a Shamir seal: no node can miss the restored keys, and the nodes are still sealed. For other seals, the
   # check runs only when needed, because it takes half a second.
   when:
     - __vault_recovery_plan.seal_type | default('shamir') != 'shamir'
@@ -32,7 +32,7 @@
   when:
     - __vault_recovery_restart_reason | length > 0
     - __vault_recovery_node_hosts | length == __vault_recovery_nodes | length
-  # The play runs with the local connection. A node's ansible_connection variable overrides `connection: ssh`.
+  # Use SSH instead of the play's local connection. If a node sets ansible_connection, that variable takes precedence.
   connection: ssh
   become: true
   block:

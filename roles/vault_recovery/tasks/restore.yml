@@ -44,7 +44,7 @@
     force: "{{ __vault_recovery_plan.seal_type not in ['static', 'transit'] }}"
     allow_audit_removal: "{{ vault_recovery_allow_audit_removal }}"
     lock: "{{ __vault_recovery_run.lock | default(omit) }}"
-    # While the playbook waited for key shares, nodes may have joined another cluster.
+    # While the playbook waited for key shares, nodes may have joined another cluster. The module therefore checks the cluster ID.
     cluster_id: "{{ __vault_recovery_plan.cluster_id if __vault_recovery_plan.action == 'replace' else __vault_recovery_temporary_id }}"
     nodes: "{{ __vault_recovery_restore_nodes }}"
     nodes_timeout: "{{ vault_recovery_wait_timeout }}"

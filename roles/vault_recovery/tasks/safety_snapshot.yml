@@ -9,7 +9,7 @@
   failed_when: false
   when: vault_recovery_target_token | length == 0
 
-# no_log also hides the reason for the failure.
+# no_log hides the error of the previous task, so this task reports the error.
 - name: Fail if the root token for the safety snapshot was not generated
   ansible.builtin.fail:
     msg: "{{ __vault_recovery_target_root.msg }}"

@@ -7,7 +7,7 @@
     - name: Remove this recovery's lock from every node
       ansible.builtin.raw: "rm -f {{ (__vault_recovery_path ~ '/' ~ __vault_recovery_holder.id) | quote }} && rmdir {{ __vault_recovery_path | quote }}"
       delegate_to: "{{ item.item }}"
-      # The play runs with the local connection. A node's ansible_connection variable overrides `connection: ssh`.
+      # Use SSH instead of the play's local connection. If a node sets ansible_connection, that variable takes precedence.
       connection: ssh
       become: true
       loop: "{{ __vault_recovery_locks | selectattr('locked', 'defined') | selectattr('locked') | list + __vault_recovery_earlier_locks }}"

@@ -8,7 +8,7 @@
   loop: "{{ __vault_recovery_nodes }}"
   register: __vault_recovery_unsealed
   loop_control:
-    # A wrong key share makes a standby hang until Vault is restarted there (observed with OpenBao 2.6.2).
+    # Stop at the first failure, because a wrong key share makes a standby hang until it is restarted (observed with OpenBao 2.6.2).
     break_when: __vault_recovery_unsealed is failed
   when: __vault_recovery_plan.seal_type == 'shamir'
 

@@ -9,7 +9,7 @@
   failed_when: false
   when: vault_recovery_auth | length == 0
 
-# no_log also hides the reason for the failure.
+# no_log hides the error of the previous task, so this task reports the error.
 - name: Fail if the root token for reading the canaries was not generated
   ansible.builtin.fail:
     msg: "{{ __vault_recovery_root.msg }}"
@@ -27,8 +27,8 @@
       namespace: "{{ vault_recovery_namespace if vault_recovery_auth else '' }}"
     __vault_recovery_login: >-
       {{ vault_recovery_auth | default({'token': __vault_recovery_root.token | default(omit)}, true) }}
-    # On a node that missed the key change, every read fails (OpenBao), or every login fails with a specific error
-    # (Vault). A restart repairs such a node. Wrong credentials fail on all nodes, and a restart does not help.
+    # On a node that missed the restored keys, every read fails (OpenBao), or every login fails with a specific error
+    # (Vault). A restart repairs such a node. Wrong credentials (VaultAuthError) do not count, because a restart does not fix them.
     __vault_recovery_read_failed: >-
       {{ (__vault_recovery_canaries.msg is defined and __vault_recovery_canaries.error_type | default('') != 'VaultAuthError')
       or not __vault_recovery_canaries.readable | default(true) or __vault_recovery_has_stale_node }}

@@ -1,5 +1,5 @@
 ---
-# `vault` or `openbao`. Set vault_product in the inventory instead, because the other playbooks need it too.
+# `vault` or `openbao`. Instead of this option, set vault_product in the inventory, because the other playbooks also read vault_product.
 vault_server_product: "{{ vault_product | default('vault') }}"
 
 # Inventory group of the cluster's nodes. Each host needs vault_api_addr.

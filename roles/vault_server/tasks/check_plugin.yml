@@ -1,5 +1,5 @@
 ---
-# __vault_server_version_text contains the version to install. If the text has no version number, the role only warns.
+# __vault_server_version_text contains the version that will be installed. If the text has no version number, the role only warns.
 - name: Fail if this version needs a KMS plugin
   ansible.builtin.fail:
     msg: >-

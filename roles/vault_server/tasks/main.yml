@@ -15,7 +15,7 @@
       ansible.builtin.include_tasks: configure.yml
 
   rescue:
-    # The previous configuration is still in place, and the new release might not start with it after a reboot.
+    # The previous configuration is still in place. Roll back the release too, because after a reboot the new release might reject that configuration.
     - name: Link the program to the previous release
       ansible.builtin.file:
         path: "{{ __vault_server_program }}"

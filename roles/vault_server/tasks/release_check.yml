@@ -1,6 +1,6 @@
 ---
-# Root runs the program through a symbolic link. A user with write access to one of these directories could replace the
-# program.
+# Root runs the program through a symbolic link to the release. A user with write access to any directory above the release could
+# replace the program.
 - name: Read the owners and modes of the release and of all directories above it
   ansible.builtin.command:
     argv: [namei, -l, "{{ __vault_server_release_file }}", "{{ __vault_server_release_file }}.sha256"]
@@ -10,7 +10,7 @@
   # Exit code 1 means that some paths do not exist yet.
   failed_when: __vault_server_release_owners.rc not in [0, 1]
 
-# With an ACL, the group's write permission can belong to any user. namei does not show ACLs, but ls marks them with a plus sign.
+# If a file has an ACL, the group write bit can mean that any other user has write access. namei does not show ACLs, but ls marks them with a plus sign.
 - name: Search for ACLs on the release and on all directories above it
   ansible.builtin.command:
     argv:

@@ -16,7 +16,7 @@
 - name: Check whether the release needs a KMS plugin
   ansible.builtin.include_tasks: check_plugin.yml
   vars:
-    # In check mode, the program does not run. The name of its archive usually contains the version.
+    # In check mode, the program does not run, so the task uses the name of the archive, which usually contains the version.
     __vault_server_version_text: "{{ __vault_server_version.stdout | default(__vault_server_archive | basename) | split('(') | first }}"
   when: __vault_server_lacks_plugin
 
@@ -31,5 +31,5 @@
     path: "{{ __vault_server_program }}"
     src: "{{ __vault_server_release_file }}"
     state: link
-    # In check mode, the release does not exist.
+    # force is needed in check mode, where the release file may not exist yet.
     force: true

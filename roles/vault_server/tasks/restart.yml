@@ -13,7 +13,7 @@
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     __vault_server_others: "{{ __vault_server_nodes | reject('==', hostvars[__vault_server_node].vault_api_addr) | list }}"
-  # If no node serves requests, a restart interrupts nothing.
+  # Do not wait if no node serves requests, because a restart then interrupts nothing.
   when:
     - __vault_server_serves
     - not ansible_check_mode

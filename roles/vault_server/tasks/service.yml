@@ -5,7 +5,7 @@
     enabled: true
     daemon_reload: true
   register: __vault_server_unit
-  # Before the first run, the unit does not exist.
+  # Ignore a failure in check mode, because the unit does not exist before the first real run.
   failed_when: __vault_server_unit is failed and not ansible_check_mode
 
 - name: Start Vault if it is not running
@@ -36,10 +36,10 @@
   become: false
   vars:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
-  # In check mode, the nodes still have the old certificates.
+  # Ignore a failure in check mode, because the nodes still have the old certificates.
   failed_when: __vault_server_cluster is failed and not ansible_check_mode
 
-# Such a node may be the leader. The role would treat it as down, and restart it first.
+# A node that the role cannot query may be the leader. Without this check, the role would treat that node as down, and restart it first.
 - name: Fail if a node has an untrusted certificate or an invalid address
   ansible.builtin.fail:
     msg: "Cannot read the state of every node: {{ __vault_server_cluster.config_errors.values() | join(' ') }}"

@@ -16,9 +16,9 @@
         dest: "{{ __vault_server_unpack.path }}/archive"
         checksum: sha256:{{ __vault_server_sum }}
         mode: "0600"
-        # Ansible takes this header from ~/.netrc.
+        # Ansible may fill this header with credentials from ~/.netrc. Do not send them to the target of a redirect.
         unredirected_headers: [Authorization]
-      # The path or the query may contain a token.
+      # The path or the query string of the URL may contain a token.
       no_log: "{{ __vault_server_shown_archive != __vault_server_archive }}"
       register: __vault_server_download
       failed_when: false
@@ -36,14 +36,14 @@
       failed_when: false
       when: __vault_server_archive is match('https?://') and __vault_server_has_credentials
 
-    # no_log also hides the reason for the failure.
+    # no_log hides the errors of the download tasks, so this task reports them.
     - name: Fail if the download failed
       ansible.builtin.fail:
         msg: >-
           Cannot download {{ __vault_server_shown_archive }}:
           {{ (__vault_server_result.msg ~ ' ' ~ __vault_server_result.response | default(''))
           | custodes.security_dr.hide_secrets(options={'url': __vault_server_archive}) }}
-          The archive was not installed.{{ ' A download with credentials follows no redirect.' if __vault_server_has_credentials else '' }}
+          The archive was not installed.{{ ' Redirects are not followed if the URL contains credentials.' if __vault_server_has_credentials else '' }}
       vars:
         __vault_server_result: "{{ __vault_server_private_download if __vault_server_has_credentials else __vault_server_download }}"
       when:

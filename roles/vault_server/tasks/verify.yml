@@ -8,7 +8,7 @@
   module_defaults:
     group/custodes.security_dr.vault: "{{ __vault_server_connection }}"
   block:
-    # Hosts that --limit excludes, or that a later batch installs, are not checked.
+    # This task does not check hosts that are excluded by --limit or that belong to a later batch.
     - name: Wait until every node in this run responds
       custodes.security_dr.vault_cluster_info:
         nodes: "{{ __vault_server_batch | map(attribute='vault_api_addr') }}"

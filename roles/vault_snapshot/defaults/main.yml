@@ -21,7 +21,7 @@ vault_snapshot_only_on_leader: true
 vault_snapshot_max_key_loss_percent: 50
 vault_snapshot_read_back_every: 7
 vault_snapshot_first_byte_timeout: 600
-# Seal key ID to record in the manifests. Vault does not report it.
+# Seal key ID to record in the manifests. The agent cannot read this ID from Vault.
 vault_snapshot_seal_key_id: ""
 # AppRole used to log in during a recovery, such as auth/approle/role/recovery. The manifests record the age of its secret IDs.
 vault_snapshot_recovery_role: ""
@@ -33,7 +33,7 @@ vault_snapshot_policy: vault-snapshot
 vault_snapshot_approle: vault-snapshot
 vault_snapshot_approle_mount: approle
 # Networks from which the AppRole can log in. If empty, the role binds the secret ID of a Vault node to the IP address in
-# the node's own URL. On other hosts it warns, because it cannot predict the address that Vault sees.
+# the node's own URL. On other hosts, the role warns, because it cannot predict the address that Vault sees.
 vault_snapshot_bound_cidrs: []
 # Lifetime of a secret ID in seconds. The default is 0 (no expiry, with a warning), because only a run of this role can replace a secret ID.
 vault_snapshot_secret_id_ttl: 0

@@ -35,7 +35,9 @@ argument_specs:
         type: int
         default: 50
       vault_snapshot_read_back_every:
-        description: How often the agent verifies a stored copy by downloading it in full, as a number of runs. Applies to stores that report checksums.
+        description: >-
+          Verifies each stored copy with a full download every N runs, where N is this value. If a store reports no
+          checksums, the agent downloads the copy in every run.
         type: int
         default: 7
       vault_snapshot_first_byte_timeout:
@@ -43,7 +45,7 @@ argument_specs:
         type: int
         default: 600
       vault_snapshot_seal_key_id:
-        description: Seal key ID to record in the manifests. Vault does not report it.
+        description: Seal key ID to record in the manifests. The agent cannot read this ID from Vault.
         type: str
         default: ""
       vault_snapshot_recovery_role:

@@ -11,7 +11,7 @@
   no_log: true
   when: __vault_snapshot_creates_approle and __vault_snapshot_secret_id.stat.exists
 
-# If Vault's URL is an IP address of this host, the agent connects from that address for as long as the URL works.
+# If Vault's URL contains an IP address of this host, the agent always connects from that address, so the secret ID can be bound to it.
 # Connecting a UDP socket selects the source address, but sends nothing.
 - name: Check whether Vault's URL is an IP address of the host
   ansible.builtin.command:
@@ -54,7 +54,7 @@
   become: false
   no_log: true
   register: __vault_snapshot_access
-  # OpenBao rejects concurrent transactions on the same AppRole.
+  # Run for one host at a time, because OpenBao rejects concurrent transactions on the same AppRole.
   throttle: 1
   failed_when: false
 
@@ -87,7 +87,7 @@
         msg: >-
           Cannot log in to Vault from this host: {{ __vault_snapshot_login.msg }} The secret ID on the host was not changed.
           If Vault rejected the source address, set vault_snapshot_bound_cidrs to the addresses that Vault sees, and run the role again.
-          A wrong value in that variable also blocks the existing secret IDs.
+          If vault_snapshot_bound_cidrs is wrong, Vault also rejects the existing secret IDs.
       when: __vault_snapshot_login.path is not defined
 
 - name: Write the secret ID for systemd

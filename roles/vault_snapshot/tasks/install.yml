@@ -52,11 +52,11 @@
     extra_args: >-
       --require-hashes --only-binary=:all:
       {{ ('--no-index --find-links ' ~ __vault_snapshot_home ~ '/wheels') if vault_snapshot_wheels | length > 0 else '' }}
-  # Otherwise, each of the module's three pip commands can query the package index for a newer pip.
+  # Without this variable, each of the module's three pip commands can query the package index for a newer pip.
   environment:
     PIP_DISABLE_PIP_VERSION_CHECK: "1"
   register: __vault_snapshot_packages_installed
-  # In check mode, the pip module always reports a change for a requirements file. The previous task predicts the change.
+  # Skip this task in check mode, where the pip module always reports a change. The previous task already reports whether the package list changed.
   when: not ansible_check_mode
 
 - name: Install the snapshot agent

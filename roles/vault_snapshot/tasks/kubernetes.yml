@@ -31,7 +31,7 @@
       custodes.security_dr.agent_install:
         path: "{{ __vault_snapshot_build_directory.path }}/custodes"
         interpreter: /usr/bin/python3
-        # The image may have a different Python version, and a ConfigMap is limited to 1 MiB.
+        # Leave out the bytecode, because the image may have a different Python version, and a ConfigMap is limited to 1 MiB.
         compiled: false
       changed_when: false
       check_mode: false

@@ -4,8 +4,8 @@
     path: "{{ vault_snapshot_metrics_directory }}"
   register: __vault_snapshot_metrics
 
-# On Debian, only root has write access to this directory. If another role has already changed the directory's group,
-# the agent's user is added to that group.
+# On Debian, only root has write access to this directory, so this task assigns the directory to the agent's group.
+# If another role has already changed the group, the next task adds the agent's user to that group instead.
 - name: Create the metrics directory, or give the agent's user write access
   custodes.security_dr.safe_directory:
     path: "{{ vault_snapshot_metrics_directory }}"

@@ -13,7 +13,7 @@ argument_specs:
         choices: [present, absent]
         default: present
       watchdog_purge:
-        description: Whether V(absent) also removes the watchdog's state.
+        description: Whether O(watchdog_state=absent) also removes the watchdog's state.
         type: bool
         default: false
       watchdog_prometheus:
@@ -50,7 +50,7 @@ argument_specs:
         type: int
         default: 45
       watchdog_heartbeat_age:
-        description: Maximum age of the heartbeat alert in seconds. If Prometheus last sent the alert longer ago, the watchdog sends a notification.
+        description: Maximum age of the heartbeat alert in seconds. If Prometheus has not sent the alert for this long, the watchdog sends a notification.
         type: int
         default: 180
       watchdog_timeout:

@@ -1,5 +1,5 @@
 # Tests for promtool: each alert fires with the expected annotations, not before its time, and resolves. A missed scrape, a
-# restart of 20 s or a standby does not fire an alert. The expected alerts are checked ten seconds after they start at the latest.
+# restart of 20 s or a standby does not fire an alert. Each expected alert is checked within ten seconds of its start.
 rule_files:
   - ../../../roles/monitoring_rules/files/monitoring-health.rules.yml
 evaluation_interval: 10s
@@ -761,7 +761,7 @@ tests:
               summary: Vault on vault-1 is not a member of its cluster.
       - {eval_time: 400s, alertname: VaultNodeLost}
 
-  - name: 'VaultSealed: fires by the metric until it changes; a standby without the metric does not fire'
+  - name: 'VaultSealed: fires while the metric reports a sealed node, but not for a standby without the metric'
     interval: 10s
     input_series:
       - {series: 'vault_core_unsealed{job="vault", instance="vault-1"}', values: 1x5 0x2 stale _x30 1x9}
@@ -793,7 +793,7 @@ tests:
               summary: Vault on vault-1 is sealed.
       - {eval_time: 400s, alertname: VaultSealed}
 
-  - name: 'VaultNoLeader: fires by metrics for each cluster separately, but not during an election of 20 s'
+  - name: 'VaultNoLeader: fires based on metrics, for each cluster separately, but not during an election of 20 s'
     interval: 10s
     input_series:
       - {series: 'up{job="vault", instance="a-1", cluster="a"}', values: 1x59}
@@ -827,7 +827,7 @@ tests:
               summary: Vault cluster a has no leader.
       - {eval_time: 400s, alertname: VaultNoLeader}
 
-  - name: 'VaultNoLeader: fires by the probe if two nodes are down; not for a DR secondary, and not if all nodes are down'
+  - name: 'VaultNoLeader: fires based on the probe if two nodes are down; not for a DR secondary, and not if all nodes are down'
     interval: 10s
     input_series:
       - series: probe_http_status_code{job="vault-health", instance="a-1", cluster="a"}
@@ -1009,7 +1009,7 @@ tests:
       - {eval_time: 15m, alertname: LogPipelineDown}
       - {eval_time: 19m, alertname: LogPipelineDown}
 
-  - name: 'LogPipelineOutputMissing: fires without the secondary, and without both names; resolves when both outputs exist'
+  - name: 'LogPipelineOutputMissing: fires if the secondary output or both outputs are missing; resolves when both outputs exist'
     interval: 10s
     input_series:
       - {series: 'up{job="fluent-bit", instance="f"}', values: 1x119}
@@ -1286,7 +1286,7 @@ tests:
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/alertmanager-cluster-out-of-sync.md
               summary: The Alertmanagers are out of sync.
 
-  - name: 'CertificateRenewalFailing: fires for an overdue renewal in cert-manager until it succeeds, but not for ten minutes'
+  - name: 'CertificateRenewalFailing: fires for an overdue renewal in cert-manager until it succeeds, but not for a delay of ten minutes'
     interval: 10s
     input_series:
       - series: certmanager_certificate_renewal_timestamp_seconds{job="cert-manager", instance="cm", namespace="app", name="web"}
@@ -1312,7 +1312,7 @@ tests:
               summary: Certificate app/web is not renewed.
       - {eval_time: 1200s, alertname: CertificateRenewalFailing}
 
-  - name: 'CertificateRenewalFailing: fires for a file with a quarter of its lifetime left until its renewal, but not for authorities'
+  - name: 'CertificateRenewalFailing: fires for a file with a quarter of its lifetime left, and resolves on renewal; ignores authorities'
     interval: 10s
     input_series:
       - series: x509_cert_not_after{job="x509-certificate-exporter", instance="h", filepath="/etc/tls/server.pem"}
@@ -1660,7 +1660,7 @@ tests:
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/log-pipeline-output-missing.md
               summary: Fluent Bit on f does not ship every line to two backends.
 
-  - name: 'LogPipelineSecondaryLagging: fires below half of the rate, but not at 60 %, or if the primary is faster than the input'
+  - name: 'LogPipelineSecondaryLagging: fires below half of the rate, but not at 60 %, and not if the primary is faster than the input'
     interval: 10s
     input_series:
       - {series: 'up{job="fluent-bit", instance="f", cluster="c"}', values: 1x90}
@@ -1812,7 +1812,7 @@ tests:
               runbook_url: https://github.com/custodes/security_dr/blob/main/docs/runbooks/alerts/certificate-authority-expiring.md
               summary: Certificate authority /tls/old-ca.crt expires in 8d 23h 58m 20s.
 
-  - name: 'VaultSealed: still fires hours after the node has stopped to export the metric'
+  - name: 'VaultSealed: still fires hours after the node has stopped exporting the metric'
     interval: 1m
     input_series:
       - {series: 'up{job="vault", instance="vault-1"}', values: 1x300}

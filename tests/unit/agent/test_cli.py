@@ -80,7 +80,7 @@ def test_success_is_printed_in_a_few_lines(agent: Agent) -> None:
         "Snapshot prod-20261124T020000Z.snap: success, 3.1 s",
         "  4096 bytes, Raft index 77, 8 keys",
         "  /var/backups/vault: verified, 7 kept, 1 pruned",
-        "  s3://b/p: no new snapshot, unknown kept, 0 pruned",
+        "  s3://b/p: no new snapshot, number of kept snapshots unknown, 0 pruned",
         "  Warning: s3://b/p, which is optional, failed",
     ]
 
@@ -103,7 +103,7 @@ def test_flagged_snapshot_is_accepted_only_on_request(agent: Agent) -> None:
 
 
 def test_runs_as_the_owner_of_its_directory(agent: Agent, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Root would follow links that the owner created, and leave files that the next run cannot write."""
+    """As root, the agent would follow the owner's links and leave files that the next run cannot write."""
     calls: list[tuple[str, int]] = []
     target = f"{cli.__name__.rpartition('.')[0]}.snapshot.switch_to_directory_owner"
     monkeypatch.setattr(target, lambda directory: calls.append((directory, len(agent.received_configs))))
@@ -135,7 +135,7 @@ def test_usage_errors(argv: list[str]) -> None:
 
 
 def test_sigterm_ends_the_run_with_an_exception(agent: Agent, monkeypatch: pytest.MonkeyPatch) -> None:
-    """`run_job` records the exception."""
+    """SIGTERM must raise an exception, so that `run_job` can record it."""
     monkeypatch.setattr(job, "run_job", lambda *_args: os.kill(os.getpid(), signal.SIGTERM))
     before = signal.getsignal(signal.SIGTERM)
     try:

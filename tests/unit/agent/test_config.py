@@ -121,7 +121,7 @@ class TestSwitchToDirectoryOwner:
         config.switch_to_directory_owner(str(tmp_path))
         assert calls == [("initgroups", "custodes-snapshot", "978"), ("setgid", "978"), ("setuid", "977")]
 
-    def test_root_stays_root_for_its_own_or_a_missing_directory(
+    def test_root_stays_root_if_the_directory_is_its_own_or_is_missing(
         self, tmp_path: Path, calls: list[tuple[str, ...]], monkeypatch: pytest.MonkeyPatch
     ) -> None:
         self.set_owner(monkeypatch, 0)

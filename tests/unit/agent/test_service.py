@@ -87,7 +87,7 @@ class TestPresent:
         assert order == sorted(order)
         assert json.loads(host.validated_files["config"]) == CONFIG
         assert host.validated_files["credentials"] == "chat-url"
-        # Before the first installation systemd would not find the agent.
+        # The agent does not exist before the first installation, so the validated unit names Python instead.
         assert "ExecStart=/usr/bin/python3 detect" in host.validated_files["service"]
         make_service(host, units={**UNITS, SERVICE: UNITS[SERVICE] + "Nice=1\n"}).install()
         assert f"ExecStart={AGENT} detect" in host.validated_files["service"]
@@ -198,7 +198,7 @@ class TestVerify:
         host.result = "timeout"
         assert make_service(host).install().ran is True
 
-    def test_run_from_before_the_last_change_is_repeated(self, host: FakeHost) -> None:
+    def test_service_runs_again_if_its_last_run_is_older_than_the_last_change(self, host: FakeHost) -> None:
         make_service(host).install()
         assert host.report is not None
         host.report["started"] = "2026-01-01T00:00:00Z"
@@ -381,7 +381,7 @@ class Killer:
 
 
 @pytest.mark.slow
-def test_run_after_a_kill_at_any_point_completes_the_installation(
+def test_next_run_completes_an_installation_that_was_killed_at_any_point(
     host: FakeHost, tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     make_service(host).install()

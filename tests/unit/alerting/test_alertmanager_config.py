@@ -177,7 +177,7 @@ def test_inhibit_rules_name_existing_alerts() -> None:
         (with_receiver(type="webhook", url="hook.example.com"), "receiver x: url is not an http://"),
         (with_receiver(type="webhook", url="https://:443/x"), "receiver x: url is not an http://"),
         (with_receiver(type="webhook", url="https://[::1/x"), "receiver x: url is not an http://"),
-        (with_receiver(type="webhook"), "either url or url_secret"),
+        (with_receiver(type="webhook"), "the url option or url_secret"),
         (
             with_receiver(type="webhook", url="https://a", token_secret="lines"),
             "the secret lines, .* more than one line",
@@ -187,7 +187,7 @@ def test_inhibit_rules_name_existing_alerts() -> None:
             "receiver x: 'prometheus' is not a valid name",
         ),
         (with_receiver(type="webhook", url="https://a", prometheus="one"), "option 'prometheus' for the receiver x"),
-        (with_receiver(type="webhook", url="https://a", url_secret="ping"), "either url or url_secret"),
+        (with_receiver(type="webhook", url="https://a", url_secret="ping"), "the url option or url_secret"),
         (with_receiver(type="opsgenie", key_secret="pd", api_url="eu"), "api_url is not an http://"),
         (with_receiver(type="email", to="ops"), "'to' is not an email address"),
         (

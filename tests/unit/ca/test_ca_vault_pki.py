@@ -217,7 +217,7 @@ def test_unexpected_response_fails(response):
 
 
 @pytest.mark.parametrize("damage", [{"certificate": "no PEM"}, {"certificate": None}, {"issuer_name": ["x"]}])
-def test_invalid_issuer_hides_no_other_and_is_not_activated(damage):
+def test_invalid_issuer_does_not_hide_the_others_and_is_not_activated(damage):
     mount = FakePkiMount()
     mount.issuers = {"bad": {**mount.row("bad", "bad"), **damage}, **mount.issuers}
     bad, good = VaultPki(mount).describe_issuers()

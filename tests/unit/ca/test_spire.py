@@ -100,7 +100,7 @@ def test_interrupted_between_taint_and_revoke(server: Server) -> None:
     assert list_changes(server)[2:] == ["revoke"]
 
 
-def test_invalid_state_changes_fail(server: Server) -> None:
+def test_invalid_changes_of_state_fail(server: Server) -> None:
     spire = Spire(server)
     first = server.slots["active"]["authority_id"]
     with pytest.raises(CaError, match="was not revoked because it is the active authority"):
@@ -159,7 +159,7 @@ def test_unexpected_bundle_fails(roots: Any) -> None:
 
 
 @pytest.mark.parametrize("entry", [{"asn1": "AAAA"}, {}, 1])
-def test_invalid_root_hides_no_other(server: Server, entry: Any) -> None:
+def test_invalid_root_does_not_hide_the_others(server: Server, entry: Any) -> None:
     server.roots = {"bad": entry, **server.roots}
     good, bad = Spire(server).describe_issuers()
     assert (good["state"], good["error"], bad["certificate"]) == ("active", None, None)

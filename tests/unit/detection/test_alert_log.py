@@ -257,14 +257,14 @@ class TestDetectTampering:
         assert alerts.detect_tampering(str(path.with_name("other.log")), checkpoint) == []
 
     @pytest.mark.parametrize("name", ["alerts.log.1", "alerts.log-20260101"])
-    def test_rotation_by_rename_is_legitimate(self, path: Path, name: str) -> None:
+    def test_rotation_by_rename_is_not_tampering(self, path: Path, name: str) -> None:
         checkpoint = append(path, 1)
         path.rename(path.with_name(name))
         assert alerts.detect_tampering(str(path), checkpoint) == []
         path.touch()
         assert alerts.detect_tampering(str(path), checkpoint) == []
 
-    def test_rotation_by_the_agent_is_legitimate(self, path: Path) -> None:
+    def test_rotation_by_the_agent_is_not_tampering(self, path: Path) -> None:
         checkpoint = append(path, 1)
         append(path, 2, max_bytes=10)
         assert alerts.detect_tampering(str(path), checkpoint) == []
@@ -323,7 +323,7 @@ def test_event_with_any_content_is_one_line(name: str, value: Any) -> None:
     for line, event in zip(lines, [*sanitized_events, *raw_events]):
         assert line.isascii()
         assert line.decode().isprintable()
-        # A pair of surrogates is decoded as one character, so the test compares the text in the log instead.
+        # Decoding joins a pair of surrogates into one character, so the test compares JSON text and not values.
         assert json.dumps(json.loads(line)) == json.dumps(event)
     if not any(0xD800 <= ord(char) <= 0xDFFF for char in name):
         assert json.loads(lines[1])["subject"] == name

@@ -65,7 +65,7 @@ def test_child_is_killed_at_its_deadline() -> None:
     assert has_exited(pid)
 
 
-def test_child_is_stopped_when_the_block_raises() -> None:
+def test_child_is_stopped_when_the_with_block_raises() -> None:
     children = []
 
     def block() -> None:

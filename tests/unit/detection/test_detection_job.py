@@ -145,7 +145,7 @@ def test_earlier_findings_stay_open_without_a_baseline(host: Host) -> None:
     assert host.read_logged_events().count(("new", "persistence.ld_preload")) == 1
 
 
-def test_missing_state_with_an_existing_baseline_is_not_a_first_run(host: Host) -> None:
+def test_missing_state_does_not_count_as_a_first_run_if_a_baseline_exists(host: Host) -> None:
     host.run()
     (host.root / "etc/cron.d/x").write_text("* * * * * root x\n")
     host.scan_state.unlink()
@@ -334,8 +334,8 @@ def test_manual_scan_exits_with_1_for_severe_findings(
     assert run_command(host, "--json")[0] == code
 
 
-def test_scans_of_a_failed_child_run_in_this_process(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A process with the name of a miner is found if the child cannot start, and if it dies."""
+def test_this_process_runs_the_scans_if_the_child_fails(host: Host, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The scan finds a process with the name of a miner even if the child cannot start or dies."""
     host.run()
     (host.root / "proc/1/comm").write_text("xmrig\n")
 

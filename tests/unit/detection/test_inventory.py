@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Any file becomes an item, and no file can block, break or mislead the scan."""
+"""The scan records any kind of file as an item, and no file can block, break or mislead the scan."""
 
 from __future__ import annotations
 

@@ -32,7 +32,7 @@ def test_blocked_child_does_not_block_this_process(monkeypatch: pytest.MonkeyPat
     ]
 
 
-def test_scans_of_a_dead_child_run_in_this_process() -> None:
+def test_this_process_runs_the_scans_if_the_child_dies() -> None:
     parent_pid = os.getpid()
 
     def work() -> dict[str, Scan]:

@@ -102,7 +102,7 @@ def test_link_target_is_evidence_only_if_the_user_can_read_it(
     assert (DIGEST in evidence, "/bin/private" in evidence) == (shown, shown)
 
 
-def test_baseline_keeps_the_hash_but_a_deleted_link_does_not_show_it(tree: Tree) -> None:
+def test_baseline_keeps_the_hash_but_the_evidence_for_a_deleted_link_omits_it(tree: Tree) -> None:
     tree.file("/root/s", CONTENT, 0o600)
     link(tree, f"{UNITS}/x.service", "/root/s")
     old = tree.scan_all().items

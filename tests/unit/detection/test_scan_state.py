@@ -110,7 +110,7 @@ class TestOpenFinding:
         low, high = make_finding("l", "listener.unexpected_loopback"), make_finding("h")
         assert summarize(Host().scan(low, high)) == [("new", "h"), ("new", "l")]
 
-    def test_finding_of_two_scanners_is_reported_once_with_the_higher_severity(self) -> None:
+    def test_finding_from_two_scanners_is_reported_once_with_the_higher_severity(self) -> None:
         events = Host().scan(
             make_finding("a", severity="low"), make_finding("a", severity="high"), make_finding("a", severity="medium")
         )

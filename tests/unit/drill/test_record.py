@@ -140,7 +140,7 @@ class TestKilled:
         assert record["parts"][0]["verdict"] == "aborted"
         assert second["drill"]["id"] == "20261127T100000Z"
 
-    def test_killed_after_its_record_was_written(self, directory: Path) -> None:
+    def test_record_stays_unchanged_if_the_drill_was_killed_after_writing_it(self, directory: Path) -> None:
         run_drill(directory, {"measured": 1.0})
         before = (directory / "drill-20261127T090000Z.json").read_bytes()
         (directory / JOURNAL).write_text(json.dumps({**json.loads(before), "id": "20261127T090000Z"}))

@@ -22,7 +22,7 @@ def test_unchanged_report_is_not_written_again(tmp_path: Path) -> None:
 
 
 def test_special_file_is_not_read(tmp_path: Path) -> None:
-    """A FIFO would block forever. The null device takes the same path, and cannot make this test hang."""
+    """Reading a FIFO would block forever. The test uses /dev/null, which reaches the same check and cannot hang."""
     (tmp_path / "report.md").symlink_to("/dev/null")
     with pytest.raises(FileError, match="not a regular file"):
         write(tmp_path / "report.md")

@@ -65,7 +65,7 @@ class TestNewFile:
         assert existed_at_sync == [False, True]
 
     @pytest.mark.parametrize("raised", [ValueError("it does not verify"), KeyboardInterrupt()])
-    def test_failed_block_keeps_the_old_file(self, dest: Path, raised: BaseException) -> None:
+    def test_exception_in_the_with_block_keeps_the_old_file(self, dest: Path, raised: BaseException) -> None:
         dest.write_bytes(b"old")
         with pytest.raises(type(raised)), new_file(dest) as file:  # noqa: PT012 - the block is what is tested
             file.write(b"new")
@@ -148,7 +148,7 @@ class TestPartialFileOfAKilledRun:
 
 
 class TestReserved:
-    def test_space_is_reserved_before_the_block(self, dest: Path) -> None:
+    def test_space_is_reserved_before_the_with_block(self, dest: Path) -> None:
         with reserved_json(dest) as write:
             assert dest.stat().st_size == RESERVED_BYTES
             assert get_mode(dest) == 0o600
@@ -209,7 +209,7 @@ class TestReserved:
             pytest.fail("the block ran")
 
     @pytest.mark.parametrize("failing", ["fsync", "fchmod"])
-    def test_full_disk_is_reported_before_the_block(
+    def test_full_disk_is_reported_before_the_with_block(
         self, dest: Path, monkeypatch: pytest.MonkeyPatch, failing: str
     ) -> None:
         monkeypatch.setattr(os, failing, raise_disk_full)
@@ -234,7 +234,7 @@ class TestReserved:
         finally:
             signal.signal(number, before)
 
-    def test_signals_are_unblocked_after_a_failed_block(self, dest: Path) -> None:
+    def test_signals_are_unblocked_after_an_exception_in_the_with_block(self, dest: Path) -> None:
         with pytest.raises(ValueError, match="refused"), reserved_json(dest):
             raise ValueError("refused")
         assert not signal.pthread_sigmask(signal.SIG_BLOCK, []) & {signal.SIGINT, signal.SIGTERM, signal.SIGHUP}
@@ -277,6 +277,6 @@ class TestReadJson:
     ("error", "message"),
     [(OSError(errno.EACCES, "Permission denied", "/x"), "Permission denied"), (OSError("odd"), "odd")],
 )
-def test_explain_describes_os_errors(error: OSError, message: str) -> None:
+def test_explain_function_describes_os_errors(error: OSError, message: str) -> None:
     explain: Callable[[Any], str] = files.explain
     assert explain(error) == message

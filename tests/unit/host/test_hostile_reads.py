@@ -1,7 +1,7 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test that reads refuse the links and FIFOs of another user, and follow the links of root."""
+"""Test that read operations refuse another user's links and FIFOs, and follow links that root owns."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def test_planted_entry_is_refused(attacker: Attacker, read: Callable[[Any], obje
         read(attacker.home / "d/file")
 
 
-def test_relative_links_of_root_are_followed(attacker: Attacker) -> None:
+def test_relative_links_that_root_owns_are_followed(attacker: Attacker) -> None:
     (attacker.directory / "live").mkdir()
     (attacker.directory / "live/file").symlink_to("../private/file")
     (attacker.directory / "alias").symlink_to(attacker.directory / "live")
@@ -129,7 +129,7 @@ def test_empty_ca_file_does_not_select_the_system_roots(tmp_path: Path) -> None:
         create_tls_context(str(tmp_path / "ca.pem"))
 
 
-def test_hard_link_to_a_link_of_root_is_refused_in_a_sticky_directory(attacker: Attacker) -> None:
+def test_hard_link_to_a_root_owned_symlink_is_refused_in_a_sticky_directory(attacker: Attacker) -> None:
     os.chown(attacker.home, 0, 0)
     attacker.home.chmod(0o1777)
     (attacker.directory / "link").symlink_to(attacker.victim)
@@ -138,5 +138,5 @@ def test_hard_link_to_a_link_of_root_is_refused_in_a_sticky_directory(attacker: 
         service_paths.read(str(attacker.home / "file"), 100)
 
 
-def test_error_of_the_system_is_not_a_refusal() -> None:
+def test_permission_error_from_the_os_does_not_count_as_a_refusal() -> None:
     assert not files.is_refusal(PermissionError(errno.EPERM, "Vorgang nicht zulässig"))

@@ -123,7 +123,7 @@ def test_a_link_in_the_path_is_refused(root: Path, operation: str, place: str) -
 
 
 @pytest.mark.parametrize("operation", IN_DIRECTORY)
-def test_a_link_of_root_is_followed(root: Path, operation: str) -> None:
+def test_a_root_owned_link_is_followed(root: Path, operation: str) -> None:
     (root / "link").symlink_to("victim")
     IN_DIRECTORY[operation](root / "link" / "sub")
 
@@ -170,7 +170,7 @@ def test_a_planted_file_is_refused(root: Path, operation: str, planted: str) -> 
     before, name = describe(root / "victim"), FILE_NAMES.get(operation, run_lock.LOCK)
     path = root / ("tmp" if "tmp" in planted else "home") / name
     if planted == "hard link":
-        # Root makes this link, which simulates a host with fs.protected_hardlinks=0.
+        # Root creates this link for Mallory, to simulate a host with fs.protected_hardlinks=0.
         os.link(root / "victim/sub/file", path)
     else:
         command = {"symbolic link": "ln -s ../victim/sub/file", "pipe": "mkfifo"}.get(planted, "echo {} >")
@@ -223,7 +223,7 @@ def test_a_rollback_command_that_another_user_controls_is_not_run(root: Path, pl
     if place != "home/roots":
         os.chown(state, MALLORY, MALLORY)
     injector = FaultInjector(root / place, lambda argv: pytest.fail(f"{argv} was run"), systemd=True)
-    with pytest.raises(files.FileError, match="The state holds a command"):
+    with pytest.raises(files.FileError, match="The state file contains the rollback command"):
         injector.roll_back(Fault("logs", "", ["stop"], ["start"], ["check"]), 0)
 
 

@@ -80,6 +80,6 @@ def test_plugins_change_files_only_through_host() -> None:
         "from shutil import copy as duplicate; duplicate(a, b)",
     ],
 )
-def test_a_change_by_name_needs_a_reason(source: str) -> None:
+def test_changing_a_file_through_its_path_needs_a_stated_reason(source: str) -> None:
     assert find_unexplained_changes(source) == [1]
     assert find_unexplained_changes(f"{REASON}it is a test.\n{source}") == []

@@ -129,7 +129,7 @@ def test_fails_if_the_environment_variable_names_no_server(
 
 
 @pytest.mark.parametrize(("wanted", "product"), [("vault", "Vault"), ("openbao", "OpenBao")])
-def test_lab_server_selects_the_product(
+def test_lab_server_variable_selects_the_product(
     place: FakeInstallations, monkeypatch: pytest.MonkeyPatch, wanted: str, product: str
 ) -> None:
     monkeypatch.setenv("LAB_SERVER", wanted)

@@ -255,7 +255,7 @@ def test_the_rollback_restarts_nothing_if_there_is_no_unit(host: Host, monkeypat
     assert host.list_subcommands("systemctl") == []
 
 
-def test_a_run_interrupted_before_the_restart_is_completed(host: Host) -> None:
+def test_the_next_run_restarts_the_service_if_a_run_was_interrupted_before_the_restart(host: Host) -> None:
     host.configure()
     later = time.time() + 60
     os.utime(host.root / "etc/fluent-bit/custodes.env", (later, later))
@@ -286,7 +286,7 @@ def test_nothing_is_restarted_if_there_is_no_unit(host: Host) -> None:
     assert host.list_subcommands("systemctl") == []
 
 
-def test_a_unit_without_fluent_bit_is_refused_but_accepted_in_check_mode(host: Host) -> None:
+def test_a_missing_fluent_bit_binary_is_refused_except_in_check_mode(host: Host) -> None:
     host.verify = (1, "Command /nowhere is not executable: No such file or directory")
     result = host.configure(binary="/nowhere", check_mode=True)
     assert (result["changed"], result["validated"]) == (True, False)

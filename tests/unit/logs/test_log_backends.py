@@ -116,11 +116,11 @@ def test_loki_query_parameters(monkeypatch: pytest.MonkeyPatch) -> None:
         return b'{"data": {"result": []}}'
 
     monkeypatch.setattr(backends, "_fetch", answer)
-    # The clock of the logging host is ahead.
+    # The clock of the logging host is ahead, so the query's time range must include a time in the future.
     future_time = time.time() + 300
     assert not backends.contains_marker(LOKI, MARKER, future_time)
     assert requests[0].startswith('https://loki.example.com:3100/loki/api/v1/query_range?query={job="fluent-bit"} |~ `')
-    # Loki logs the query, and its own log is shipped to it as well.
+    # Loki logs each query and also stores its own log, so a query with the literal marker would find itself.
     assert MARKER not in requests[0]
     start, end = (int(number) / 1e9 for number in re.findall(r"(?:start|end)=(\d+)", requests[0]))
     assert start < future_time < end
@@ -139,7 +139,7 @@ def test_valid_options_are_accepted(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("changed", "message"),
     [
-        ({"url": "loki.example.com:3100"}, "one: url must have the form https://HOST:PORT"),
+        ({"url": "loki.example.com:3100"}, "one: the url option must have the form https://HOST:PORT"),
         ({"url": "ftp://loki.example.com"}, "must have the form"),
         ({"url": "https://loki.example.com:x"}, "must have the form"),
         ({"url": "https://user:pass@loki.example.com"}, "must have the form"),
@@ -152,7 +152,7 @@ def test_valid_options_are_accepted(tmp_path: Path) -> None:
         ({"user": "u", "password": "s3cret-value\n"}, "password has a line break"),
         ({"timeout": 0.0}, "timeout option is 0"),
         ({"ca_cert": "/none/ca.pem"}, "cannot use /none/ca.pem as CA certificates: No such file"),
-        ({"type": "http"}, r"neither url nor query contains {marker}"),
+        ({"type": "http"}, r"neither the url nor the query option has {marker}"),
         ({"type": "http", "query": '{"q": "{marker}'}, "query option is not JSON"),
     ],
 )
@@ -167,7 +167,7 @@ def test_ca_file_without_a_certificate_is_rejected(tmp_path: Path) -> None:
     assert "ca.pem as CA certificates" in get_check_error(LOKI._replace(ca_cert=str(tmp_path / "ca.pem")))
 
 
-def test_duplicate_names_missing_backends_and_invalid_markers() -> None:
+def test_duplicate_names_and_missing_backends_and_invalid_markers_are_refused() -> None:
     assert "Two backends are named one" in get_check_error(LOKI, LOKI)
     assert "backends option is empty" in get_check_error()
     assert "is not a valid marker" in get_check_error(LOKI, marker="a` or `b")

@@ -63,7 +63,7 @@ def test_the_line_matches_the_parser_of_container_logs(tmp_path: Path) -> None:
     assert sent_at > 0
 
 
-def test_links_pipes_and_missing_directories_are_refused(tmp_path: Path) -> None:
+def test_links_and_pipes_and_missing_directories_are_refused(tmp_path: Path) -> None:
     (tmp_path / "link").symlink_to(tmp_path / "shadow")
     os.mkfifo(tmp_path / "pipe")
     reader = os.open(tmp_path / "pipe", os.O_RDONLY | os.O_NONBLOCK)

@@ -32,7 +32,7 @@ def test_the_search_logs_no_line_with_the_marker(
     result = search.fails(backends=[{"name": "f", "type": "file", "url": str(tmp_path / "x")}])
     assert logged
     assert not any(MARKER in line for line in logged)
-    # The operator needs the marker to search manually.
+    # The error message still shows the marker, because the operator needs it to search manually.
     expected = f"f did not return the line {MARKER} within 0 seconds. f responded but did not return the line."
     assert result["msg"].startswith(expected)
 
@@ -44,7 +44,9 @@ def test_no_secret_is_logged_or_printed(capsys: pytest.CaptureFixture[str], logg
     assert "s3cret" not in search.output + "".join(logged)
 
 
-def test_log_marker_logs_only_its_line(capsys: pytest.CaptureFixture[str], tmp_path: Path, logged: list[str]) -> None:
+def test_log_marker_module_logs_only_the_marker_line(
+    capsys: pytest.CaptureFixture[str], tmp_path: Path, logged: list[str]
+) -> None:
     send = Runner(capsys, "log_marker", file=str(tmp_path / "app.log"))
     assert send(check=True)["changed"]
     assert not (tmp_path / "app.log").exists()
@@ -70,7 +72,7 @@ def test_the_default_is_the_journal(capsys: pytest.CaptureFixture[str], monkeypa
     [
         ({"marker": "x` or `"}, "is not a valid marker"),
         ({"backends": []}, "backends option is empty"),
-        ({"backends": [{"name": "x", "type": "loki", "url": "loki"}]}, "url must have the form"),
+        ({"backends": [{"name": "x", "type": "loki", "url": "loki"}]}, "url option must have the form"),
     ],
 )
 def test_invalid_options_are_refused_before_the_first_request(

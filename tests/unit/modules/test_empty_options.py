@@ -56,7 +56,7 @@ def test_refuses_empty_options(name: str) -> None:
 
 ROOT = Path(next(iter(collection.__path__)))
 GUARDED_OPTIONS = {
-    # The condition of the task or an earlier assertion excludes an empty value.
+    # These options are never empty, because of the task's condition or an earlier assertion.
     ("vault_server", "file_path"),
     ("ca_rotation", "name"),
     ("ca_rotation", "common_name"),
@@ -64,7 +64,7 @@ GUARDED_OPTIONS = {
     ("vault_recovery", "token"),
     ("dr_drill", "path"),
     ("monitoring_rules", "path"),
-    # The role uses default(..., true).
+    # The role replaces an empty value with default(..., true).
     ("dr_drill", "name"),
 }
 

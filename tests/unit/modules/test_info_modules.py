@@ -78,11 +78,11 @@ class TestCluster:
         assert (result["changed"], result["leader_address"], result["waiting_for"]) == (False, OTHER, [])
         assert [health["http_status"] for health in result["nodes"]] == [429, 200]
 
-    def test_reports_an_unreachable_node_without_wait_for(self, run: Runner, vault: FakeVault) -> None:
+    def test_reports_an_unreachable_node_without_the_wait_for_option(self, run: Runner, vault: FakeVault) -> None:
         down(vault, URL)
         assert [health["reachable"] for health in run()["nodes"]] == [False, True]
 
-    def test_fails_if_wait_for_is_not_reached(self, run: Runner, vault: FakeVault) -> None:
+    def test_fails_if_the_wait_for_state_is_not_reached(self, run: Runner, vault: FakeVault) -> None:
         assert run(wait_for="serving")["waiting_for"] == []
         node(vault, URL, 503)
         result = run.fails(wait_for="serving")

@@ -53,7 +53,7 @@ class TestOperatorInit:
         assert list(tmp_path.iterdir()) == []
         assert fresh.sent("PUT", "sys/init") == []
 
-    def test_returns_the_keys_to_a_task_with_no_log(self, run: Runner) -> None:
+    def test_returns_the_keys_to_a_task_that_sets_no_log(self, run: Runner) -> None:
         result = run(no_log=True)
         assert (result["output_file"], result["init"]["root_token"]) == (None, "hvs.root")
 

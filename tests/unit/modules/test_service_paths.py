@@ -51,7 +51,7 @@ def test_only_the_last_directory_belongs_to_the_service(attacker: Attacker, dire
     assert read_permissions(path) == (UID, 0o700)
 
 
-def test_own_link_is_followed(directory: Runner, tmp_path: Path) -> None:
+def test_link_of_the_current_user_is_followed(directory: Runner, tmp_path: Path) -> None:
     (tmp_path / "link").symlink_to("disk")
     assert directory.check_and_apply_twice(path=f"{tmp_path}/link/")[1]["path"] == str(tmp_path / "disk")
 

@@ -236,6 +236,6 @@ class TestRestore:
             assert f"{other} {problem}" in applied["nodes_problem"]
 
 
-def test_taken_at_is_in_utc(cluster: FakeVault, capsys: Capture, tmp_path: Path) -> None:
+def test_taken_at_value_is_in_utc(cluster: FakeVault, capsys: Capture, tmp_path: Path) -> None:
     taken_at = for_vault(capsys, "vault_raft_snapshot", dest=str(tmp_path), **LOGIN)()["taken_at"]
     assert datetime.fromisoformat(taken_at).tzinfo == timezone.utc

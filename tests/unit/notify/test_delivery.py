@@ -42,12 +42,12 @@ def test_nothing_is_sent_while_the_log_store_is_ready(world: World) -> None:
     assert world.calls == []
 
 
-def test_always_mode_sends_regardless_of_the_log_store() -> None:
+def test_mode_always_sends_regardless_of_the_log_store() -> None:
     world = World(when="always")
     assert get_counts(world.run(world.event(), store="ready")) == (1, 0, 0, 0)
 
 
-def test_always_mode_keeps_events_until_a_webhook_accepts_them() -> None:
+def test_mode_always_keeps_events_until_a_webhook_accepts_them() -> None:
     world = World(when="always")
     world.replies = {"a": 500, "b": 500}
     world.run(world.event(), store="ready")
@@ -127,7 +127,7 @@ def test_next_destination_gets_events_that_the_previous_one_did_not_accept(world
     assert world.accepted_ids["a"] == []
 
 
-def test_all_mode_sends_each_event_once_to_every_destination() -> None:
+def test_mode_all_sends_each_event_once_to_every_destination() -> None:
     world = World(to="all")
     world.replies["b"] = 503
     assert get_counts(world.run(world.event())) == (1, 1, 0, 0)
@@ -262,7 +262,7 @@ def test_one_invalid_event_does_not_block_the_others(world: World) -> None:
     assert list_findings(world) == [("delivery.rejected", "a")]
 
 
-def test_wrong_token_costs_one_request_per_batch(world: World) -> None:
+def test_wrong_token_causes_only_one_request_per_batch(world: World) -> None:
     world.replies["a"] = 401
     world.run(*[world.event() for _number in range(100)])
     assert [name for name, _ids in world.calls] == ["a", "a", "b", "b"]
@@ -322,7 +322,7 @@ def test_rejected_reports_about_refusals_do_not_cause_an_endless_loop() -> None:
 
 
 @pytest.mark.parametrize("reply", [408, 429, 500, 503, 301, "hang", "refuse"])
-def test_temporary_failure_causes_back_off(reply: Any) -> None:
+def test_temporary_failure_causes_a_backoff(reply: Any) -> None:
     world = World(("a",))
     world.replies["a"] = reply
     assert get_counts(world.run(world.event(), advance_seconds=1)) == (0, 1, 0, 0)
@@ -335,7 +335,7 @@ def test_temporary_failure_causes_back_off(reply: Any) -> None:
     assert world.accepted_ids["a"] == ["e1"]
 
 
-def test_back_off_doubles_up_to_half_an_hour_and_is_reset_by_a_success() -> None:
+def test_backoff_doubles_up_to_half_an_hour_and_is_reset_by_a_success() -> None:
     world = World(("a",))
     world.replies["a"] = 500
     waits = []
@@ -352,7 +352,7 @@ def test_back_off_doubles_up_to_half_an_hour_and_is_reset_by_a_success() -> None
     assert world.run(world.event(), advance_seconds=0)["destinations"]["a"]["retry_in"] == 60
 
 
-def test_back_off_has_full_jitter() -> None:
+def test_backoff_has_full_jitter() -> None:
     ceilings = []
     world = World(("a",))
     world.replies["a"] = 500
@@ -369,7 +369,7 @@ def test_back_off_has_full_jitter() -> None:
 
 
 @pytest.mark.parametrize(("asked", "waited"), [(600, 600), (86400, 3600)])
-def test_retry_after_is_respected_up_to_an_hour(asked: float, waited: float) -> None:
+def test_retry_after_header_is_respected_up_to_an_hour(asked: float, waited: float) -> None:
     world = World(("a",))
     world.replies["a"] = Response(429, b"", asked)
     world.run(world.event(), advance_seconds=waited - 10)
@@ -378,7 +378,7 @@ def test_retry_after_is_respected_up_to_an_hour(asked: float, waited: float) -> 
     assert world.run()["waiting"] == 0
 
 
-def test_short_retry_after_is_awaited_within_the_delivery() -> None:
+def test_delivery_waits_if_the_retry_after_delay_is_short() -> None:
     replies = [Response(429, b"", 1), Response(429, b"", 2), Response(200)]
     world = World(("a",))
     world.replies["a"] = lambda _ids: replies.pop(0)
@@ -387,7 +387,7 @@ def test_short_retry_after_is_awaited_within_the_delivery() -> None:
     assert 3 <= world.now - before < 4
 
 
-def test_short_retry_after_is_awaited_at_most_three_times() -> None:
+def test_delivery_waits_for_a_short_retry_after_delay_at_most_three_times() -> None:
     world = World(("a",))
     world.replies["a"] = Response(429, b"", 0)
     assert get_counts(world.run(world.event())) == (0, 1, 0, 0)
@@ -511,7 +511,7 @@ def test_number_of_expected_resolved_events_is_limited(world: World, monkeypatch
 # Reports
 
 
-def test_report_findings_and_spool_contain_no_secrets(world: World) -> None:
+def test_no_secret_is_in_the_report_or_the_findings_or_the_spool(world: World) -> None:
     world.replies = {"a": "refuse", "b": 401}
     world.run(world.event())
     problems = {name: state["problem"] for name, state in world.report["destinations"].items()}

@@ -35,7 +35,7 @@ def authority(tmp_path_factory: pytest.TempPathFactory) -> Authority:
 
 @contextmanager
 def assert_ends_in_time() -> Iterator[None]:
-    """Check that the deadline ended the request, not the server. A machine under load may be a few seconds late."""
+    """Check that the deadline, not the server, ended the request. A machine under load may be a few seconds late."""
     started = time.monotonic()
     yield
     assert time.monotonic() - started < HANG_SECONDS / 2
@@ -378,7 +378,7 @@ def test_error_names_the_proxy_that_refused(authority: Authority) -> None:
         ("²", None),
     ],
 )
-def test_retry_after_is_a_number_or_a_date(value: str, seconds: float | None) -> None:
+def test_retry_after_header_is_a_number_or_a_date(value: str, seconds: float | None) -> None:
     assert transport._parse_retry_after(value) == seconds
 
 

@@ -216,7 +216,7 @@ def test_survivors_that_an_earlier_run_stopped_are_not_lost() -> None:
     assert decision.seal_type == "shamir"
 
 
-def test_lost_nodes_only_rejoin_once_the_survivors_have_a_leader() -> None:
+def test_only_the_rejoin_remains_if_the_survivors_already_have_a_leader() -> None:
     decision = plan(cluster("active", "sealed", "dead"), LOST, EARLIER_PLAN)
     assert (decision.action, decision.to_reset, decision.to_rejoin) == (REJOIN, ["vault-3"], ["vault-2", "vault-3"])
     # A node that has joined can become the leader later.

@@ -34,7 +34,7 @@ def lock(holder: dict[str, Any], *results: dict[str, Any], **options: Any) -> di
     return lock_cluster(holder, results=results, **arguments)
 
 
-def test_error_names_the_holder_the_nodes_and_a_solution() -> None:
+def test_error_names_the_holder_and_the_nodes_and_suggests_a_solution() -> None:
     other = make_holder("5d0c1f7a", since="2026-11-24T03:00:00+00:00")
     held_locks = [{**LOCKED, "item": host, "locked": False, "other_holder": other} for host in ("vault-2", "vault-3")]
     with pytest.raises(RecoveryError) as caught:

@@ -148,7 +148,7 @@ class TestStart:
         assert (result["resumed"], "restore" in result["journal"]) == (resumed, resumed)
         archived_journal = directory / "journal-20261124T030000Z.json"
         assert archived_journal.exists() is (writes and not resumed)
-        # The keys stay, because only they show which cluster they belong to.
+        # The keys stay, because only the keys themselves can identify their cluster.
         assert (directory / INIT_FILE).exists()
         assert (
             read_json(archived_journal if archived_journal.exists() else directory / JOURNAL_FILE)["restore"] == "done"
@@ -227,7 +227,7 @@ class TestStep:
         assert recovery.step("Read", {}, {"secrets": secrets}, time_at(14))["journal"]["readable_at"] is None
 
     @pytest.mark.parametrize("secrets", [[], [READABLE_CANARY, UNREADABLE_CANARY]])
-    def test_later_failed_read_clears_readable_at(self, recovery: Recovery, secrets: list[Any]) -> None:
+    def test_readable_at_is_cleared_if_a_later_read_fails(self, recovery: Recovery, secrets: list[Any]) -> None:
         recovery.start(NODES, START)
         recovery.step("Read", {}, {"secrets": [READABLE_CANARY]}, time_at(14))
         assert recovery.step("Other", {}, {"restore": "done"}, time_at(15))["journal"]["readable_at"] is not None

@@ -199,7 +199,7 @@ class TestContinue:
 
 
 class TestRefusal:
-    def test_error_has_all_reasons(self, vault: FakeVault, run: Any, tmp_path: Path) -> None:
+    def test_error_lists_all_reasons(self, vault: FakeVault, run: Any, tmp_path: Path) -> None:
         node(vault, URL, 200)
         down(vault, OTHER)
         with pytest.raises(RecoveryError, match=r"Cannot recover this cluster:\n- ") as caught:

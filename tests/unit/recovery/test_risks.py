@@ -168,6 +168,6 @@ def test_recovery_stops_unless_an_audit_device_works(other_device: str | None, s
     assert find_risks(recorded(audit_devices=[{}, {}]), hosts, {}, NOW)[0].stops is stops
 
 
-def test_missed_keys_are_not_explained_with_guesses() -> None:
+def test_failure_to_load_the_restored_keys_is_not_explained_with_guesses() -> None:
     problem = "https://vault-3:8200 failed to load the restored keys and cannot decrypt its data."
     assert explain_failure(problem, KMS, [{"item": "the nodes"}]) == problem

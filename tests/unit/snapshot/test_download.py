@@ -196,7 +196,9 @@ def test_killed_run_does_not_leave_the_manifest_of_the_previous_snapshot(
     assert read_manifest(path) is None
 
 
-def test_error_for_a_manifest_says_that_the_snapshot_is_complete(cluster: FakeVault, dest: Path) -> None:
+def test_error_says_that_the_snapshot_is_complete_if_the_manifest_cannot_be_written(
+    cluster: FakeVault, dest: Path
+) -> None:
     manifest_path(dest / "x.snap").mkdir()
     with pytest.raises(FileError, match="was written and verified, but its manifest could not be written"):
         download(cluster, dest / "x.snap")

@@ -125,7 +125,7 @@ class TestLatest:
         assert (fetched.copy.entry.name, fetched.copy.store.label) == (new, "b")
         assert [rejection["store"] for rejection in fetched.rejected] == ["a"]
 
-    def test_previous_is_the_second_newest_valid_snapshot(self, store: MemoryStore, tmp_path: Path) -> None:
+    def test_previous_selects_the_second_newest_valid_snapshot(self, store: MemoryStore, tmp_path: Path) -> None:
         other = MemoryStore("b")
         names = [add(store, NOW - day * DAY, 10 - day) for day in range(4)]
         add(other, NOW - DAY, 9)
@@ -228,7 +228,7 @@ class TestByTime:
         assert run_fetch(tmp_path, store, name=name).copy.entry.name == names[1]
 
     def test_refuses_a_time_without_a_time_zone(self, store: MemoryStore, tmp_path: Path) -> None:
-        """Interpreted as UTC, a local time east of Greenwich would select a snapshot that is too new."""
+        """If a local time east of Greenwich were read as UTC, the selected snapshot would be too new."""
         add(store, NOW)
         with pytest.raises(SnapshotError, match="has no time zone"):
             run_fetch(tmp_path, store, name="2026-11-23 15:00")

@@ -94,7 +94,7 @@ def test_forged_index_is_rejected(directory: Path, tmp_path: Path) -> None:
     assert "its Raft index is 10, but its manifest has 30" in result.rejected[0]["problem"]
 
 
-def test_lower_index_without_an_original_is_only_a_warning(directory: Path, tmp_path: Path) -> None:
+def test_renamed_old_snapshot_causes_only_a_warning_if_the_original_is_deleted(directory: Path, tmp_path: Path) -> None:
     copy_old(directory, NEW, **EDITED)
     (directory / OLD).unlink()
     result = fetch([FilesystemStore(str(directory))], "latest", tmp_path, 3, NOW)

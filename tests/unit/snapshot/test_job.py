@@ -137,7 +137,9 @@ class TestPermanentRefusals:
         assert len(report.destinations[0]["pruned"]) == 10
 
     @pytest.mark.parametrize(("error", "checksum"), [(RefusedError, None), (RefusedError, False), (FileError, True)])
-    def test_other_failed_read_backs_fail_the_run(self, world: World, error: Any, checksum: bool | None) -> None:
+    def test_unreadable_copy_fails_the_run_unless_the_read_was_refused_and_the_checksum_matches(
+        self, world: World, error: Any, checksum: bool | None
+    ) -> None:
         world.store("a").errors["reader"] = error("unreadable")
         world.store("a").checksum = lambda: checksum
         assert world.run(read_back_every=1).result == "failed"

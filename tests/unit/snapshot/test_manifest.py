@@ -144,7 +144,7 @@ def test_refuses_a_manifest_without_a_valid_checksum(snapshot: Path, sha256: str
         (None, False),
     ],
 )
-def test_does_not_trust_the_type_shamir_of_old_versions(version: str | None, doubtful: bool) -> None:
+def test_does_not_trust_the_seal_type_shamir_from_old_versions(version: str | None, doubtful: bool) -> None:
     assert known_seal_type({"seal_type": "shamir", "vault_version": version}) == (None if doubtful else "shamir")
     assert known_seal_type({"seal_type": "awskms", "vault_version": version}) == "awskms"
     assert known_seal_type({}) is None

@@ -110,7 +110,9 @@ class TestPreconditions:
         assert vault.seen == []
 
     @pytest.mark.parametrize("code", [429, 503, 501])
-    def test_does_not_send_without_a_leader(self, vault: FakeVault, path: Path, clock: Clock, code: int) -> None:
+    def test_does_not_send_the_snapshot_without_a_leader(
+        self, vault: FakeVault, path: Path, clock: Clock, code: int
+    ) -> None:
         node(vault, URL, code)
         vault.on("GET", "sys/storage/raft/autopilot/state", errors(), 404)
         vault.clear("GET", "sys/leader", URL)

@@ -74,7 +74,7 @@ def test_completes_without_checksums_if_necessary(client: Any, stub: Stubber, mo
 
 
 @pytest.mark.parametrize("signal", [{"IsTruncated": True}, {"MaxKeys": 1}])
-def test_continues_a_listing_without_a_token(client: Any, stub: Stubber, signal: dict[str, Any]) -> None:
+def test_continues_a_listing_that_has_no_continuation_token(client: Any, stub: Stubber, signal: dict[str, Any]) -> None:
     stub.add_response("list_objects_v2", {"Contents": [make_entry("a.snap")], **signal})
     request = {"Bucket": "backups", "Prefix": "eu/", "Delimiter": "/", "Marker": "eu/a.snap"}
     stub.add_response("list_objects", {"Contents": [make_entry(NAME)], "IsTruncated": False}, request)
@@ -130,7 +130,7 @@ def test_distinguishes_a_missing_lock_from_an_unreadable_lock(client: Any, stub:
         store.check_protection(NAME)
 
 
-def test_archived_object_is_a_refusal(client: Any, stub: Stubber) -> None:
+def test_reading_an_archived_object_raises_refused_error(client: Any, stub: Stubber) -> None:
     stub.add_client_error("get_object", "InvalidObjectState", http_status_code=403)
     with pytest.raises(RefusedError), make_store(client).reader(NAME):
         pass

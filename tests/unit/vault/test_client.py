@@ -222,7 +222,7 @@ class TestRetries:
 
 
 class TestResponses:
-    def test_no_content_is_an_empty_object(self, vault: FakeVault) -> None:
+    def test_response_without_content_becomes_an_empty_object(self, vault: FakeVault) -> None:
         vault.on("POST", "x", status=204)
         assert vault.client().request("POST", "x") == {}
 
@@ -248,11 +248,11 @@ class TestResponses:
             vault.client("http://vault-1:8200").status("sys/health")
 
     @pytest.mark.parametrize(("status", "message"), [(404, ""), (403, "permission denied"), (503, "Vault is sealed")])
-    def test_optional_returns_none_for_a_refused_request(self, vault: FakeVault, status: int, message: str) -> None:
+    def test_optional_request_returns_none_if_it_is_refused(self, vault: FakeVault, status: int, message: str) -> None:
         vault.on("GET", "x", errors(message), status)
         assert vault.client().get_optional("x") is None
 
-    def test_optional_raises_for_an_unreachable_server(self, vault: FakeVault) -> None:
+    def test_optional_request_raises_if_the_server_is_unreachable(self, vault: FakeVault) -> None:
         vault.on("GET", "x", raises=refused()).on("GET", "y", {"data": 1})
         with pytest.raises(VaultUnreachableError):
             vault.client().get_optional("x")

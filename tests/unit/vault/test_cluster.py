@@ -166,7 +166,7 @@ class TestRead:
         state = read_cluster([vault.client(token="hvs.t")])
         assert (state.peers, state.autopilot) == (None, None)
 
-    def test_error_for_the_peers_does_not_hide_the_nodes(self, vault: FakeVault) -> None:
+    def test_nodes_are_returned_even_if_the_peers_cannot_be_read(self, vault: FakeVault) -> None:
         node(vault, URL, 200)
         vault.on("GET", "sys/storage/raft/configuration", errors("namespace is sealed"), 503)
         vault.on("GET", "sys/storage/raft/autopilot/state", errors("namespace is sealed"), 503)
@@ -296,7 +296,7 @@ class TestPeers:
     def configuration(self, count: int) -> dict[str, Any]:
         return {"data": {"config": {"servers": [PEER] * count}}}
 
-    def test_zero_peers_need_no_request(self, vault: FakeVault) -> None:
+    def test_waiting_for_zero_peers_sends_no_request(self, vault: FakeVault) -> None:
         wait_for_peers(vault.client(token="hvs.t"), 0, 0)
         assert vault.seen == []
 

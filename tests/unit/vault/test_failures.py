@@ -219,7 +219,7 @@ def test_reports_an_invalid_proxy() -> None:
         assert "secret" not in str(error)
 
 
-def test_request_through_a_proxy_may_have_arrived() -> None:
+def test_failed_request_through_a_proxy_is_not_treated_as_unsent() -> None:
     for exception in (make_disconnect_error(), silent(), reset()):
         _error, unsent = from_exception(exception, "POST", "http://v", "/v1/x", 5.0, proxied=True)
         assert unsent is False

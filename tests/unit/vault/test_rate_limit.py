@@ -28,7 +28,9 @@ QUOTA = errors('request path "login": rate limit quota exceeded')
         ("Sun, 06 Nov 1994 08:49:37 GMT", [1] * 90),
     ],
 )
-def test_write_waits_as_requested_up_to_a_limit(vault: FakeVault, retry_after: str, expected: list[int]) -> None:
+def test_write_request_waits_as_long_as_the_server_asks_up_to_a_limit(
+    vault: FakeVault, retry_after: str, expected: list[int]
+) -> None:
     slept: list[float] = []
     vault.on("POST", "login", QUOTA, 429, headers={"Retry-After": retry_after})
     with pytest.raises(VaultRateLimitError, match="credentials were not checked"):

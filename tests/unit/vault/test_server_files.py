@@ -209,7 +209,7 @@ def test_diff_hides_secrets(host: Host) -> None:
     ]
 
 
-def test_diff_omits_a_configuration_from_another_author(host: Host) -> None:
+def test_diff_omits_a_configuration_that_the_role_did_not_write(host: Host) -> None:
     host.apply(config='storage "postgresql" { connection_url = "postgres://vault:s3cret@db" }\n')
     managed = "# Managed by Ansible (role custodes.security_dr.vault_server).\nui = true\n"
     (diff,) = host.apply(check=True, config=managed).diff

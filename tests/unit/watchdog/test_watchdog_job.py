@@ -237,7 +237,7 @@ def test_undelivered_event_is_sent_later(world: World) -> None:
     assert [event["state"] for event in world.received] == ["new"]
 
 
-def test_refused_alert_fails_the_runs_during_the_outage(world: World) -> None:
+def test_runs_fail_during_the_outage_if_the_webhook_refused_the_alert(world: World) -> None:
     world.unreachable, world.webhook_status = "9093", 401
     reports = [world.run_watchdog() for _iteration in range(6)]
     refusal = "The webhook pager refused 1 alert (HTTP 401)."

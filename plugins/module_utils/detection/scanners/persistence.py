@@ -133,8 +133,8 @@ def scan(reader: Reader, options: Options) -> Inventory:
         _scan_home(reader, inventory, home.rstrip("/"))
     _scan_custom_key_files(reader, inventory, host_accounts.accounts)
     visited: set[tuple[str, int]] = set()
-    # Scan nested directories before their parents. Otherwise they would be marked as visited, and their own
-    # subdirectories would be skipped.
+    # If one configured directory is inside another, scan the inner one first. Otherwise, the scan of the outer
+    # directory would mark the inner one as visited, and the inner one's subdirectories would be skipped.
     for path in sorted(
         options.setuid_directories,
         key=lambda directory: _contains_other_directory(directory, options.setuid_directories),

@@ -29,7 +29,7 @@ MAX_NAMESPACES = 128
 
 _DELETED = " (deleted)"
 _MEMFD = "/memfd:"
-# Until its exec, the container runtime's first process runs from a copy of itself in memory (CVE-2019-5736).
+# Until it calls exec, a container's first runc process runs from a copy of itself in memory (CVE-2019-5736).
 _RUNC_EXE, _RUNC_NAME_PREFIX = "/memfd:runc_cloned:/proc/self/exe (deleted)", "runc:["
 # fmt: off
 _TEXT_TOOLS = frozenset(f"/usr/bin/{name}" for name in (

@@ -62,7 +62,10 @@ class _UnitFile(NamedTuple):
 
 
 def scan(reader: Reader) -> Inventory:
-    """Return all units. Timers and their units get the rule TIMER, all others UNIT. Use `reader.run_once`."""
+    """Return all units. Call this through `reader.run_once`.
+
+    Timers and the units that they start get the rule TIMER. All other units get the rule UNIT.
+    """
     inventory = empty_inventory()
     unit_files: list[_UnitFile] = []
     visited: set[tuple[str, int]] = set()
@@ -115,7 +118,7 @@ def _scan_subdirectory(
 
 
 def _find_timer_targets(reader: Reader, inventory: Inventory, unit_files: list[_UnitFile]) -> set[str]:
-    """Return the names of the units that timers start: the named units, and services with the timer's own name."""
+    """Return the names of the units that timers start: each Unit= value, and the service with the timer's name."""
     timer_targets = set()
     for file in unit_files:
         if not file.unit.endswith(".timer"):
@@ -134,7 +137,7 @@ def _get_template_name(name: str) -> str:
 
 
 def _add(reader: Reader, inventory: Inventory, file: _UnitFile, rule: str, unit_directories: set[str]) -> None:
-    """Add the item. A link to another scanned unit is recorded without content, because that unit is its own item."""
+    """Add the item. For a link to another scanned unit, omit the content, because that unit is recorded separately."""
     path, follow = f"{file.directory}/{file.entry.name}", file.follow
     if follow and file.entry.is_symlink():
         try:
@@ -143,6 +146,7 @@ def _add(reader: Reader, inventory: Inventory, file: _UnitFile, rule: str, unit_
             directory = ""
         follow = directory not in unit_directories
     if reader.is_foreign(file.directory, file.entry):
-        # A user's link must not change the rule of another's file. All other rules take precedence over UNIT.
+        # A user must not be able to change the rule of another user's file by linking to it. Keep the existing rule,
+        # or use UNIT, which has the lowest precedence.
         rule = inventory.items[path].rule if path in inventory.items else UNIT
     reader.add_entry(inventory, path, file.entry, rule, follow=follow)
