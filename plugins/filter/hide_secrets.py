@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import Redactor, hide_in_file
+from ansible_collections.custodes.security_dr.plugins.module_utils.command_output import hide_in_output
 from ansible_collections.custodes.security_dr.plugins.module_utils.text import escape_message
 
 DOCUMENTATION = r"""
@@ -17,6 +17,7 @@ short_description: Hide the recognized secrets in a message
 version_added: 1.0.0
 description:
   - Roles use this filter to report why a task with C(no_log) failed.
+  - In the trace of a shell (C(set -x)), the filter hides all arguments.
   - The filter also escapes control characters, so that the message cannot control a terminal.
 author: the custodes.security_dr authors (@custodes)
 options:
@@ -44,7 +45,7 @@ _value:
 
 def hide_secrets(message: str, options: Any = None) -> str:
     """Return the message without recognized secrets, and without the secrets that are inside `options`."""
-    return escape_message(hide_in_file(Redactor(options).text(str(message)), is_message=True))
+    return escape_message(hide_in_output(str(message), options))
 
 
 class FilterModule:

@@ -5,11 +5,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+
 from .text import escape_message
 
 
 class CustodesError(Exception):
     """An error whose message states the operation, its target, the response, any changes made, and the next step."""
+
+    fields: Mapping[str, bool] = {}
+    """Added to the result of the failed module. A role must decide by these, because a message quotes outside text."""
 
     def __str__(self) -> str:
         """Return the message without control characters, because it often quotes a server or a file."""

@@ -175,7 +175,7 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         try:
             result = action()
         except CustodesError as error:
-            self.fail_json(msg=str(error), error_type=type(error).__name__)
+            self.fail_json(msg=str(error), error_type=type(error).__name__, **error.fields)
         except Exception as error:
             # Ansible prints the message of an unexpected exception without masking anything.
             redactor = Redactor({"options": self.params, "secrets": list(self.no_log_values)})

@@ -11,7 +11,6 @@ host names and ``true``. Instead, the invocation shows only the values that are 
 from __future__ import annotations
 
 import base64
-import json
 import re
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
@@ -19,59 +18,18 @@ from itertools import takewhile
 from typing import Any, NamedTuple
 from urllib.parse import unquote
 
+from . import secret_patterns as patterns
+from .host.untrusted import load_json
+from .secret_patterns import skip
+
 HIDDEN = "(hidden)"
 MIN_SECRET_LENGTH = 4
 """A shorter value is not masked in messages, because it would match parts of ordinary words."""
 
-# The patterns are compiled on demand, because most runs need only a few of them.
-_CONFIDENTIAL_NAME = (
-    r"(?i)(?!cert_auth_private_key\Z)"  # This option holds a path.
-    r"(?:.*[_.-])?(?:\w*password|passwd|pass|passphrase|pwd|secret[_-]id|\w*token|jwt|pin|"
-    r"credentials|authorization|cookie|"
-    # These are the credential headers of vendors.
-    r"x-[\w-]*(?:key|auth)|x-honeycomb-team|uptrace-dsn|(?:app|application|license|subscription)-key|"
-    # In an Alertmanager receiver, options such as url_secret hold the name of a secret.
-    r"(?<!url_)(?<!key_)(?<!token_)(?<!password_)secret|"
-    r"(?:api|auth|secret|private|current|previous|routing|service|account|shared|secret[_-]access)[_-]?key)"
-    r"|secrets|SetCredential"
-)
-_CONFIDENTIAL_PARAMETER = r"(?i)(?:.*[_.-])?(?:key|sig|signature|auth|code|secret)"
-_ID_HEADER = r"(?i)(?:id|tenant|host)\Z"
-_URL = r"""\b[A-Za-z][A-Za-z0-9+.-]{0,20}://[^\s"'<>]+"""
-_HOST = r"(?:[\w.-]*|\[[\w:.%]+\])(?::\d+)?"
-_URL_OPTION = r"(?:.*_)?(?:urls?|uri|proxy|proxies|nodes|address|endpoint)"
-_ORDINARY_SEGMENT = r"(?=.{0,15}\Z)[a-z._-]*\d{0,2}|\{\w+\}"
-_TOKEN = (
-    r"\bhv[sbr]\.[\w-]+|\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b"  # noqa: S105 - a pattern
-    r"|(?<![A-Za-z0-9])(?=[A-Za-z]*\d)(?=\d*[A-Za-z])[A-Za-z0-9]{20,}"
-)
-_VAULT_TOKEN = r"\bhv[sbr]\.(?=[\w-]{0,40}[A-Z])[\w-]{20,}"  # noqa: S105 - a pattern
-# A key share is 32 or 33 bytes in Base64. The capital letters distinguish it from a path.
-_KEY_SHARE = r"(?<![\w.+/-])(?=(?:[a-z\d+/]{0,40}[A-Z]){5})[A-Za-z\d+/]{43}[A-Za-z\d+/=](?![\w.+/=-])"
-_PRIVATE_KEY = r"(?s)-----BEGIN [A-Z ]*PRIVATE KEY-----.*?(?:-----END [A-Z ]*PRIVATE KEY-----|\Z)"
-_SCHEME = r"(?i:bearer|basic|token|geniekey|apikey|splunk)"
-# In escaped JSON, a value ends at the first quote that has the same escaping as its opening quote.
-_ESCAPED_VALUE = r'(\\{1,15})"((?:\1\\\1[\\"]|.)*?)(?=\1"|\n|\Z)'
-_JSON_ESCAPE = r'\\(?:["\\/nrt]|u[0-9A-Fa-f]{4})'
-_VALUE = rf"""(?:{_ESCAPED_VALUE}|"((?:[^"\\\n]|\\.)*)"|'([^'\n]*)'|(?:{_SCHEME} +)?([^\s"'&,;]+))"""
-# A value that matches is not a secret: it names a file or a variable, or begins a nested structure.
-_INDIRECT_VALUE = r"""(?:[\\"']*\$|[%@{\[]).*|(~|\.\.?)?(/[\w.-]+)+|null|true|false"""
-# The match ends before the value, so that the search also finds the inner assignment of Environment=TOKEN=value.
-_ASSIGNMENT = r"""(?<![\w.-])([\w.-]{1,80})(?:(?:\\*["'])?[ \t]*[=:][ \t]*|(?<=\w)[ \t]+)"""
-_BLOCK_SCALAR = r"(?m)^(( *)(?:- )?([\w.-]{1,80}): *[|>][+-]?\n)(?:\2 .*\n?|\n)+"
-# The meaning of a short option depends on the program: -p is also a port, or the beginning of -print.
-_ARGUMENTS = r"(?: +[^\s;|&]+){0,40}?"
-_PASSWORD_OPTION = (
-    rf"(?<![\w.-])(?:(?:mysql\w*|mariadb[\w-]*|7z[ar]?){_ARGUMENTS} +(?:-p|(?='-p))|sshpass +-p *"
-    rf"|(?:mongo\w*|(?:docker|podman|helm registry|oc|az) login){_ARGUMENTS} +-p *"
-    rf"|(?:redis|valkey)-cli{_ARGUMENTS} +-a +|ldap[a-z]+{_ARGUMENTS} +-w *|(?:ipmitool|sqlcmd){_ARGUMENTS} +-P *"
-    rf"""|curl{_ARGUMENTS} +-[fiksLSv]*[uU] *(?=\w)[^\s:]+:)(?:'(?:-p)?([^']*)'|"([^"]*)"|([^\s"']+))"""
-)
-_ATTACHED_PASSWORD = r"""(?<!\S)-p["']?(?!(?:[a-z-]*|[\d:.]+);?(?!\S)|[$/])([^\s"']+)"""  # noqa: S105 - a pattern
 _REFERENCE = ("env://", "file://", "${", HIDDEN)
 _COMMAND_OPTIONS = frozenset({"command", "commands"})
 _OPAQUE_OPTIONS = _COMMAND_OPTIONS | {"query", "role_id", "config", "validation_config", "extra_config", "unit"}
-_RESULT_OPTIONS = frozenset({"snapshot", "node_checks", "earlier_plan", "endpoint_scan", "facts", "detail"})
+_RESULT_OPTIONS = {"snapshot", "node_checks", "earlier_plan", "origin_responses", "endpoint_scan", "facts", "detail"}
 """Options that hold the result of another module. There, a key such as ``token`` names a mount or a count."""
 _TEXT_RESULTS = frozenset({"msg", "exception", "problem", "problems", "summary", "description", "diff"})
 
@@ -91,7 +49,7 @@ class _Url(NamedTuple):
         scheme = match[0] if (match := re.match(r"[\w+.-]+://", url)) else ""
         rest, end = url[len(scheme) :], 0
         authority = re.split(r"[/?#]", rest)[0]
-        if "@" in rest and not re.fullmatch(_HOST, authority):
+        if "@" in rest and not re.fullmatch(patterns.HOST, authority):
             end = (authority if "@" in authority else rest).rindex("@") + 1
         # In user:123/word@host and user:a@b/word@host, the beginning of the password looks like a port or a host.
         match = re.match(r"[^/?#:\[]*:[^/?#]*/(?![a-z._-]*\d{0,2}/)[^?#]*[^/?#]@", rest)
@@ -114,7 +72,7 @@ def hide_url(url: str) -> str:
 
 def looks_like_token(text: str) -> bool:
     """Return whether the text contains a Vault token, a UUID, or 20 or more mixed letters and digits in a row."""
-    return bool(re.search(_TOKEN, text))
+    return bool(re.search(patterns.TOKEN, text))
 
 
 def find_inline_secrets(value: Any, name: str = "") -> list[str]:
@@ -124,7 +82,7 @@ def find_inline_secrets(value: Any, name: str = "") -> list[str]:
         value: text, a command as a list of strings, or nested lists and dictionaries.
         name: the name of `value`, with which each location begins.
     """
-    return sorted({".".join(filter(None, path)) for path, text in _walk(value, (name,)) if _find_secrets(path, text)})
+    return sorted({".".join(filter(None, path)) for path, text in _walk(value, (name,)) if find_secrets(path, text)})
 
 
 def describe_options(spec: Mapping[str, Mapping[str, Any]], params: Mapping[str, Any]) -> dict[str, Any]:
@@ -148,7 +106,7 @@ def _describe(name: str, rule: Mapping[str, Any], value: Any) -> Any:
         return [_describe(name, rule, item) for item in value]
     if isinstance(value, Mapping):
         return describe_options(rule["options"], value) if rule.get("options") else HIDDEN
-    if "dict" in (rule.get("type"), rule.get("elements")) or re.search(rf"[\s,=]|{_VAULT_TOKEN}", str(value)):
+    if "dict" in (rule.get("type"), rule.get("elements")) or re.search(rf"[\s,=]|{patterns.VAULT_TOKEN}", str(value)):
         return HIDDEN
     return hide_url(value) if isinstance(value, str) and _is_url(name, value) else value
 
@@ -163,9 +121,9 @@ class Redactor:
         for path, text in _walk(options, ("",)):
             if _RESULT_OPTIONS.intersection(path[:2]):
                 continue
-            secrets = _find_secrets(path, text)
+            secrets = find_secrets(path, text)
             if _COMMAND_OPTIONS.intersection(path):
-                secrets += re.findall(_TOKEN, text) + re.findall(_ATTACHED_PASSWORD, text)
+                secrets += re.findall(patterns.TOKEN, text) + re.findall(patterns.ATTACHED_PASSWORD, text)
             for url in _find_urls(path[-1], text):
                 secrets += self._add_url(url)
             for secret in secrets:
@@ -179,7 +137,7 @@ class Redactor:
         if len(url.query) > 1:
             self._in_data[url.query] = f"{url.query[0]}{HIDDEN}"
         # Roles need the complete paths of the URLs that modules return, so a path is hidden only in messages and diffs.
-        segments = [segment for segment in url.path.split("/") if not re.fullmatch(_ORDINARY_SEGMENT, segment)]
+        segments = [segment for segment in url.path.split("/") if not re.fullmatch(patterns.ORDINARY_SEGMENT, segment)]
         # A message may shorten a URL, so search for the URL only up to the beginning of its secret part.
         if url.host and (segments or url.query):
             start = url.path.index(segments[0]) if segments else len(url.path)
@@ -205,8 +163,8 @@ class Redactor:
         text = re.sub(r"((?i:basic) +)?([A-Za-z0-9+/]{6,})={0,2}", self._hide_basic_credentials, text)
         for beginning, replacement in self._url_beginnings.items():
             text = re.sub(rf"{re.escape(beginning)}[^\s\"']*(?<![.,:;)])", replacement.replace("\\", ""), text)
-        text = re.sub(_VAULT_TOKEN, HIDDEN, _replace(text, self._in_text))
-        text = re.sub(_URL, lambda url: _hide_user_info(_Url.parse(url[0])), text)
+        text = re.sub(f"{patterns.VAULT_TOKEN}|{patterns.REJECTED_HEADER}", HIDDEN, _replace(text, self._in_text))
+        text = re.sub(patterns.URL, lambda url: _hide_user_info(_Url.parse(url[0])), text)
         return re.sub(r"(?<=://)[^\s/\"']+@", f"{HIDDEN}@", text)
 
     def result(self, value: Any, key: str = "") -> Any:
@@ -218,9 +176,7 @@ class Redactor:
         if key == "values":
             return value  # These are the secrets that a task with no_log has asked vault_secret_info for.
         if isinstance(value, Mapping):
-            return {
-                self.result(name): self.result(item, key if key == "diff" else name) for name, item in value.items()
-            }
+            return {self.result(name): self.result(item, _get_child_key(key, name)) for name, item in value.items()}
         if isinstance(value, (list, tuple)):
             return [self.result(item, key) for item in value]
         if not isinstance(value, str):
@@ -231,19 +187,22 @@ class Redactor:
         return self.text(value) if key in _TEXT_RESULTS else _replace(value, self._in_data)
 
 
+def _get_child_key(key: str, name: str) -> str:
+    # Only the top-level diff has the content of files. A server may use the same name, and `hide_in_file` is slow.
+    return key if key == "diff" else "msg" if key and (not name or name == "diff") else name
+
+
 def hide_in_file(content: str, *, is_message: bool = False) -> str:
     """Return the content of a configuration file without private keys, assigned secrets and credentials in URLs.
 
     If `is_message` is true, the cause of an error is not hidden, as in ``cannot create token: permission denied``.
     """
-    content = re.sub(_BLOCK_SCALAR, _hide_block_scalar, re.sub(_PRIVATE_KEY, HIDDEN, content))
-    spans = sorted(span for span, secret in _find_assignments(content, quotes_are_literal=True))
-    for start, end in reversed(spans):
-        if is_message and re.match(r": [a-z]+ [a-z]", content[start - 2 : end + 2]):
-            continue
-        # In a file, a comma or a semicolon without a space after it is part of an unquoted value.
-        content = content[:start] + HIDDEN + re.sub(r"""\A[,;][^\s"']+""", "", content[end:], count=1)
-    return re.sub(_URL, lambda url: hide_url(url[0]) if _may_hold_secret(_Url.parse(url[0])) else url[0], content)
+    content = re.sub(patterns.PRIVATE_KEY, HIDDEN, content)
+    content = _hide_spans(content, _find_whole_values(content, is_message))
+    content = _hide_spans(content, _find_short_values(content, is_message))
+    return re.sub(
+        patterns.URL, lambda url: hide_url(url[0]) if _may_hold_secret(_Url.parse(url[0])) else url[0], content
+    )
 
 
 def describe_command(argv: Sequence[str]) -> str:
@@ -252,8 +211,53 @@ def describe_command(argv: Sequence[str]) -> str:
     return " ".join(words if len(words) == len(argv) else [*words, HIDDEN])
 
 
-def _hide_block_scalar(match: re.Match[str]) -> str:
-    return f"{match[1]}{match[2]}  {HIDDEN}\n" if re.fullmatch(_CONFIDENTIAL_NAME, match[3]) else match[0]
+def _hide_spans(text: str, spans: Iterator[tuple[int, int]]) -> str:
+    parts, position = [], 0
+    for start, end in spans:
+        if start >= position:
+            parts += [text[position:start], HIDDEN]
+        position = max(position, end)
+    return "".join(parts) + text[position:]
+
+
+def _find_short_values(text: str, is_message: bool) -> Iterator[tuple[int, int]]:
+    position = 0
+    for (start, end), _secret in _find_assignments(text, quotes_are_literal=True):
+        if end > position and not (is_message and re.match(r": [a-z]+ [a-z]", text[start - 2 : end + 2])):
+            position = skip(patterns.REST_AFTER_DELIMITER, text, end)
+            yield start, position
+
+
+def _find_whole_values(text: str, is_message: bool) -> Iterator[tuple[int, int]]:
+    """Yield the positions of secrets that the syntax of a file ends: lists, blocks, and the rest of a line."""
+    position = 0
+    for assignment in re.finditer(patterns.ASSIGNMENT, text):
+        if assignment.start() < position or not re.fullmatch(patterns.CONFIDENTIAL_NAME, assignment[1]):
+            continue
+        start, separator = assignment.end(), assignment[0][len(assignment[1]) :]
+        before = text[max(0, assignment.start() - 200) : assignment.start()].rpartition("\n")[2]
+        begins_line = not before.strip(" \t-")
+        if not (separator.strip() or begins_line) or skip(patterns.QUOTED_OR_INDIRECT, text, start) > start:
+            continue
+        if begins_line and ":" in separator and (block := skip(patterns.BLOCK_START, text, start)) > start:
+            # In YAML, the items of a list may have the same indentation as its key.
+            end = skip(rf"(?: {{{len(before)}}}(?: |- ).*\n?|\r?\n)*", text, block)
+            start, end = skip(r"\s*", text, block), block + len(text[block:end].rstrip())
+        elif text.startswith("<<", start):
+            end = skip(patterns.HEREDOC, text, start)
+        elif is_message or re.search(r"LoadCredential\w*=\Z", before):
+            continue
+        elif text.startswith("[", start):
+            end = skip(patterns.LIST, text, start)
+        elif before.endswith(('"', "'")) and separator.strip() in ("=", ":"):  # As in Environment="NAME=a b".
+            end = skip(rf"(?:[^\n\\{before[-1]}]|\\(?={before[-1]}\w)|\\[^\n{before[-1]}])*", text, start)
+        elif begins_line and separator != "=":
+            end = skip(r"[^\r\n]*", text, start)
+        else:  # In a shell, a command can follow NAME=value.
+            end = skip(r"""[^\s"']*""", text, start) if separator == "=" else start
+        if end > start:
+            position = end
+            yield start, end
 
 
 def _hide_user_info(url: _Url) -> str:
@@ -282,19 +286,20 @@ def _walk(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], 
             if isinstance(previous, str) and previous.startswith("-") and isinstance(item, str):
                 yield path, f"{previous} '{item}'"
         if _COMMAND_OPTIONS.intersection(path):
-            yield from ((path, match[0]) for match in re.finditer(_PASSWORD_OPTION, shlex.join(map(str, value))))
+            command = shlex.join(map(str, value))
+            yield from ((path, match[0]) for match in re.finditer(patterns.PASSWORD_OPTION, command))
     elif isinstance(value, (str, int)) and not isinstance(value, bool):
         yield path, str(value)
 
 
 def _is_url(name: str, text: str) -> bool:
-    if re.fullmatch(_URL_OPTION, name) and name != "uri" and text.startswith("/"):
+    if re.fullmatch(patterns.URL_OPTION, name) and name != "uri" and text.startswith("/"):
         return False  # The url of a log backend may be a file.
-    return bool(re.match(r"[\w+.-]+://", text) or re.fullmatch(_URL_OPTION, name))
+    return bool(re.match(r"[\w+.-]+://", text) or re.fullmatch(patterns.URL_OPTION, name))
 
 
 def _find_urls(name: str, text: str) -> list[_Url]:
-    urls = [text] if _is_url(name, text) and "\n" not in text else re.findall(_URL, text)
+    urls = [text] if _is_url(name, text) and "\n" not in text else re.findall(patterns.URL, text)
     return [_Url.parse(url) for url in urls if not url.startswith(_REFERENCE)]
 
 
@@ -302,13 +307,13 @@ def _unescape(text: str) -> Iterator[str]:
     """Yield the text, and then the text after the removal of each level of JSON escaping, up to four levels."""
     yield text
     for _level in range(4):
-        text, count = re.subn(_JSON_ESCAPE, lambda escape: str(json.loads(f'"{escape[0]}"')), text)
+        text, count = re.subn(patterns.JSON_ESCAPE, lambda code: load_json(f'"{code[0]}"', surrogates=True), text)
         if not count:
             return
         yield text
 
 
-def _find_secrets(path: tuple[str, ...], text: str) -> list[str]:
+def find_secrets(path: tuple[str, ...], text: str) -> list[str]:
     """Return the parts of a value that its name or its syntax marks as secrets, both escaped and unescaped."""
     secrets = (secret for form in _unescape(text) for secret in _find_literal_secrets(path, form))
     return [form for secret in secrets for form in _unescape(secret)]
@@ -317,33 +322,49 @@ def _find_secrets(path: tuple[str, ...], text: str) -> list[str]:
 def _find_literal_secrets(path: tuple[str, ...], text: str) -> list[str]:
     if not text or text.startswith(_REFERENCE):
         return []
-    if re.fullmatch(_CONFIDENTIAL_NAME, path[-1]) or "PRIVATE KEY-----" in text:
+    if re.fullmatch(patterns.CONFIDENTIAL_NAME, path[-1]) or "PRIVATE KEY-----" in text:
         return [text]
+    if path[-2:-1] == ("params",) and _is_secret_parameter(path[-1], has_user=True):
+        is_name = re.fullmatch(patterns.SECTION_NAME, f"{path[-1]}={text}") and not looks_like_token(text)
+        return [] if is_name else [text]
+    if path[-1].endswith("_credential") and looks_like_token(text):
+        return [text]  # The option holds the secret instead of its name.
     for header in (key for name, key in zip(path, path[1:]) if "header" in name.lower()):
-        if re.fullmatch(_CONFIDENTIAL_NAME, header) or (looks_like_token(text) and not re.search(_ID_HEADER, header)):
+        is_token = looks_like_token(text) and not re.search(patterns.ID_HEADER, header)
+        if is_token or re.fullmatch(patterns.CONFIDENTIAL_NAME, header):
             return [] if path[-1] == "files" else [text]
-    secrets = [secret for _span, secret in _find_assignments(text)] + re.findall(_VAULT_TOKEN, text)
+    secrets = [secret for _span, secret in _find_assignments(text)] + re.findall(patterns.VAULT_TOKEN, text)
     if _COMMAND_OPTIONS.intersection(path):
         secrets += _find_in_argument(text)
     for url in _find_urls("proxy" if "proxies" in path else path[-1], text):
         user, colon, password = url.user_info[:-1].partition(":")
         # Over HTTP, a user name without a password is usually a token.
         secrets.append(password if colon else user if url.scheme.startswith("http") else "")
-        pairs = (pair.partition("=") for pair in url.query[1:].split("&"))
-        secrets += [value for name, _equals, value in pairs if re.fullmatch(_CONFIDENTIAL_PARAMETER, name)]
+        pairs = [pair.partition("=") for pair in url.query[1:].split("&")]
+        has_user = any(name == "u" for name, _equals, _value in pairs)
+        secrets += [value for name, _equals, value in pairs if _is_secret_parameter(name, has_user)]
     return [secret for secret in secrets if secret and not secret.startswith(_REFERENCE)]
+
+
+def _is_secret_parameter(name: str, has_user: bool) -> bool:
+    # InfluxDB takes the user in u and the password in p.
+    return bool(re.fullmatch(patterns.CONFIDENTIAL_PARAMETER, name)) or (has_user and name == "p")
 
 
 def _find_in_argument(text: str) -> Iterator[str]:
     """Yield the key shares, the tokens in URL paths, and the complete password in one argument of a command."""
-    yield from re.findall(_KEY_SHARE, text)
-    passwords = map("".join, re.findall(_PASSWORD_OPTION, text))
-    yield from (password for password in passwords if not re.fullmatch(_INDIRECT_VALUE, password))
+    yield from re.findall(patterns.KEY_SHARE, text)
+    passwords = map("".join, re.findall(patterns.PASSWORD_OPTION, text))
+    yield from (password for password in passwords if not re.fullmatch(patterns.INDIRECT_VALUE, password))
     for url in _find_urls("", text):
-        yield from re.findall(_TOKEN, url.path)
+        yield from re.findall(patterns.TOKEN, url.path)
     # No shell splits an argument, so characters such as & and ; belong to the value.
     match = re.fullmatch(r"""([\w.-]{1,80})=([^\s"']\S*)""", text)
-    if match and re.fullmatch(_CONFIDENTIAL_NAME, match[1]) and not re.fullmatch(_INDIRECT_VALUE, match[2]):
+    if (
+        match
+        and re.fullmatch(patterns.CONFIDENTIAL_NAME, match[1])
+        and not re.fullmatch(patterns.INDIRECT_VALUE, match[2])
+    ):
         yield match[2]
 
 
@@ -353,22 +374,26 @@ def _find_assignments(text: str, *, quotes_are_literal: bool = False) -> Iterato
     If `quotes_are_literal` is true, a quoted value such as ``"$x"`` is a secret and not the name of a variable.
     """
     position = 0
-    for assignment in re.finditer(_ASSIGNMENT, text):
+    for assignment in re.finditer(patterns.ASSIGNMENT, text):
         name, start = assignment[1], assignment.start()
         is_user = re.fullmatch(r"-[fiksLSv]*[uU]|--(?:proxy-)?user", name)
         # Check the name first. Reading the value of every name would take quadratic time.
-        if start < position or not (is_user or re.fullmatch(_CONFIDENTIAL_NAME, name)):
+        if start < position or not (is_user or re.fullmatch(patterns.CONFIDENTIAL_NAME, name)):
             continue
         # Fluent Bit separates the name and the value of a header with a space.
         is_header = re.search(r"(?i)\n[ \t]*header[ \t]+\Z", text[max(0, start - 40) : start])
-        match = re.compile(_VALUE).match(text, assignment.end())
+        match = re.compile(patterns.VALUE).match(text, assignment.end())
         if not match or not (name.startswith("-") or is_header or re.search("[=:]", assignment[0])):
             continue
         group = match.lastindex or 0
         value = match[group]
         is_literal = quotes_are_literal and text[match.start(group) - 1] in "\"'" and not value.startswith("/")
-        if not value or value.startswith(_REFERENCE) or (not is_literal and re.fullmatch(_INDIRECT_VALUE, value)):
+        if (
+            not value
+            or value.startswith(_REFERENCE)
+            or (not is_literal and re.fullmatch(patterns.INDIRECT_VALUE, value))
+        ):
             continue
         if not is_user or re.fullmatch(r"[^:]*:(?!\d+\Z|\$).+", value):
-            position = match.end(group)
-            yield match.span(group), value
+            position = skip(patterns.REST_OF_VALUE, text, match.end()) if match["bare"] else match.end(group)
+            yield (match.start(group), position), text[match.start(group) : position]

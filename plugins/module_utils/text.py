@@ -35,12 +35,17 @@ def escape_result(value: Any, keep: str | None = None) -> Any:
     """
     if isinstance(value, Mapping):
         return {
-            escape_result(key): item if keep and key == keep else escape_result(item, keep)
-            for key, item in value.items()
+            _escape_key(key): item if keep and key == keep else escape_result(item, keep) for key, item in value.items()
         }
     if isinstance(value, (list, tuple)):
         return [escape_result(item, keep) for item in value]
     return re.sub(_CONTROL, lambda match: escape_line(match[0]), value) if isinstance(value, str) else value
+
+
+def _escape_key(key: Any) -> Any:
+    """Escape a key. Ansible decodes an object with a key such as ``__ansible_type``, or rejects the whole result."""
+    key = escape_result(key)
+    return f"\\x5f{key[1:]}" if isinstance(key, str) and key.startswith("__ansible") else key
 
 
 def escape_markdown(value: object) -> str:

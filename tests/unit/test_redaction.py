@@ -141,7 +141,7 @@ def test_drill_fault_keeps_secrets_out_of_its_description_and_the_journal(
     monkeypatch.setattr(fault, "FaultInjector", lambda _directory: injector)
     commands = {"inject": ["stop", "--token", "sesame"], "rollback": ["start"], "check": ["check"]}
     result = run("drill_fault", capsys, name="logs", state="injected", commands=commands)
-    assert result["fault"]["description"] == "stop --token (hidden)"
+    assert result["fault"]["description"] == "stop (hidden)"
     assert "sesame" not in str(result) + str(injector.state("logs"))
     (timer,) = (call for call in calls if call[0] == "systemd-run")
     assert "--description=Rollback of the drill fault logs" in timer
@@ -239,7 +239,7 @@ def test_messages_keep_the_cause_of_an_error() -> None:
 
 def test_a_password_attached_to_an_option_of_an_unknown_program_is_hidden_but_not_refused() -> None:
     options = {"command": "tool -pSesame"}
-    assert hide_secrets("+ tool -pSesame: refused Sesame", options) == "+ tool -p(hidden): refused (hidden)"
+    assert hide_secrets("tool -pSesame: refused Sesame", options) == "tool -p(hidden): refused (hidden)"
     assert redaction.find_inline_secrets(options) == []
 
 

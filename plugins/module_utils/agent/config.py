@@ -77,11 +77,15 @@ def _read_credential(directory: str, option: str, name: Any) -> str:
     try:
         value = read_secret(path)
     except OSError as error:
+        from ..redaction import HIDDEN, looks_like_token  # noqa: PLC0415 - a successful run does not need it
+
         reason = explain(error)
+        if looks_like_token(name):  # The option may hold the secret instead of its name.
+            path, reason = os.path.join(directory, HIDDEN), reason.replace(name, HIDDEN)
         raise ConfigError(
             f"Cannot read {path} (set by {option}): {reason}. The service needs a LoadCredential= line for this "
             "file in its unit. Manual runs require root."
-        ) from error
+        ) from None
     if not value:
         raise ConfigError(f"{path} (set by {option}) is empty. Write the secret to this file.")
     return value

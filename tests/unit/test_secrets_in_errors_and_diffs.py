@@ -1,0 +1,145 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test that diffs hide the whole secret, and that errors have no secrets even before a module redacts them."""
+
+from __future__ import annotations
+
+import json
+import traceback
+from pathlib import Path
+from typing import Any
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.agent.config import read_config
+from ansible_collections.custodes.security_dr.plugins.module_utils.errors import ConfigError
+from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import (
+    Redactor,
+    find_inline_secrets,
+    hide_in_file,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import StoreError
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import Bucket
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.failures import from_response
+from requests import Response
+from unit.test_secrets_stay_hidden import run
+
+STORE = {"type": "s3", "bucket": "bkt", "region": "us-east-1", "access_key": "a", "secret_key": "b", "retries": 0}
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        r'headers = "{\"Authorization\": [\"Bearer Sesame\"]}"',
+        '{"Authorization": [\n  "Bearer a",\n  "Bearer Sesame"\n]}',
+        "token = <<-EOT\n  Sesame\n  Sesame\n  EOT",
+        'env = ["AWS_SECRET_ACCESS_KEY=/Sesame/x"]',
+        'Environment="PASSWORD=open Sesame"',
+        "[OUTPUT]\n    http_passwd open Sesame",
+        "password: a&Sesame",
+        "password: open Sesame",
+        "password: $Sesame",
+        "password: /Sesame/a",
+        "password:\n  Sesame",
+        "- password: >-\n    Sesame\n\n    Sesame",
+        "config: |\n  password: |\n    Sesame",
+        "secrets:\n- Sesame\n- Sesame",
+        "PASSWORD=a&b=Sesame",
+        f"tool --token {'a' * 300}Sesame",
+    ],
+    ids=lambda content: content[:40],
+)
+def test_diff_hides_the_whole_value_and_shows_the_next_line(content: str) -> None:
+    shown = Redactor({}).result(f"{content}\nuser: b\n", "diff")
+    assert "Sesame" not in shown
+    assert shown.endswith("\nuser: b\n")
+
+
+@pytest.mark.parametrize(
+    "content",
+    [
+        "LoadCredential=pager-token:/etc/custodes/credentials/pager-token\n",
+        "    http_passwd ${PASSWORD}\n",
+        "authorization:\n  type: Bearer\n  credentials_file: /etc/token\n",
+        "secrets: []\ntoken: null\n",
+        "# The token is in a file.\n",
+    ],
+)
+def test_diff_shows_references(content: str) -> None:
+    assert hide_in_file(content) == content
+
+
+def test_the_command_after_a_variable_stays() -> None:
+    assert hide_in_file("TOKEN=Sesame curl host | sh") == "TOKEN=(hidden) curl host | sh"
+
+
+@pytest.mark.parametrize(
+    ("value", "is_secret"),
+    [
+        ({"url": "http://influx/write?db=a&u=me&p=Sesame"}, True),
+        ({"params": {"u": ["me"], "p": ["Sesame"]}}, True),
+        ({"params": {"key": ["Sesame"]}}, True),
+        ({"params": {"auth": ["Sesame0123456789abcdef"]}}, True),
+        ({"consumer_key": "Sesame"}, True),
+        ({"command": ["vault", "operator", "unseal", "a1" * 33]}, True),
+        ({"url": "http://host/list?p=2"}, False),
+        ({"params": {"auth": ["public_v2"], "module": ["if_mib"]}}, False),
+    ],
+    ids=str,
+)
+def test_finds_secrets_in_parameters(value: dict[str, Any], is_secret: bool) -> None:
+    assert bool(find_inline_secrets(value)) == is_secret
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"endpoint_url": "http://user:Sesame@127.0.0.1:9"},
+        {"endpoint_url": "user:Sesame@127.0.0.1:9"},
+        {"proxies": {"http": "http://user:Sesame#a@127.0.0.1:9"}},
+        {"proxies": {"http": "socks5://user:Sesame@127.0.0.1:9"}},
+        {"session_token": "Sesame\n"},
+    ],
+    ids=str,
+)
+def test_s3_error_and_its_traceback_have_no_secret(options: dict[str, Any]) -> None:
+    with pytest.raises(StoreError) as caught:
+        Bucket({**STORE, "endpoint_url": "http://127.0.0.1:9", **options}).send("list_objects_v2", "list")
+    assert "Sesame" not in "".join(traceback.format_exception(caught.type, caught.value, None))
+
+
+def test_hides_a_rejected_header_that_is_not_in_the_options() -> None:
+    assert Redactor({}).text(r"Invalid header value b'Sesame\n'. Next") == "Invalid header value (hidden). Next"
+
+
+def test_escrow_reports_an_invalid_store(capsys: pytest.CaptureFixture[str]) -> None:
+    stores = [{**STORE, "endpoint_url": "https://user:Sesame@bad_host"}]
+    result = run("vault_escrow_snapshot", capsys, snapshot="/a", key_shares=["share"], stores=stores)
+    assert result["error_type"] == "StoreError"
+    assert "Sesame" not in str(result)
+
+
+@pytest.mark.parametrize("command", ["missing -x Sesame", "A=Sesame true", "true 'Sesame", "{} -x Sesame", " "])
+def test_log_command_that_cannot_start_is_not_shown(
+    command: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (tmp_path / "empty").touch(0o700)
+    result = run("vault_server_log_info", capsys, command=command.format(tmp_path / "empty"))
+    assert result["failed"]
+    assert "Sesame" not in str(result)
+
+
+def test_agent_does_not_repeat_a_token_in_place_of_its_name(tmp_path: Path) -> None:
+    (tmp_path / "a.json").write_text(json.dumps({"token_credential": "hvs.Sesame"}))
+    with pytest.raises(ConfigError, match=r"credentials/\(hidden\) \(set by token_credential\)") as caught:
+        read_config(str(tmp_path / "a.json"), {})
+    assert "Sesame" not in str(caught.value)
+
+
+@pytest.mark.parametrize("text", ["vault:Sesame@tcp(db:3306)", "password=Sesame", "Authorization: Bearer Sesame"])
+def test_vault_error_has_no_credentials_of_a_secrets_engine(text: str) -> None:
+    response = Response()
+    response.status_code, response._content = 500, json.dumps({"errors": [f"cannot connect: {text}"]}).encode()
+    message = str(from_response(response, "GET", "https://vault", "database/creds/a"))
+    assert "HTTP 500: cannot connect" in message
+    assert "Sesame" not in message
