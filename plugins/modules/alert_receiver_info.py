@@ -74,7 +74,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 arrived:
-  description: Whether the alert arrived, and was acknowledged if O(acknowledged) is set.
+  description: Whether the alert arrived. If O(acknowledged) is set, the alert must also be acknowledged.
   returned: always
   type: bool
   sample: true

@@ -13,6 +13,7 @@ version_added: 1.0.0
 description:
   - Returns the firing alerts that are neither silenced nor inhibited. If O(wait) is set, the module repeats the query
     until an alert that matches O(labels) fires.
+  - A response of more than 16 MiB counts as a failure of that instance.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -79,6 +80,7 @@ seconds:
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alerts import (
+    MAX_ALERT_LIST_BYTES,
     Alertmanager,
     filter_by_labels,
     wait_for,
@@ -109,10 +111,8 @@ def _list_alerts(module: SecurityDrModule) -> dict[str, Any]:
     if not options["urls"]:
         raise AlertingError("The urls option is empty. Specify at least one Alertmanager URL.")
     login = (options["url_username"] or "", options["url_password"] or "")
-    alertmanagers = [
-        Alertmanager(Http(url, options["ca_cert"] or "", *login, options["timeout"], "Alertmanager"), url)
-        for url in options["urls"]
-    ]
+    settings = (options["ca_cert"] or "", *login, options["timeout"], "Alertmanager")
+    alertmanagers = [Alertmanager(Http(url, *settings, max_bytes=MAX_ALERT_LIST_BYTES), url) for url in options["urls"]]
     labels = {key: str(value) for key, value in options["labels"].items()}
 
     def poll() -> list[Any]:

@@ -78,8 +78,10 @@ options:
     description:
       - Secrets by name. Secrets that a receiver uses are written with mode 0640 to the
         C(alertmanager-secrets) directory next to O(dest).
+      - If another user can write to the directory of O(dest), the module deletes unused secrets only from a directory
+        that belongs to that user, or that has mode 0750 and O(group).
       - For a webhook, the URL that C(url_secret) names is written directly to O(dest), because Alertmanager before 0.26
-        cannot read the URL from a separate file.
+        cannot read the URL from a separate file. These versions also show the URL in their API, so the module warns.
     type: dict
     default: {}
   dest:
@@ -155,6 +157,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager import (
     Secrets,
     build_alertmanager_config,
+    describe_exposed_urls,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.alertmanager_files import (
     AlertmanagerServer,
@@ -167,10 +170,10 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.owned_fi
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 
 
-def _check_config(module: SecurityDrModule, path: str) -> tuple[int, str]:
+def _run_amtool(module: SecurityDrModule, *arguments: str) -> tuple[int, str]:
     amtool = module.params["amtool"]
     try:
-        code, out, err = module.run_command([amtool, "check-config", path], handle_exceptions=False)
+        code, out, err = module.run_command([amtool, *arguments], handle_exceptions=False)
     except OSError as error:
         raise AlertingError(
             f"Cannot run {amtool}: {error.strerror}. Install amtool, or set the amtool option to its path."
@@ -207,10 +210,14 @@ def _configure(module: SecurityDrModule) -> dict[str, Any]:
     if options["state"] == "absent" and not Path(options["dest"]).parent.is_dir():
         return {"changed": False, "changed_files": [], "reloaded": False, "diff": []}
     server = AlertmanagerServer(options["url"], options["ca_cert"]) if options["reload"] else None
-    files = ConfigFiles(options["dest"], options["group"], lambda path: _check_config(module, path), server)
+    files = ConfigFiles(
+        options["dest"], options["group"], lambda path: _run_amtool(module, "check-config", path), server
+    )
     if options["state"] == "present":
         secrets = Secrets(options["secrets"], files.secrets_directory)
         config = serialize_config(build_alertmanager_config(options, secrets))
+        if warning := describe_exposed_urls(options["receivers"], lambda: _run_amtool(module, "--version")[1]):
+            module.warn(warning)
         changes = files.plan_install(config, {name: secrets.value(name, "This") for name in sorted(secrets.used)})
     else:
         changes = files.plan_removal()

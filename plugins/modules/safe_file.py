@@ -45,7 +45,8 @@ options:
     default: ""
   mode:
     description:
-      - Permissions in octal notation, in quotes.
+      - Permissions in octal notation, in quotes. The module ignores the setuid, setgid and sticky bits, because the
+        mode may come from a file that another user controls.
     type: str
     default: "0644"
   uid:
@@ -143,7 +144,7 @@ def _build_content(options: dict[str, Any], before: Optional[Content]) -> Conten
     uid, gid = (before.uid, before.gid) if before else (os.geteuid(), os.getegid())
     return Content(
         data,
-        service_paths.parse_permissions(options["mode"], None, None).mode,
+        service_paths.parse_permissions(options["mode"], None, None).mode & 0o777,
         uid if options["uid"] is None else options["uid"],
         gid if options["gid"] is None else options["gid"],
     )

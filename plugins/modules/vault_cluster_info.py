@@ -16,6 +16,9 @@ description:
     expires first, the module fails and reports the unmet conditions.
   - A node with an untrusted certificate or the wrong URL scheme is returned as unreachable, with the cause in
     C(problem). If O(wait_for) is set or every node has such a problem, the module fails immediately.
+  - The module sends its token to every node in O(nodes). It uses a token from the environment or from
+    C(~/.vault-token) only if O(wait_for=redundant). To get RV(peers) and RV(autopilot) in other cases, set O(token),
+    O(token_path) or O(token_file).
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -54,6 +57,11 @@ EXAMPLES = r"""
 """
 
 RETURN = r"""
+missed_keys:
+  description: Whether a node cannot decrypt its data, for example because it failed to load the keys of a restore.
+  returned: failure, if the cluster did not reach the state in O(wait_for)
+  type: bool
+  sample: false
 nodes:
   description: State of each node, as returned by M(custodes.security_dr.vault_health_info), with its C(url).
   returned: success
@@ -113,7 +121,9 @@ def main() -> None:
         needs_login = goal == "redundant"
         auth.validate(options, os.environ, required=needs_login)
         clients = [VaultClient(module.connection(url)) for url in options["nodes"]]
-        if options["auth_method"] == "token":
+        # The nodes may belong to another cluster than the operator's own token, so use that token only if necessary.
+        has_token_option = any(options[name] is not None for name in ("token", "token_path", "token_file"))
+        if options["auth_method"] == "token" and (needs_login or has_token_option):
             for client in clients:
                 client.token = auth.find_token(options, os.environ)
         elif needs_login:

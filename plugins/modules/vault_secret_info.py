@@ -97,7 +97,7 @@ stale_nodes:
 secrets:
   description:
     - Result for each path and node, with C(node), C(readable), C(problem), C(kind) (V(kv1), V(kv2) or V(dynamic)),
-      and C(fields).
+      and C(fields) (the first 256 field names).
     - KV version 2 secrets also have C(version). Dynamic secrets have C(lease_duration) in seconds and C(lease_revoked).
     - C(values) is V(null) unless O(values=true).
   returned: success

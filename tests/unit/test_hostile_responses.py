@@ -38,7 +38,7 @@ def list_entries(pages: int, make_entries: Callable[[], list[Any]]) -> int:
         number = next(numbers)
         return {"IsTruncated": number < pages, "NextContinuationToken": str(number), "Contents": make_entries()}
 
-    bucket = Mock(send=send, invalid_response=lambda _action, _operation, reason: StoreError(reason))
+    bucket = Mock(send=send, options={}, invalid_response=lambda _action, _operation, reason: StoreError(reason))
     return sum(len(page["Contents"]) for page in list_pages(bucket, "list_objects_v2", "list"))
 
 

@@ -23,7 +23,6 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.untrusted import (
     DataError,
-    limit_response,
     load_json,
     parse_timestamp,
 )
@@ -319,7 +318,7 @@ def server() -> Iterator[SimpleNamespace]:
 def test_decompressed_responses_are_bounded(
     server: SimpleNamespace, monkeypatch: pytest.MonkeyPatch, status: int
 ) -> None:
-    monkeypatch.setattr(vault_client, "_HOOKS", limit_response(1000))
+    monkeypatch.setattr(vault_client, "get_size_limit", lambda _path: 1000)
     monkeypatch.setattr(step_ca, "MAX_RESPONSE_BYTES", 1000)
     server.status, server.body = status, gzip.compress(b"{}" + b" " * 2000)
     server.headers = {"Content-Encoding": "gzip", "Location": f"{server.url}/other"}

@@ -130,6 +130,22 @@ def build_alertmanager_config(options: Mapping[str, Any], secrets: Secrets) -> d
     }
 
 
+def describe_exposed_urls(receivers: Mapping[str, Any], read_version: Callable[[], str]) -> Optional[str]:
+    """Return a warning if Alertmanager publishes a secret URL. `read_version` returns what amtool --version prints."""
+    names = [name for name, item in receivers.items() if item["type"] != "slack" and "url_secret" in item]
+    try:
+        version = re.search(r"version v?0\.(\d+)", read_version()) if names else None
+    except AlertingError:
+        return None  # The check of a changed configuration reports a missing amtool.
+    if not version or int(version[1]) >= 28:
+        return None
+    api = "to anyone who can reach its API, and " if int(version[1]) < 26 else ""
+    return (
+        f"Alertmanager 0.{version[1]} shows the url_secret of these receivers {api}in its log: "
+        f"{', '.join(names)}. Upgrade to Alertmanager 0.28 or newer, or use url with token_secret."
+    )
+
+
 def _check_receiver_list(option: str, names: Sequence[str], receivers: Mapping[str, Any]) -> None:
     for name in names:
         if name not in receivers:

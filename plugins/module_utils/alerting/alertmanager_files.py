@@ -20,7 +20,7 @@ from contextlib import suppress
 from typing import Any, Optional
 from urllib.parse import urlsplit
 
-from ..host.directories import open_directory
+from ..host.directories import Directory, open_directory
 from ..host.files import FileError, explain
 from ..host.owned_files import Change, Content, put, read
 from ..host.paths import discard_tree, remove_empty_directory, set_up_directory
@@ -72,7 +72,10 @@ class AlertmanagerServer:
         match = re.search(r"^alertmanager_config_hash (\S+)$", metrics, re.MULTILINE)
         if not match:
             raise AlertingError(f"{self.url}/metrics has no alertmanager_config_hash. Is this Alertmanager's address?")
-        return int(float(match[1]))
+        try:
+            return int(float(match[1]))
+        except (ValueError, OverflowError):
+            raise AlertingError(f"{self.url}/metrics has an invalid alertmanager_config_hash.") from None
 
     def reload(self) -> None:
         """Reload the configuration; return when Alertmanager has loaded it. Raises AlertingError."""
@@ -189,13 +192,40 @@ class ConfigFiles:
     def _plan_secret_removal(self, names_to_keep: Sequence[str] | Mapping[str, str]) -> list[Change]:
         try:
             with open_directory(self.secrets_directory) as directory:
-                names = directory.names()
+                names = [name for name in directory.names() if name not in names_to_keep]
+                if names:
+                    self._check_secrets_directory(directory)
         except FileNotFoundError:
             return []
         except OSError as error:
             raise AlertingError(f"Cannot read {self.secrets_directory}: {explain(error)}.") from error
-        paths = [os.path.join(self.secrets_directory, name) for name in names if name not in names_to_keep]
+        paths = [os.path.join(self.secrets_directory, name) for name in names]
         return [Change(path, read(path, MAX_FILE_BYTES), None) for path in paths]
+
+    def _check_secrets_directory(self, directory: Directory) -> None:
+        """Refuse to delete files from a directory that another user may have renamed to the secrets directory."""
+        status = directory.status
+        with open_directory(os.path.dirname(self.dest)) as parent:
+            if parent.protects(status) or status.st_uid == parent.status.st_uid != 0:
+                return
+        if (status.st_mode & 0o777, status.st_gid) != (DIRECTORY_MODE, self._gid):
+            raise AlertingError(
+                f"Cannot delete files from {self.secrets_directory}: its mode or group is wrong (expected "
+                f"{DIRECTORY_MODE:04o} and Alertmanager's group). Another user could have renamed a different "
+                "directory to this path. If it contains only Alertmanager's secrets, set its group and mode manually."
+            )
+
+    def _remove(self, path: str) -> None:
+        if os.path.dirname(path) != self.secrets_directory:
+            put(path, None)
+            return
+        try:
+            with suppress(FileNotFoundError), open_directory(self.secrets_directory) as directory:
+                # The directory may have been replaced since the plan was made.
+                self._check_secrets_directory(directory)
+                os.unlink(os.path.basename(path), dir_fd=directory.handle)
+        except OSError as error:
+            raise FileError(f"Cannot delete {path}: {explain(error)}.") from error
 
     def check(self, changes: Sequence[Change]) -> Optional[str]:
         """Run amtool on the configuration, in a file that no other user can change. Return a warning, if any."""
@@ -252,7 +282,8 @@ class ConfigFiles:
             self._reload()
         except (AlertingError, FileError) as error:
             for change in changes:
-                put(change.path, change.before)
+                if change.after is not None:
+                    put(change.path, change.before)
             if not existed:
                 self._remove_directory()
             with suppress(AlertingError, FileError):
@@ -261,7 +292,7 @@ class ConfigFiles:
         # Remove files only after the reload, when Alertmanager no longer reads them.
         for change in changes:
             if change.after is None:
-                put(change.path, None)
+                self._remove(change.path)
         self._remove_directory()
 
     def _reload(self) -> None:

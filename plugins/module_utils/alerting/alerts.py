@@ -16,7 +16,8 @@ from datetime import datetime, timezone
 from typing import Any, Optional
 from urllib.parse import quote, urlencode
 
-from ..host.untrusted import DataError, check_types, load_json
+from ..host.untrusted import DataError, check_types, check_value_count, load_json
+from ..schema import sanitize
 from .errors import AlertingError
 from .prometheus import Response
 
@@ -27,6 +28,8 @@ POLL_SECONDS = 0.5
 """Seconds between requests."""
 PAGE_SIZE = 100
 """Number of alerts to request from a receiver, which is the maximum of each API. Only the first page is searched."""
+MAX_ALERT_LIST_BYTES = 16 * 1024 * 1024
+"""Size limit for the alerts of one Alertmanager. A decoded string can need four times its size, in each copy."""
 API = {
     "pagerduty": "https://api.pagerduty.com",
     "opsgenie": "https://api.opsgenie.com",
@@ -62,6 +65,9 @@ class Alertmanager:
         valid_alerts = [alert for alert in alerts if _is_alert(alert)]
         if alerts and not valid_alerts:
             raise AlertingError(f"{self._url}/api/v2/alerts returned only invalid alerts: {body.strip()[:200]!r}.")
+        for alert in valid_alerts:
+            # A drill copies the start time into its record.
+            alert["startsAt"] = alert.get("startsAt") and alert["startsAt"][:64]
         return [{key: alert.get(key) for key in _ALERT} for alert in valid_alerts]
 
     def post(self, labels: Mapping[str, str], annotations: Mapping[str, str], start: float, end: float) -> None:
@@ -130,7 +136,7 @@ class Receiver:
         for alert in response[key]:
             if isinstance(alert, dict) and marker in json.dumps(alert):
                 acknowledged = alert.get("status") == "acknowledged" or bool(alert.get("acknowledged"))
-                return {"id": str(alert.get("id", "")), "acknowledged": acknowledged}
+                return {"id": sanitize(str(alert.get("id", "")), str), "acknowledged": acknowledged}
         return None
 
     def _build_query_path(self, since: float) -> str:
@@ -187,6 +193,7 @@ def _is_alert(value: Any) -> bool:
 
 def _parse_json(body: str) -> Any:
     try:
+        check_value_count(body)
         return load_json(body)
     except ValueError:
         return None

@@ -46,6 +46,7 @@ class Http:
         timeout: request timeout in seconds.
         server_name: the name of the server in error messages.
         headers: additional headers.
+        max_bytes: the size at which a response is truncated.
     """
 
     def __init__(
@@ -57,6 +58,7 @@ class Http:
         timeout: float = 10.0,
         server_name: str = "Prometheus",
         headers: Mapping[str, str] | None = None,
+        max_bytes: int = _MAX_RESPONSE_BYTES,
     ) -> None:
         if not url.startswith(("http://", "https://")):
             raise AlertingError(
@@ -64,6 +66,7 @@ class Http:
             )
         self.url = url.rstrip("/")
         self._timeout = timeout
+        self._max_bytes = max_bytes
         self._server_name = server_name
         self._headers = dict(headers or {})
         if username:
@@ -98,10 +101,10 @@ class Http:
     def _send(self, request: urllib.request.Request) -> Response:
         try:
             with self._opener.open(request, timeout=self._timeout) as response:
-                return response.status, read_response(response, _MAX_RESPONSE_BYTES).decode(errors="replace")
+                return response.status, read_response(response, self._max_bytes).decode(errors="replace")
         except urllib.error.HTTPError as error:
             with error:
-                return error.code, read_response(error.fp, _MAX_RESPONSE_BYTES).decode(errors="replace")
+                return error.code, read_response(error.fp, self._max_bytes).decode(errors="replace")
 
 
 class _NoRedirect(urllib.request.HTTPRedirectHandler):

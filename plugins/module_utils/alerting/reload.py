@@ -17,7 +17,7 @@ from ..host.untrusted import MAX_BYTES
 from .errors import AlertingError
 from .prometheus import ConfigStatus
 
-_ALERT = re.compile(r"^\s*(?:-\s+)?[\"']?alert[\"']?:\s*[\"']?(\w+)", re.MULTILINE)
+_ALERT = re.compile(r"^[ \t]*(?:-[ \t]+)?[\"']?alert[\"']?:\s*[\"']?(\w+)", re.MULTILINE)
 _POLL_SECONDS = 0.5
 
 

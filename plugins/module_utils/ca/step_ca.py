@@ -214,7 +214,7 @@ class StepCa:
                 f"{method} {request_url} returned an invalid response: {error}. "
                 "Check that the url option is the address of step-ca."
             ) from error
-        except (requests.RequestException, OSError, LocationValueError) as error:
+        except (requests.RequestException, OSError, ValueError) as error:
             raise CaError(f"{method} {request_url} failed ({type(error).__name__}). {_explain(error)}") from error
         try:
             data = load_json(response.content)
@@ -244,7 +244,7 @@ def _explain(error: Exception) -> str:
     text = str(error)
     if isinstance(error, requests.exceptions.SSLError):
         reason = text.rpartition("(Caused by ")[2]
-        match = re.search(r"\[(?:SSL|X509)\b[^\]]*\][^()]*", reason)
+        match = re.search(r"\[(?:SSL|X509)\b[^\]]{0,200}\][^()]*", reason)
         explanation = explain_certificate_error(reason) if "CERTIFICATE_VERIFY_FAILED" in reason else None
         return f"Cause: {explanation or (match[0] if match else reason).strip()[:300]}"
     if isinstance(error, LocationValueError):

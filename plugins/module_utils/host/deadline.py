@@ -7,14 +7,21 @@ from __future__ import annotations
 
 import threading
 import time
-from collections.abc import Callable
-from typing import Any, TypeVar
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from typing import TYPE_CHECKING, Any, TypeVar
+
+if TYPE_CHECKING:
+    import socket
 
 TIMEOUTS_PER_REQUEST = 5
 """Total time for a request, as a multiple of the timeout of each step, such as connecting or reading."""
 
 MIN_PROGRESS_BYTES = 1024 * 1024
 """Minimum number of bytes that a download must receive in each period of TIMEOUTS_PER_REQUEST timeouts."""
+
+GRACE_SECONDS = 1.0
+"""Delay of `disconnect_after`, so that the caller's own timeout, which has a more specific message, expires first."""
 
 _T = TypeVar("_T")
 
@@ -23,19 +30,65 @@ class SlowResponseError(TimeoutError):
     """The server did not time out, but it sends its response too slowly."""
 
 
+def convert_parser_errors(request: Callable[[], _T]) -> _T:
+    """Return the result of `request`. Raise OSError instead of the built-in errors that no HTTP library documents.
+
+    http.client parses headers as an email. A crafted Content-Type makes that parser raise TypeError, for example.
+    """
+    try:
+        return request()
+    except (TypeError, LookupError, AttributeError, ArithmeticError, AssertionError, RecursionError) as error:
+        raise OSError(f"the response cannot be parsed ({type(error).__name__})") from error
+
+
+@contextmanager
+def disconnect_after(sock: socket.socket, deadline: float) -> Iterator[None]:
+    """Shut down a connection if the block still runs after `deadline`, a value of `time.monotonic`.
+
+    OpenSSL does not return while a server floods it with messages such as HelloRequest, so no timeout applies.
+
+    Raises:
+        SlowResponseError: the connection was shut down. This error replaces the result of the block.
+    """
+    import socket  # noqa: PLC0415 - the caller has already imported it
+
+    expired = threading.Event()
+
+    def disconnect() -> None:
+        expired.set()
+        with suppress(OSError):
+            duplicate.shutdown(socket.SHUT_RDWR)
+
+    # The ssl module detaches the original socket from its descriptor.
+    with sock.dup() as duplicate:
+        timer = threading.Timer(deadline - time.monotonic() + GRACE_SECONDS, disconnect)
+        # An overloaded host may have no free thread. It must still send its alerts.
+        with suppress(RuntimeError):
+            timer.start()
+        try:
+            yield
+        finally:
+            timer.cancel()
+            if timer.is_alive():
+                timer.join()
+            if expired.is_set():
+                raise SlowResponseError("the server kept the connection busy")
+
+
 def finish_in_time(request: Callable[[], _T], timeout: float) -> _T:
     """Return the result of `request`, or raise its exception. `timeout` is the timeout of each step in seconds.
 
     Raises:
         SlowResponseError: the request took more than TIMEOUTS_PER_REQUEST times `timeout`. It continues in a daemon
             thread.
+        OSError: see `convert_parser_errors`.
     """
     results: list[_T] = []
     errors: list[BaseException] = []
 
     def run() -> None:
         try:
-            results.append(request())
+            results.append(convert_parser_errors(request))
         except BaseException as error:  # noqa: BLE001 - the calling thread raises it
             errors.append(error)
 
@@ -48,6 +101,21 @@ def finish_in_time(request: Callable[[], _T], timeout: float) -> _T:
     if not results:
         raise SlowResponseError(f"the response was not complete after {seconds:g} seconds")
     return results[0]
+
+
+def run_within(step: Callable[[], None], seconds: float | None) -> str | None:
+    """Run `step`. If it takes more than `seconds`, leave it in a daemon thread and return the reason.
+
+    If `seconds` is None, there is no limit.
+    """
+    if seconds is None:
+        step()
+        return None
+    try:
+        finish_in_time(step, seconds / TIMEOUTS_PER_REQUEST)
+    except SlowResponseError as error:
+        return str(error)
+    return None
 
 
 def require_progress(response: Any, timeout: float) -> None:

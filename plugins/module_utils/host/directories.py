@@ -16,7 +16,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from typing import IO, Union
 
-from .acl import has_acl
+from .acl import has_acl, remove_acl
 
 PathName = Union[str, "os.PathLike[str]"]
 """A path. Host scans avoid pathlib, because importing it takes 3 ms."""
@@ -205,9 +205,8 @@ class Directory:
         except OSError as error:
             # If O_DIRECTORY is set, a link is reported as "Not a directory".
             if error.errno in (errno.ELOOP, errno.ENOTDIR) and stat.S_ISLNK(self.mode(name)):
-                raise _make_permission_error(
-                    os.path.join(self.path, name), "is a link, which is not followed"
-                ) from error
+                path = os.path.join(self.path, name)
+                raise _make_permission_error(path, "is a link, which is not followed") from error
             raise
 
 
@@ -330,7 +329,8 @@ def _is_in_proc(directory: Directory) -> bool:
 
 
 def copy_owner_and_mode(status: os.stat_result, handle: int) -> None:
-    """Copy the owner and permissions from `status` to an open file or directory."""
+    """Copy the owner and permissions from `status` to a new file or directory, and remove its inherited ACLs."""
+    remove_acl(handle)
     os.fchown(handle, status.st_uid, status.st_gid)
     os.fchmod(handle, stat.S_IMODE(status.st_mode) & 0o777)
 

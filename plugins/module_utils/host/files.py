@@ -16,6 +16,7 @@ from contextlib import ExitStack, contextmanager, suppress
 from typing import IO, TYPE_CHECKING, Any
 
 from ..errors import CustodesError
+from .acl import remove_foreign_acl
 from .directories import Directory, PathName, RefusedPathError, open_directory, open_input
 from .paths import open_for_reading, split
 from .untrusted import MAX_BYTES, load_json
@@ -72,6 +73,7 @@ def new_file(dest: Name, *, sync: bool = True) -> Iterator[IO[bytes]]:
         try:
             with os.fdopen(handle, "wb") as file:
                 fcntl.flock(file, fcntl.LOCK_EX)
+                remove_foreign_acl(handle, directory.handle)
                 yield file
                 file.flush()
                 if sync:
@@ -119,9 +121,14 @@ def sync_directory(directory: Name) -> None:
 
 
 def write_json(dest: Name, value: Mapping[str, Any]) -> None:
-    """Replace `dest` with this JSON object. Raises FileError."""
+    """Replace `dest` with this JSON object. Raises FileError, also if `read_json` would reject the content."""
+    data = (json.dumps(value, indent=2, sort_keys=True) + "\n").encode()
+    try:
+        load_json(data, surrogates=True)
+    except ValueError as error:
+        raise FileError(f"Cannot write {dest}: the new content is invalid: {error}. The file is unchanged.") from error
     with new_file(dest) as file:
-        file.write((json.dumps(value, indent=2, sort_keys=True) + "\n").encode())
+        file.write(data)
 
 
 def check_unused(dest: Path) -> None:

@@ -16,6 +16,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from typing import IO
 
+from .acl import remove_foreign_acl
 from .directories import MAX_LINKS, Directory, PathName, RefusedPathError, open_directory, open_path, read_trusted_link
 
 
@@ -83,6 +84,8 @@ def set_permissions(parent: Directory, child: Directory, mode: int, uid: int, gi
             f"{child.path} is private and not empty, and another user could have renamed it. If its content is as "
             "you expect, set its owner and mode manually",
         )
+    if old.st_uid == os.geteuid() and not child.names():
+        remove_foreign_acl(child.handle, parent.handle)
     if (uid, gid) != (-1, -1):
         os.fchown(child.handle, uid, gid)
     os.fchmod(child.handle, mode)

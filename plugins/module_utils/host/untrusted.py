@@ -18,6 +18,8 @@ MAX_BYTES = 64 * 1024 * 1024
 """Default size limit of a document in bytes."""
 MAX_DEPTH = 100
 """Maximum number of nested lists and objects. Recursive code such as `copy.deepcopy` can process this depth."""
+MAX_VALUES = 1_000_000
+"""Maximum number of values for `check_value_count`. A value needs up to about 200 bytes of memory."""
 MAX_DIGITS = 300
 """Maximum number of characters in an integer. Every such integer can be converted to a float."""
 MAX_TIME = 2**37
@@ -68,6 +70,16 @@ def load_json(
         raise DataError(str(error)) from error
     check_types(value, schema)
     return value
+
+
+def check_value_count(data: bytes | str) -> None:
+    """Raise DataError if an unparsed JSON document may have more than MAX_VALUES values.
+
+    Use this if a MemoryError would hide the responses of other servers. Commas and brackets in strings count too.
+    """
+    count = sum(map(data.count, "[{,")) if isinstance(data, str) else sum(map(data.count, b"[{,"))
+    if count > MAX_VALUES:
+        raise DataError(f"it has more than {MAX_VALUES} values")
 
 
 def check_types(value: object, schema: Any, path: str = "") -> None:

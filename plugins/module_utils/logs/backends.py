@@ -29,7 +29,7 @@ from typing import Any, NamedTuple, Optional
 from ..host.ca_file import create_tls_context
 from ..host.deadline import finish_in_time
 from ..host.directories import open_input
-from ..host.untrusted import DataError, check_types, load_json, read_response
+from ..host.untrusted import DataError, check_types, check_value_count, load_json, read_response
 from .errors import LogsError
 
 MARKER = re.compile(r"[A-Za-z0-9_.-]{8,128}")
@@ -116,8 +116,7 @@ def _validate_url(backend: Backend) -> None:
         if complete and _HEADER.fullmatch(backend.url) and " " not in backend.url:
             return
     raise LogsError(
-        f"{backend.name}: the url option must have the form https://HOST:PORT or http://HOST:PORT, without "
-        "credentials."
+        f"{backend.name}: the url option must have the form https://HOST:PORT or http://HOST:PORT, without credentials."
     )
 
 
@@ -283,7 +282,9 @@ TYPES: Mapping[str, Callable[[Backend, str, float], bool]] = {
 
 def _fetch_json(backend: Backend, address: str, body: Any = None) -> Any:
     try:
-        return load_json(_fetch(backend, address, body))
+        content = _fetch(backend, address, body)
+        check_value_count(content)
+        return load_json(content)
     except ValueError as error:
         raise LogsError(f"{_describe_backend(backend)} did not return JSON. Check the url option.") from error
 

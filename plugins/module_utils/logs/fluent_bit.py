@@ -288,7 +288,7 @@ def _build_loki(spec: Mapping[str, Any]) -> Section:
     for name, value in spec["labels"].items():
         if not _LABEL_VALUE.fullmatch(str(value)):
             raise LogsError(
-                f'has the label {name} with the value {value!r:.60}. The value must not be empty, and must not '
+                f"has the label {name} with the value {value!r:.60}. The value must not be empty, and must not "
                 "contain a comma or a double quote."
             )
     labels = ", ".join(f"{name}={value}" for name, value in spec["labels"].items())

@@ -18,6 +18,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple, Optional
 
+from ..host.deadline import finish_in_time
 from ..host.files import FileError, explain, new_file
 from ..host.owned_files import NOT_OURS
 from ..host.paths import (
@@ -59,11 +60,13 @@ class Change(NamedTuple):
     """A file to change. `before` is its current content, or None if it does not exist.
 
     `is_foreign` is true if the current file belongs to another user. The diff then omits the current content.
+    `status` has the owner and mode of the current file, for the rollback.
     """
 
     desired: File
     before: Optional[str]
     is_foreign: bool = False
+    status: Optional[os.stat_result] = None
 
     @property
     def diff(self) -> dict[str, str]:
@@ -77,9 +80,10 @@ class Change(NamedTuple):
 
 
 def mask_values(environment: str) -> str:
-    """Return the environment file with all values masked, including multiline values."""
-    value = r'"(?:\\.|[^"\\])*"|[^\n]*'
-    return re.sub(rf"^([^#=\n]+)=(?:{value})$", rf"\1={MASK}", environment, flags=re.MULTILINE | re.DOTALL)
+    """Return the environment file with only the names of its variables. A comment may hold a previous value."""
+    value = r"""(?:'[^']*'|"(?:\\.|[^"\\])*")?(?:\\.|[^\n])*"""
+    # A line that has only equals signs after the name may be Base64.
+    return re.sub(rf"(?ms)^(?:((?:export )?\w+=)(?!=|\r?$){value}|[^\n]+)$", rf"\1{MASK}", environment)
 
 
 def environment_file(secrets: Mapping[str, str]) -> str:
@@ -90,11 +94,15 @@ def environment_file(secrets: Mapping[str, str]) -> str:
 
 def metrics_ready(url: str) -> bool:
     """Return whether Fluent Bit's metrics list both outputs."""
-    try:
+
+    def read() -> str:
         # Ignore proxy variables: the address is local.
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=2) as response:
-            text = read_response(response, MAX_BYTES).decode(errors="replace")
-    except (OSError, http.client.HTTPException):
+            return read_response(response, MAX_BYTES).decode(errors="replace")
+
+    try:
+        text = finish_in_time(read, 2)
+    except (OSError, ValueError, http.client.HTTPException):
         # Fluent Bit is not up yet, or another service uses the port.
         return False
     return all(f'name="{alias}"' in text for alias in (PRIMARY, SECONDARY))
@@ -226,7 +234,7 @@ class Installation:
             # Disable the service before the files are restored, because systemctl disable needs the unit file.
             self._try_systemctl("disable")
         for change in changes:
-            self._write_or_remove(change.desired, change.before)
+            self._write_or_remove(change.desired, change.before, change.status)
         if not self._service:
             return "nothing was restarted"
         # Without a daemon-reload, systemd keeps using the removed unit, even if a package's unit has the same name.
@@ -321,14 +329,15 @@ class Installation:
             if is_masked(self._path(file)):
                 return Change(file, "")
             with open_for_reading(self._path(file)) as stream:
-                return Change(file, stream.read().decode(), os.fstat(stream.fileno()).st_uid != os.geteuid())
+                status = os.fstat(stream.fileno())
+                return Change(file, stream.read().decode(), status.st_uid != os.geteuid(), status)
         except FileNotFoundError:
             return Change(file, None)
         except (OSError, UnicodeDecodeError) as error:
             reason = explain(error) if isinstance(error, OSError) else "it is not text"
             raise LogsError(f"Cannot read {file.path}: {reason}.") from error
 
-    def _write_or_remove(self, file: File, content: Optional[str]) -> None:
+    def _write_or_remove(self, file: File, content: Optional[str], previous: Optional[os.stat_result] = None) -> None:
         path = self._path(file)
         try:
             if content is None:
@@ -337,7 +346,11 @@ class Installation:
             make_directory(os.path.dirname(path), 0o755)
             with new_file(path) as stream:
                 stream.write(content.encode())
-                os.fchmod(stream.fileno(), file.mode)
+                if previous:
+                    # Only root can give a file to another user.
+                    with suppress(PermissionError):
+                        os.fchown(stream.fileno(), previous.st_uid, previous.st_gid)
+                os.fchmod(stream.fileno(), previous.st_mode & 0o777 if previous else file.mode)
         except FileError as error:
             raise LogsError(str(error)) from error
         except OSError as error:

@@ -6,7 +6,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections import Counter
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ..host.untrusted import load_json
@@ -16,6 +17,8 @@ MAX_EVENT_BYTES = 16 * 1024
 """Maximum size of a JSON-encoded event in bytes. Larger events are sent without their evidence (see alerts.log)."""
 MAX_OPEN = 5000
 """Maximum number of findings for which a destination can still get a "resolved" event."""
+EVENTS_PER_TURN = 10
+"""Number of events that one source can send, or keep in a full queue, before the other sources have their turn."""
 
 Entry = dict[str, Any]
 
@@ -88,12 +91,20 @@ class Spool:
         return _severity_rank(event) >= SEVERITIES.index(min_severity) or event["rule"].startswith("delivery.")
 
     def enforce_limit(self, limit: int) -> None:
-        """Shrink the queue to `limit`. Drop the least severe, oldest events first, but never `delivery.dropped`."""
+        """Shrink the queue to `limit`. Drop the least severe, oldest events first, but never `delivery.dropped`.
+
+        Events that a destination has accepted are dropped before all others. Otherwise a failing destination would
+        fill the queue with them, and new events would not reach the working destinations.
+        The source with the most events loses its events first, see _share_fairly().
+        """
         queue = self.value["queue"]
         droppable = [entry for entry in queue if entry["event"]["rule"] != "delivery.dropped"]
-        evicted = sorted(droppable, key=lambda entry: (_severity_rank(entry["event"]), entry["seq"]))[
-            : max(0, len(droppable) - limit)
+        droppable.sort(key=lambda entry: (_severity_rank(entry["event"]), entry["seq"]), reverse=True)
+        droppable = [
+            *_share_fairly([entry for entry in droppable if not entry["acked"]]),
+            *_share_fairly([entry for entry in droppable if entry["acked"]]),
         ]
+        evicted = droppable[limit:]
         evicted_seqs = {entry["seq"] for entry in evicted}
         self.value["queue"] = [entry for entry in queue if entry["seq"] not in evicted_seqs]
         # An event that at least one destination has accepted is not lost.
@@ -121,13 +132,13 @@ class Spool:
         self.value["queue"] = remaining_entries
 
     def pending_alerts(self, name: str) -> list[Entry]:
-        """Return the new and ongoing alerts for a destination: most severe first, then oldest."""
+        """Return the new and ongoing alerts for a destination: most severe first, then oldest, in turns."""
         entries = [
             entry
             for entry in self.value["queue"]
             if name in self._pending_destinations(entry) and not (self._first_only and entry["acked"])
         ]
-        return sorted(entries, key=lambda entry: (-_severity_rank(entry["event"]), entry["seq"]))
+        return _share_fairly(sorted(entries, key=lambda entry: (-_severity_rank(entry["event"]), entry["seq"])))
 
     def pending_resolutions(self, name: str) -> list[Entry]:
         """Return a destination's "resolved" events. Hold back any that follow a pending alert for the same finding."""
@@ -248,6 +259,26 @@ def problems(value: Mapping[str, Any]) -> list[Problem]:
         summary = f"{count} finding{'s' if count > 1 else ''} dropped: no webhook accepted them and the queue was full."
         result.append(Problem("delivery.dropped", "spool", summary, {"dropped": count}))
     return result
+
+
+def _share_fairly(entries: list[Entry]) -> list[Entry]:
+    """Reorder the entries so that a flood from one source cannot displace the events of the other sources.
+
+    Users take turns. All users together then take turns with root, because one account can have many user IDs.
+    """
+    entries = _take_turns(entries, lambda event: event.get("user_id", 0))
+    return _take_turns(entries, lambda event: bool(event.get("user_id")))
+
+
+def _take_turns(entries: list[Entry], get_owner: Callable[[Event], int]) -> list[Entry]:
+    counts: Counter[tuple[bool, int]] = Counter()
+    turns = {}
+    for entry in entries:
+        # A user may be able to cause events of these rules in the name of root, so they are a separate source.
+        source = entry["event"]["rule"].startswith(("process.", "listener.", "scan.")), get_owner(entry["event"])
+        turns[entry["seq"]] = counts[source] // EVENTS_PER_TURN
+        counts[source] += 1
+    return sorted(entries, key=lambda entry: turns[entry["seq"]])
 
 
 def _severity_rank(event: Event) -> int:

@@ -10,16 +10,16 @@ logs are ignored. Messages never contain the path of a URL, because the path of 
 from __future__ import annotations
 
 import errno
-import io
 import re
 import time
-from collections.abc import Callable, Mapping
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import closing, contextmanager, nullcontext, suppress
 from typing import TYPE_CHECKING, Any, NamedTuple, Optional
 
 from ..errors import ConfigError, CustodesError
 from ..host.files import read_regular
 from ..host.untrusted import read_response
+from .timed_socket import TimedSocket, get_time_left
 
 if TYPE_CHECKING:
     import socket
@@ -31,8 +31,6 @@ MAX_FETCH_BYTES = 1024 * 1024
 """Maximum bytes to read from a fetch() response."""
 MAX_PEM = 4 * 1024 * 1024
 """Maximum PEM file size in bytes. A system CA bundle is about a tenth of this size."""
-MAX_LINE_BYTES = 65536
-"""Maximum length of a response's status line in bytes."""
 
 _URL = re.compile(r"(https?)://(\[[0-9A-Fa-f:.]{2,45}\]|[A-Za-z0-9._-]{1,253})(?::([0-9]{1,5}))?((?:[/?][!\"$-~]*)?)")
 _STATUS = re.compile(rb"HTTP/1\.[01] ([2-5][0-9]{2})[ \r\n]")
@@ -132,33 +130,45 @@ def peer_certificate(
     """Return the verified certificate of a server in DER format. Raises HttpError."""
     peer, deadline = Url("https", host, port, ""), time.monotonic() + timeout
     context = _create_tls_context(ca_cert)
-    sock = _start_tls(_connect(peer, deadline), context, peer, server_name or host, deadline)
-    try:
-        return sock.getpeercert(binary_form=True) or b""
-    finally:
-        sock.close()
+    sock = _connect(peer, deadline)
+    with _guard(sock, peer, deadline, timeout):
+        tls_sock = _start_tls(sock, context, peer, server_name or host, deadline)
+        with closing(tls_sock):
+            return tls_sock.getpeercert(binary_form=True) or b""
 
 
 def _exchange(
     url: str,
-    send_request: Callable[[_TimedSocket, Url], Response],
+    send_request: Callable[[TimedSocket, Url], Response],
     ca_cert: Optional[str],
     timeout: float,
     proxy: Optional[str],
 ) -> Response:
-    import socket  # noqa: PLC0415
-
     deadline = time.monotonic() + timeout
     peer = parse_url(url, "url")
     context = _create_tls_context(ca_cert) if peer.scheme == "https" else None
     sock = _connect_via_proxy(proxy, peer, deadline) if proxy else _connect(peer, deadline)
+    with _guard(sock, peer, deadline, timeout):
+        stream = _start_tls(sock, context, peer, peer.host, deadline) if context else sock
+        with closing(stream):
+            return send_request(TimedSocket(stream, deadline), peer)
+
+
+@contextmanager
+def _guard(sock: socket.socket, peer: Url, deadline: float, timeout: float) -> Iterator[None]:
+    """Enforce the deadline of a TLS connection, convert every error to HttpError, and close the socket."""
+    import socket  # noqa: PLC0415
+
+    from ..host.deadline import SlowResponseError, disconnect_after  # noqa: PLC0415 - it imports threading
+
     try:
-        if context is not None:
-            sock = _start_tls(sock, context, peer, peer.host, deadline)
-        return send_request(_TimedSocket(sock, deadline), peer)
-    except socket.timeout as error:
+        with disconnect_after(sock, deadline) if peer.scheme == "https" else nullcontext():
+            yield
+    except HttpError:
+        raise
+    except (socket.timeout, SlowResponseError) as error:
         raise HttpError("timeout", f"{peer.address} did not finish responding within {timeout:g} seconds.") from error
-    except (OSError, ValueError) as error:
+    except Exception as error:  # noqa: BLE001 - a crafted header makes http.client raise unrelated types
         # Omit the full text of the error, because it may contain data from the server.
         reason = error.strerror if isinstance(error, OSError) and error.strerror else type(error).__name__
         text = f"{peer.address} closed the connection or sent an invalid HTTP response ({reason})."
@@ -173,13 +183,13 @@ def _build_headers(peer: Url) -> dict[str, str]:
     return {"Host": host, "User-Agent": "custodes", "Connection": "close"}
 
 
-def _get_status(sock: _TimedSocket, peer: Url) -> Response:
+def _get_status(sock: TimedSocket, peer: Url) -> Response:
     """Return the status of a GET. Avoid http.client: its import takes longer than the request."""
     lines = [f"GET {peer.target} HTTP/1.1", *(f"{name}: {value}" for name, value in _build_headers(peer).items())]
     with suppress(BrokenPipeError, ConnectionResetError):
         sock.sendall("\r\n".join([*lines, "", ""]).encode("ascii"))
     head, buffer = b"", bytearray(4096)
-    while b"\n" not in head and len(head) < MAX_LINE_BYTES and (size := sock.receive(buffer)):
+    while b"\n" not in head and (size := sock.receive(buffer)):
         head += buffer[:size]
     status = _STATUS.match(head)
     if status is None:
@@ -187,7 +197,7 @@ def _get_status(sock: _TimedSocket, peer: Url) -> Response:
     return Response(int(status[1]))
 
 
-def _request(sock: _TimedSocket, peer: Url, method: str, body: Optional[bytes], headers: Mapping[str, str]) -> Response:
+def _request(sock: TimedSocket, peer: Url, method: str, body: Optional[bytes], headers: Mapping[str, str]) -> Response:
     import http.client  # noqa: PLC0415
 
     connection = http.client.HTTPConnection(peer.host, peer.port)
@@ -199,6 +209,7 @@ def _request(sock: _TimedSocket, peer: Url, method: str, body: Optional[bytes], 
         response = connection.getresponse()
     except http.client.HTTPException as error:
         raise OSError(errno.EPROTO, type(error).__name__) from None
+    sock.in_body = True
     try:
         # The status is valid even if the body cannot be read.
         content = read_response(response, MAX_BODY if method == "POST" else MAX_FETCH_BYTES)
@@ -221,57 +232,9 @@ def _parse_retry_after(value: Optional[str]) -> Optional[float]:
         return None
 
 
-class _TimedSocket:
-    """A socket for http.client whose calls all share one deadline."""
-
-    def __init__(self, sock: socket.socket, deadline: float) -> None:
-        self._sock = sock
-        self._deadline = deadline
-
-    def sendall(self, data: bytes) -> None:
-        unsent = memoryview(data)
-        while unsent:
-            self._set_timeout()
-            unsent = unsent[self._sock.send(unsent) :]
-
-    def receive(self, buffer: Any) -> int:
-        self._set_timeout()
-        return self._sock.recv_into(buffer)
-
-    def makefile(self, *_arguments: Any) -> io.BufferedReader:
-        return io.BufferedReader(_Reader(self))
-
-    def close(self) -> None:
-        """Do nothing. http.client closes the socket before reading the body; the caller closes it later."""
-
-    def _set_timeout(self) -> None:
-        self._sock.settimeout(_get_time_left(self._deadline))
-
-
-class _Reader(io.RawIOBase):
-    def __init__(self, sock: _TimedSocket) -> None:
-        super().__init__()
-        self._timed = sock
-
-    def readable(self) -> bool:
-        return True
-
-    def readinto(self, buffer: Any) -> int:
-        return self._timed.receive(buffer)
-
-
 def _to_ascii(name: str) -> bytes:
     """Encode a host name. Passing a str would import the IDNA tables, which takes 3 ms."""
     return name.encode("ascii" if name.isascii() else "idna")
-
-
-def _get_time_left(deadline: float) -> float:
-    import socket  # noqa: PLC0415
-
-    remaining = deadline - time.monotonic()
-    if remaining <= 0:
-        raise socket.timeout("timed out")
-    return remaining
 
 
 def _connect(peer: Url, deadline: float) -> socket.socket:
@@ -284,7 +247,7 @@ def _connect(peer: Url, deadline: float) -> socket.socket:
         try:
             sock = socket.socket(address[0], address[1], address[2])
             # If one address does not respond, there must be time left for the others.
-            sock.settimeout(_get_time_left(deadline) / (len(addresses) - number))
+            sock.settimeout(get_time_left(deadline) / (len(addresses) - number))
             sock.connect(address[4])
             return sock
         except OSError as error:
@@ -338,11 +301,11 @@ def _connect_via_proxy(proxy: str, peer: Url, deadline: float) -> socket.socket:
     proxy_url = parse_url(proxy, "proxy")
     sock = _connect(proxy_url, deadline)
     try:
-        timed_sock = _TimedSocket(sock, deadline)
+        timed_sock = TimedSocket(sock, deadline)
         timed_sock.sendall(f"CONNECT {peer.address} HTTP/1.1\r\nHost: {peer.address}\r\n\r\n".encode())
         response = http.client.HTTPResponse(timed_sock, method="CONNECT")  # type: ignore[arg-type]
         response.begin()
-    except (http.client.HTTPException, OSError, ValueError) as error:
+    except Exception as error:  # noqa: BLE001 - a crafted header makes http.client raise unrelated types
         sock.close()
         kind = "timeout" if isinstance(error, socket.timeout) else "protocol"
         raise HttpError(kind, f"The proxy {proxy_url.address} did not answer CONNECT {peer.address}.") from None
@@ -385,7 +348,7 @@ def _start_tls(
     tls_sock: Optional[ssl.SSLSocket] = None
     try:
         tls_sock = context.wrap_socket(sock, server_hostname=_to_ascii(server_name), do_handshake_on_connect=False)
-        tls_sock.settimeout(_get_time_left(deadline))
+        tls_sock.settimeout(get_time_left(deadline))
         tls_sock.do_handshake()
         return tls_sock
     except (OSError, ValueError) as error:

@@ -33,6 +33,7 @@ else:
     IMPORT_ERROR = None
 
 _PEM = re.compile(rb"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", re.DOTALL)
+_END = b"-----END CERTIFICATE-----"
 
 # X509_V_ERR_… error codes from OpenSSL's x509_vfy.h.
 _UNABLE_TO_GET_ISSUER = (2, 20)
@@ -114,7 +115,8 @@ def parse_certificates(pem: bytes, source: str) -> list[x509.Certificate]:
     Raises TlsError if a certificate is damaged.
     """
     certificates = []
-    for number, block in enumerate(_PEM.findall(pem), 1):
+    # Stop at the last END line. Otherwise, each BEGIN line after it would cause a search of the remaining text.
+    for number, block in enumerate(_PEM.findall(pem, 0, pem.rfind(_END) + len(_END)), 1):
         try:
             certificates.append(x509.load_pem_x509_certificate(block))
         except (ValueError, x509.InvalidVersion) as error:

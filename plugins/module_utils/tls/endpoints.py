@@ -15,6 +15,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any, Optional
 
+from ..host.deadline import disconnect_after
 from ..host.files import read_regular
 from ..host.untrusted import MAX_BYTES
 from .chain import Bundle, ChainVerdict, parse_certificates, verify_chain
@@ -83,7 +84,7 @@ ChainFetcher = Callable[[Endpoint, float], Sequence[Any]]
 def fetch_peer_chain(endpoint: Endpoint, timeout: float) -> list[x509.Certificate]:
     """Return the chain that the server presents, without verifying it. Only a handshake is sent.
 
-    Raises OSError, or SSL.Error if the handshake fails before the server sends its certificate.
+    Raises OSError, or SSL.Error if the handshake fails before the server proves that it has the private key.
     """
     deadline = time.monotonic() + timeout
     with socket.create_connection((endpoint.host, endpoint.port), timeout) as sock:
@@ -97,12 +98,13 @@ def fetch_peer_chain(endpoint: Endpoint, timeout: float) -> list[x509.Certificat
         sock.setblocking(False)
         handshake_error = None
         try:
-            _handshake(connection, sock, deadline)
+            with disconnect_after(sock, deadline):
+                _handshake(connection, sock, deadline)
         except SSL.Error as error:
             # A TLS 1.2 server sends its certificate before it rejects a client without a client certificate, so the
             # chain is still usable. If the local OpenSSL ended the handshake (for example, because of weak
             # parameters), clients would fail too, so raise the error.
-            if not _is_ended_by_server(error):
+            if not (_is_ended_by_server(error) and _has_proven_key(connection)):
                 raise
             handshake_error = error
         chain = [certificate.to_cryptography() for certificate in connection.get_peer_cert_chain() or ()]
@@ -201,6 +203,15 @@ def _is_ended_by_server(error: Exception) -> bool:
     """Return whether the server ended the handshake, with an alert or by closing the connection."""
     text = _error_text(error).lower()
     return isinstance(error, SSL.SysCallError) or "alert" in text or "eof" in text
+
+
+def _has_proven_key(connection: SSL.Connection) -> bool:
+    """Return whether the server signed an unfinished handshake. Anybody can send a copy of a certificate.
+
+    The client sends Finished only after it has verified the signature. An RSA key exchange has no signature.
+    """
+    cipher = connection.get_cipher_name() or ""
+    return bool(connection.get_finished()) and cipher.startswith(("ECDHE-", "DHE-", "TLS_"))
 
 
 def _error_text(error: Exception) -> str:

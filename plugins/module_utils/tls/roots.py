@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 from .errors import TlsError
 
 _PEM = re.compile(rb"-----BEGIN CERTIFICATE-----\s(.*?)-----END CERTIFICATE-----", re.DOTALL)
+_END = b"-----END CERTIFICATE-----"
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,99}")
 _SHORT_NAMES = {"commonName": "CN", "organizationName": "O", "organizationalUnitName": "OU", "countryName": "C"}
 
@@ -62,7 +63,8 @@ def split_bundle(pem: bytes, source: str) -> dict[str, bytes]:
     Raises TlsError if a certificate is damaged.
     """
     pems = {}
-    for number, block in enumerate(_PEM.findall(pem), 1):
+    # Stop at the last END line. Otherwise, each BEGIN line after it would cause a search of the remaining text.
+    for number, block in enumerate(_PEM.findall(pem, 0, pem.rfind(_END) + len(_END)), 1):
         try:
             der = base64.b64decode(b"".join(block.split()), validate=True)
         except ValueError as error:

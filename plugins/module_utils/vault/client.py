@@ -23,7 +23,7 @@ from functools import partial
 from typing import Any, Optional, Union
 from urllib.parse import urlsplit
 
-from ..host.deadline import finish_in_time, require_progress
+from ..host.deadline import convert_parser_errors, finish_in_time, require_progress
 from ..host.untrusted import DataError, ignore_redirects, limit_response
 from .encoding import CHUNK, decode_chunks
 from .errors import (
@@ -37,20 +37,18 @@ from .errors import (
 from .failures import describe_proxy, from_exception, from_response, is_transient
 from .products import ROOT_NAMESPACE_PATH
 from .rate_limit import send_with_backoff
-from .responses import MAX_RESPONSE_BYTES, invalid_response_error, parse_body
+from .responses import check_leader_address, get_size_limit, invalid_response_error, parse_body
 
 try:
     import requests
     from hvac import Client as HvacClient
     from hvac.adapters import JSONAdapter, RawAdapter
-    from urllib3.exceptions import LocationValueError
 except ImportError as error:
     HVAC_IMPORT_ERROR: Optional[ImportError] = error
     JSONAdapter = RawAdapter = object
 else:
     HVAC_IMPORT_ERROR = None
 
-_HOOKS = limit_response(MAX_RESPONSE_BYTES)
 SAFE_METHODS = frozenset({"GET", "HEAD", "LIST"})
 UPLOAD_STALL_TIMEOUT = 60.0
 """Timeout in seconds for a stalled upload. urllib3 applies the connection timeout while it sends a body."""
@@ -89,9 +87,10 @@ class Connection:
         except ValueError:
             port_is_valid = False
         if not port_is_valid or parts.scheme not in ("http", "https") or not parts.hostname:
-            # Omit the text before an @ from the message, because it may be a password.
+            # Omit the text before an @ and after a ? from the message, because it may be a password or a token.
+            shown = self.url.rpartition("@")[2].partition("?")[0]
             raise VaultConfigError(
-                f"'{self.url.rpartition('@')[2]}' is not the address of a Vault server. Set the url option (or "
+                f"'{shown}' is not the address of a Vault server. Set the url option (or "
                 "VAULT_ADDR) to https://HOST:PORT."
             )
         if parts.username or parts.password or parts.query or parts.fragment:
@@ -105,6 +104,8 @@ class Connection:
                 "file of the CA that issued Vault's certificate."
             )
         for path in self.client_cert or ():
+            if "PRIVATE KEY-----" in str(path):
+                raise VaultConfigError("Cannot read the client certificate. Set the path of the key, not its content.")
             if not os.access(path, os.R_OK):
                 raise VaultConfigError(
                     f"Cannot read the client certificate file {path}. Check its path, owner and mode."
@@ -171,10 +172,13 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
         method = method.upper()
         if self._namespace and not ROOT_NAMESPACE_PATH.match(url):
             kwargs["headers"] = {**(kwargs.get("headers") or {}), "X-Vault-Namespace": self._namespace}
-        send = partial(RawAdapter.request, self, method, url, raise_exception=False, hooks=_HOOKS, **kwargs)
+        hooks = limit_response(get_size_limit(url))
+        send = partial(RawAdapter.request, self, method, url, raise_exception=False, hooks=hooks, **kwargs)
         timeout = kwargs.get("timeout", self._kwargs["timeout"])
         # Limit the total time of every request except an upload, whose duration depends on the size of the file.
-        if not hasattr(kwargs.get("data"), "read"):
+        if hasattr(kwargs.get("data"), "read"):
+            send = partial(convert_parser_errors, send)
+        else:
             send = partial(finish_in_time, send, max(timeout) if isinstance(timeout, tuple) else timeout)
         if self._retries:
             send = partial(send_with_backoff, send, self._sleep, kwargs.get("data"))
@@ -188,7 +192,7 @@ class _Transport(JSONAdapter):  # type: ignore[misc]
                     _unused = response.content  # read it here, so that a lost connection is not reported as a bug
             except DataError as caught:
                 raise invalid_response_error(method, url, self.endpoint, caught) from caught
-            except (requests.RequestException, OSError, LocationValueError) as caught:
+            except (requests.RequestException, OSError, ValueError) as caught:
                 error, never_sent = from_exception(caught, method, self.endpoint, url, timeout, bool(self.proxy))
                 repeatable = isinstance(error, VaultUnreachableError) and is_transient(caught)
                 if retries_left <= 0 or not repeatable or not (never_sent or method in SAFE_METHODS):
@@ -303,7 +307,7 @@ class VaultClient:
     def leader_address(self) -> str:
         """Return the API address of the active node, as the cluster advertises it.
 
-        Raises VaultUnreachableError if there is no leader, VaultConfigError if its address uses plain HTTP.
+        Raises VaultUnreachableError if there is no leader, VaultConfigError if its address is not safe to use.
         """
         leader = self.request("GET", "sys/leader")
         if leader.get("is_self") or leader.get("ha_enabled") is False:
@@ -314,13 +318,7 @@ class VaultClient:
                 f"{self.connection.url} reports no leader: an election is in progress, or the cluster has lost its "
                 "quorum. If this persists, check how many nodes are running, and read their logs."
             )
-        if urlsplit(self.connection.url).scheme == "https" and not address.lower().startswith("https://"):
-            raise VaultConfigError(
-                f"The leader of {self.connection.url} advertises the address {address}. The token was not sent there, "
-                "because the connection is not encrypted. Set api_addr in the leader's configuration to an https:// "
-                "address."
-            )
-        return address
+        return check_leader_address(self.connection.url, address)
 
     def leader_from_redirect(self) -> str:
         """Return the API address to which a standby redirects a request. Empty if there is no redirect.

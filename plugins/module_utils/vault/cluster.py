@@ -25,6 +25,9 @@ from .health import CANNOT_DECRYPT, PERMANENT_NON_VOTERS, NodeHealth, read_autop
 GOALS = ("reachable", "unsealed", "serving", "redundant")
 """States to wait for, from the weakest to the strongest. The vault_cluster_info module documents them."""
 
+ELECTION_SECONDS = 10
+"""Seconds that a previous leader has to step down. Its lease lasts 2.5 seconds with Vault's default settings."""
+
 KEY_RELOAD_TIMEOUT = 15.0
 """Seconds that a node has to load the restored keys. After that time, the node counts as having missed the keys."""
 
@@ -118,6 +121,20 @@ def read_cluster(clients: Sequence[VaultClient], goal: Optional[str] = None) -> 
     if goal is None:
         return state
     return replace(state, waiting_for=unmet_conditions(state, goal))
+
+
+def read_settled_cluster(clients: Sequence[VaultClient], sleep: Callable[[float], None] = time.sleep) -> ClusterState:
+    """Return `read_cluster`, but wait up to ELECTION_SECONDS while several nodes of one cluster are active.
+
+    During an election, the previous leader can still report that it is active.
+    """
+    for _attempt in range(ELECTION_SECONDS):
+        state = read_cluster(clients)
+        active = {node.url: node.cluster_id for node in state.nodes if node.http_status == 200}
+        if len(set(active.values())) == len(active):
+            break
+        sleep(1)
+    return state
 
 
 def unmet_conditions(state: ClusterState, goal: str) -> list[str]:
@@ -234,10 +251,12 @@ def wait_for(
                     "The nodes are already serving requests. Run 'vault operator raft autopilot state' until it "
                     "reports a healthy cluster."
                 )
-            raise (VaultMissedRestoreError if stale or _has_isolated_node(state) else VaultUnreachableError)(
+            error = (VaultMissedRestoreError if stale or _has_isolated_node(state) else VaultUnreachableError)(
                 f"The cluster is not {goal}{f' after {elapsed:.0f} s' if timeout else ''}: "
                 f"{'; '.join(state.waiting_for).rstrip('.')}. {advice}"
             )
+            error.fields = {"missed_keys": stale or any(node.http_status == CANNOT_DECRYPT for node in state.nodes)}
+            raise error
         sleep(interval)
 
 

@@ -12,9 +12,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-_COMMENT = re.compile(r'("(?:[^"\\\n]|\\.)*")|(?:#|//)[^\n]*|/\*.*?\*/', re.DOTALL)
+# A string or a comment without an end also matches. Otherwise, the search would take quadratic time.
+_COMMENT = re.compile(r'("(?:[^"\\\n]|\\.)*"?)|(?:#|//)[^\n]*|/\*.*?(?:\*/|\Z)', re.DOTALL)
 _STANZA = re.compile(r'\b((?:audit|seal)(?:\s+"[^"]*")+)\s*\{((?:[^{}]|\{[^{}]*\})*)\}')
-_ASSIGNMENT = re.compile(r'(\w+)\s*=\s*(?:"([^"]*)"|([^\s,{}]+))')
+_ASSIGNMENT = re.compile(r'\b(\w+)\s*=\s*(?:"([^"]*)"|([^\s,{}]+))')
 _SECRET = re.compile(
     r'\b((?:current_key|previous_key|secret_key|client_secret|session_token|token|pin)"?\s*[:=]\s*)'
     r'"(?!env://|file://)(?:[^"\\]|\\.)*"'

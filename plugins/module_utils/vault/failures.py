@@ -26,6 +26,7 @@ from .errors import (
     VaultUnreachableError,
 )
 from .rate_limit import QUOTA_EXCEEDED
+from .server_log import hide_in_server_error
 
 try:
     from requests import Response, exceptions, utils
@@ -36,7 +37,8 @@ except ImportError:
 NO_BACKEND = "backend is nil"
 """Part of the error for a mount whose plugin could not be started."""
 
-_CREDENTIALS = re.compile(r"(?:(?<=://)|^(?!\w+://)).*@")
+_MAX_ERROR_LENGTH = 65536
+_CREDENTIALS = re.compile(r"(?:(?<=://)|^(?!\w+://)).*@", re.DOTALL)
 
 Timeout = Union[float, tuple[float, float]]
 
@@ -185,7 +187,8 @@ def from_response(response: Response, method: str, base: str, path: str) -> Vaul
         errors = []
         if status == 400 and b"HTTP request to an HTTPS server" in response.content[:200]:
             return VaultConfigError(f"{label}: the server uses TLS on this port. Use https:// in the url option.")
-    message = "; ".join(" ".join(item.split()) for item in errors) or "no message"
+    # The error of a secrets engine can quote its connection string.
+    message = hide_in_server_error("; ".join(errors)[:_MAX_ERROR_LENGTH]) or "no message"
 
     if status in (301, 302, 303, 307, 308):
         return VaultApiError(

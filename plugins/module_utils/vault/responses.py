@@ -5,15 +5,20 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any
 
 from ..host.untrusted import DataError, check_types, load_json
-from .errors import VaultUnreachableError
+from .errors import VaultConfigError, VaultUnreachableError
 
 MAX_RESPONSE_BYTES = 32 * 1024 * 1024
 """Size limit of every response except a snapshot. It is equal to Vault's default limit for a request."""
 
+MAX_STATUS_BYTES = 1024 * 1024
+"""Size limit of a status response. All nodes are queried simultaneously, and parsed JSON can be 30 times larger."""
+
+_STATUS_PATH = re.compile(r"/?v1/sys/(health|seal-status|leader|storage/raft/(autopilot/state|configuration))(\?|$)")
 _ENVELOPE = {"data": dict, "auth": {"client_token": str}, "warnings": [str], "lease_id": str, "lease_duration": int}
 _STATUS = {
     **dict.fromkeys(("initialized", "sealed", "standby", "removed_from_cluster", "recovery_seal", "migration"), bool),
@@ -55,6 +60,26 @@ SCHEMAS: Mapping[str, Mapping[str, Any]] = {
     "auth/token/lookup-self": {"data": {"policies": [str], "ttl": int}},
 }
 """Types of the fields that the collection uses, by path. See `host.untrusted.check_types`."""
+
+
+def get_size_limit(path: str) -> int:
+    """Return the size limit in bytes of the response to a path that starts with ``/v1/``."""
+    return MAX_STATUS_BYTES if _STATUS_PATH.match(path) else MAX_RESPONSE_BYTES
+
+
+def check_leader_address(url: str, address: str) -> str:
+    """Return the leader's address that the node at `url` reports. Raises VaultConfigError if it is not safe to use."""
+    if url.lower().startswith("https:") and not address.lower().startswith("https://"):
+        reason = "the connection is not encrypted"
+    elif not re.fullmatch(r"(?i)https?://[^/\\?#]+/*", address):
+        # With a path or a query, the node could direct requests to any endpoint of another service.
+        reason = "it is not of the form https://HOST:PORT"
+    else:
+        return address
+    raise VaultConfigError(
+        f"The leader of {url} advertises the address {address}. The token was not sent there, because {reason}. Set "
+        "api_addr in the leader's configuration to an https:// address."
+    )
 
 
 def parse_body(content: bytes, method: str, path: str, endpoint: str) -> dict[str, Any] | None:

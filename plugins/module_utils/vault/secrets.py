@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any, Optional
 
 from ..host.untrusted import DataError, check_types
+from ..schema import sanitize
 from .client import VaultClient
 from .errors import VaultApiError, VaultError, VaultPermissionError
 from .failures import NO_BACKEND
@@ -23,7 +24,7 @@ class SecretCheck:
         path: path of the secret, as the operator set it.
         readable: whether the secret has values.
         problem: reason why it is not readable, otherwise None.
-        fields: names of the fields, sorted.
+        fields: names of the first 256 fields, sorted.
         values: the secret itself, None by default.
         kind: ``kv1``, ``kv2`` or ``dynamic``.
         lease_id: lease ID of a dynamic secret.
@@ -96,11 +97,11 @@ def check_secret(client: VaultClient, path: str, values: bool = False, revoke_le
         problem=None
         if data
         else f"The secret {path} at {client.connection.url} has no fields: it is deleted or empty.",
-        fields=sorted(data),
+        fields=sanitize(sorted(data), [str]),
         values=data if values else None,
         kind="kv2" if kv2 else ("dynamic" if lease else "kv1"),
-        lease_id=lease,
-        lease_duration=response.get("lease_duration") if lease else None,
+        lease_id=sanitize(lease, str) if lease else None,
+        lease_duration=sanitize(response.get("lease_duration"), int) if lease else None,
         lease_revoked=revoked,
         version=version,
     )

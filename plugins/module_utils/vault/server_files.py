@@ -23,7 +23,7 @@ from ..host.files import explain
 from ..host.owned_files import NOT_OURS, Content, put, read
 from ..host.paths import discard_tree, set_up_directory
 from ..host.validation import make_validation_directory
-from ..redaction import find_inline_secrets
+from ..redaction import find_inline_secrets, hide_in_file
 from .config_changes import find_harmful_changes, hide_secrets
 from .errors import VaultConfigError
 
@@ -42,7 +42,7 @@ _COLOR = re.compile(r"\x1b\[[0-9;]*m")
 # Vault only warns about an unknown option and ignores it. Treat this as an error, because it may be a typo.
 _UNKNOWN_OPTION = "Unknown or unsupported"
 _CRASH = "panic: "
-_PROBLEM = re.compile(rf"failure \] .+: |{_UNKNOWN_OPTION}")
+_PROBLEM = re.compile(rf"failure \] .{{1,500}}: |{_UNKNOWN_OPTION}")
 
 Run = Callable[[Sequence[str]], tuple[int, str, str]]
 """Function that runs a program and returns its exit code, standard output and standard error."""
@@ -144,6 +144,12 @@ class ServerFiles:
                 f"Cannot write {self._desired.unit.path}: the unit contains a secret, and every user can read a unit. "
                 "Nothing was changed. Move the secret to the environment_content option."
             )
+        for certificate in self._desired.certificates:
+            if certificate.mode & stat.S_IROTH and "PRIVATE KEY-----" in certificate.content:
+                raise VaultConfigError(
+                    f"Cannot write {certificate.path}: the content includes a private key, and every user can read "
+                    "the file. Nothing was changed. Provide only the certificates."
+                )
         files = list(self._files())
         before = {file.path: read(file.path, MAX_FILE_BYTES) for file in files}
         if protect_data:
@@ -246,7 +252,7 @@ class ServerFiles:
             output = "; ".join(parse_problems(out)) or (out + err).strip()
             raise VaultConfigError(
                 f"The server rejected the new configuration {self._desired.config.path}: "
-                f"{output.replace(stage, 'STAGE')}. "
+                f"{hide_in_file(output.replace(stage, 'STAGE'), is_message=True)}. "
                 "The current configuration was not touched."
             )
 

@@ -12,7 +12,9 @@ from __future__ import annotations
 import re
 from contextlib import suppress
 
+from ..command_output import hide_arguments
 from ..host.untrusted import load_json
+from ..redaction import HIDDEN, Redactor, hide_in_file
 from ..schema import sanitize
 
 _CAUSES = (
@@ -52,6 +54,7 @@ _CAUSES = (
 """Pattern of each cause, pattern of the line with its details, and advice. Earlier causes can lead to later ones."""
 
 ADVICE = tuple(advice for _pattern, _details, advice in _CAUSES)
+# Servers quote connection strings without a scheme and shortened tokens, which `redaction` does not recognize.
 _SECRETS = re.compile(
     r"""\b(?:hv)?[sbr]\.[\w-]{20,}|(?<!\S)[^\s:]*:\S*@|"""
     r"""(?:password|pwd|token|secret)\\?"?(?:=|: ?(?=\\?"))(?:\\?"[^"]*"|'[^']*'|\S+)""",
@@ -95,7 +98,13 @@ def _parse_records(log: str) -> list[str]:
 
 def hide_credentials(text: str) -> str:
     """Return one short, printable line without tokens and passwords."""
-    return str(sanitize(_SECRETS.sub("(hidden)", " ".join(text.split())), str))
+    return str(sanitize(hide_in_server_error(text), str))
+
+
+def hide_in_server_error(text: str) -> str:
+    """Return an error of a server as one line, without tokens and passwords."""
+    line = _SECRETS.sub(HIDDEN, " ".join(hide_arguments(text).split()))
+    return hide_in_file(Redactor(None).text(line), is_message=True)
 
 
 def _find_line(lines: list[str], pattern: str) -> str:

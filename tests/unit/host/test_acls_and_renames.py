@@ -15,10 +15,12 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.aler
     ConfigFiles,
     serialize_config,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import paths, service_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.directories import Directory
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.owned_files import Content
 from ansible_collections.custodes.security_dr.plugins.module_utils.quorum.directory import back_up_data, inspect_data
 from unit.local_attacker import UID, Attacker, allow_by_acl, start_attacker
 
@@ -127,3 +129,43 @@ def test_size_of_the_data_excludes_link_targets(attacker: Attacker) -> None:
     attacker.run(f"mkdir -p {'d/' * 40}")
     with pytest.raises(FileError, match="levels of subdirectories"):
         inspect_data(attacker.home)
+
+
+def test_default_acl_of_another_user_is_not_inherited(attacker: Attacker) -> None:
+    allow_by_acl(attacker.home, "default")
+    config = attacker.home / "alertmanager.yml"
+    config.write_text("secret")
+    os.removexattr(config, "system.posix_acl_access")
+    config.chmod(0o640)
+    files = ConfigFiles(str(config), "root", lambda _path: (0, ""), None)
+    files.apply(files.plan_install(serialize_config({}), {"pager": "key"}))
+    paths.make_directory(attacker.home / "a/b", 0o755)
+    service_paths.put(f"{attacker.home}/a/b/key", Content(b"key", 0o640, 0, 0))
+    attacker.run("for f in alertmanager.yml alertmanager.yml.orig alertmanager-secrets a/b/key; do test ! -r $f; done")
+
+
+def test_backup_of_raft_data_inherits_no_acl(attacker: Attacker) -> None:
+    (attacker.home / "vault.db").touch(0o640)
+    allow_by_acl(attacker.home, "default")
+    back_up_data(attacker.home, "now", move=False)
+    attacker.run("test -f custodes-backup-now/vault.db; test ! -r custodes-backup-now/vault.db")
+
+
+def test_default_acl_of_root_is_inherited(attacker: Attacker) -> None:
+    directory = create_directory(attacker.directory / "etc", 0o755)
+    allow_by_acl(directory, "default")
+    service_paths.put(f"{directory}/key", Content(b"key", 0o640, 0, 0))
+    attacker.run(f"test -r {directory}/key")
+
+
+@pytest.mark.parametrize("mode", [0o700, 0o755])
+def test_files_of_a_renamed_directory_are_not_deleted_as_secrets(attacker: Attacker, mode: int) -> None:
+    create_directory(attacker.home / "keys", mode)
+    attacker.run("mkdir alertmanager-secrets; touch alertmanager-secrets/x.json")
+    files = ConfigFiles(f"{attacker.home}/alertmanager.yml", "root", lambda _path: (0, ""), None)
+    earlier_plan = files.plan_removal()
+    attacker.run("mv alertmanager-secrets old; mv keys alertmanager-secrets")
+    for operation in (files.plan_removal, lambda: files.apply(earlier_plan)):
+        with pytest.raises(AlertingError, match="could have renamed a different"):
+            operation()
+    assert (attacker.home / "alertmanager-secrets/x.json").exists()

@@ -243,10 +243,10 @@ def test_the_rollback_restarts_nothing_if_there_is_no_unit(host: Host, monkeypat
     before = host.files()
     put = install.Installation._write_or_remove
 
-    def fail_once(installation: install.Installation, file: install.File, content: Any) -> None:
+    def fail_once(installation: install.Installation, file: install.File, content: Any, *previous: Any) -> None:
         if file.path.endswith(".yaml") and "2021" in content:
             raise LogsError("Cannot write the file.")
-        put(installation, file, content)
+        put(installation, file, content, *previous)
 
     monkeypatch.setattr(install.Installation, "_write_or_remove", fail_once)
     with pytest.raises(LogsError, match="files were restored, and nothing was restarted"):
@@ -387,3 +387,13 @@ def test_diff_shows_neither_a_file_of_another_user_nor_the_target_of_a_link(host
     os.lchown(config, 65533, 65533)
     with pytest.raises(LogsError, match="is a link, which is not followed"):
         host.configure()
+
+
+def test_rollback_restores_the_previous_mode(host: Host) -> None:
+    unit = host.root / "etc/systemd/system/fluent-bit.service"
+    unit.parent.mkdir(parents=True)
+    unit.touch(0o600)
+    host.failing_commands = {"restart"}
+    with pytest.raises(LogsError, match="previous files were restored"):
+        host.configure()
+    assert stat.S_IMODE(unit.stat().st_mode) == 0o600

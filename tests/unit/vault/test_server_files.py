@@ -68,7 +68,7 @@ class Host:
     def files(self, *, check: bool = False, **overrides: str) -> ServerFiles:
         directories = [Directory(self.path("etc"), 0o755, False), Directory(self.path("etc/tls"), 0o750, False)]
         certificates = [
-            Certificate("ca.pem", self.path("etc/ca.pem"), "authority\n", 0o644),
+            Certificate("ca.pem", self.path("etc/ca.pem"), overrides.get("ca", "authority\n"), 0o644),
             Certificate("server.key", self.path("etc/tls/server.key"), overrides.get("key", KEY), 0o640),
         ]
         desired = DesiredState(
@@ -257,6 +257,12 @@ def test_ignores_a_start_time_that_the_vault_user_can_change(host: Host) -> None
     assert not files.newer_than(str(started_file))
     files._root = (os.geteuid() + 1, 0)
     assert files.newer_than(str(started_file))
+
+
+def test_private_key_is_not_written_to_a_public_file(host: Host) -> None:
+    with pytest.raises(VaultConfigError, match=r"ca\.pem: the content includes a private key"):
+        host.apply(ca=f"authority\n{KEY}")
+    assert host.tree() == {}
 
 
 def test_unit_records_the_start_time_as_root() -> None:
