@@ -16,6 +16,7 @@ from typing import Any, NamedTuple, Optional
 
 from ..host.files import Name, explain, new_file
 from ..host.untrusted import load_json
+from .budgets import Budget, LimitExceededError
 from .changes import Change, diff_items
 from .errors import DetectionError
 from .findings import Finding, create_finding
@@ -27,6 +28,12 @@ from .scanners import accounts
 VERSION = 1
 MAX_BASELINE_BYTES = 64 * 2**20
 """Maximum number of bytes to read from a baseline file. A baseline of 400 items takes 60 kB."""
+MAX_USER_CHANGES = 500
+"""Maximum number of changes per run that become findings, for each user other than root."""
+MAX_EXCERPT_BYTES = 64 * 2**10
+"""Maximum number of bytes at the start of a file from which the excerpt is taken."""
+_EXCERPT_COST = 8
+"""The search for secrets is slow, so each byte counts this many times against the user's budget."""
 
 _FILE = re.compile(rb'\{"sha256":"([0-9a-f]{64})","baseline":(\{.*\})\}\n\Z', re.DOTALL)
 _FIELD_TYPES = (str, str, str, int, int, int, str)
@@ -155,9 +162,17 @@ def compare(
     Args:
         old: None if there is no baseline yet.
         inventory: the merged inventory from all scanners. An item that is missing here counts as deleted.
+            If a user has too many changes, the function adds a blind spot to the inventory.
         reader: the reader from the same scan, used for file excerpts.
     """
-    changed = list_reportable_changes(old, inventory) if old else []
+    changed, users, budget = [], {}, Budget(MAX_USER_CHANGES, 0)
+    for change in list_reportable_changes(old, inventory) if old else ():
+        user = _find_payer(change, reader)
+        if not user or budget.take(user, 1):
+            changed.append(change)
+            users[change.path] = user
+        else:
+            inventory.add_blind_spot(change.path, "A user has changed too many files; the rest were not compared.")
     package_by_path = {}
     if accept_package_changes and changed:
         from . import packages  # noqa: PLC0415 - most runs find no change
@@ -169,12 +184,19 @@ def compare(
         else _make_change_finding(change, reader)
         for change in changed
     ]
-    changed_paths = {change.path for change in changed}
-    return findings + [
+    return [finding._replace(user=users[change.path]) for change, finding in zip(changed, findings)] + [
         _make_permanent_finding(path, item, reader)
         for path, item in inventory.items.items()
-        if path not in changed_paths and _is_always_reported(path, item)
+        if path not in users and _is_always_reported(path, item)
     ]
+
+
+def _find_payer(change: Change, reader: Reader) -> int:
+    item = change.item
+    if item.rule == "schedule.at" and item.kind == "file":
+        # On Debian, the spool belongs to the user daemon, but it holds the jobs of all users.
+        return item.uid
+    return reader.find_payer(change.path.rpartition("/")[0]) or (0 if item.kind in ("link", "folder") else item.uid)
 
 
 def _is_always_reported(path: str, item: Item) -> bool:
@@ -215,11 +237,12 @@ def _make_change_finding(change: Change, reader: Reader) -> Finding:
     current = {} if change.after is None else _collect_current_evidence(change.path, change.after, reader)
     if change.before is not None:
         before = change.before
-        # Show the old hash only if the users who control the link could read the old content. That content is gone,
-        # so the check uses the recorded owner and mode.
-        users = reader.find_users(change.path.rpartition("/")[0]) if before.kind == "link" else ()
+        # Show the old hash only if the users who control the path could read the old content. That content is gone,
+        # so the check uses the recorded owner and mode. For a deleted item, the modes of its directories are unknown.
+        users = reader.find_users(change.path.rpartition("/")[0])
         is_withheld = change.after is not None and change.after.sha256 and "sha256" not in current["after"]
-        if is_withheld or not is_permitted(users, before.uid, before.mode, 0o044):
+        mode = before.mode if "sha256" in current.get("after", ()) else 0
+        if is_withheld or not is_permitted(users, before.uid, mode, 0o044):
             before = before._replace(sha256="")
         evidence["before"] = _collect_facts(before, reader)
     evidence.update(current)
@@ -265,7 +288,13 @@ def _collect_current_evidence(path: str, item: Item, reader: Reader) -> dict[str
         return {"after": _collect_facts(item._replace(sha256=""), reader)}
     from . import excerpt  # noqa: PLC0415 - most runs find no change
 
-    lines = excerpt.extract_lines(item.rule, os.fsdecode(content))
+    # An incomplete last word may be a part of a secret, which the search would not recognize.
+    head = content if len(content) <= MAX_EXCERPT_BYTES else b"".join(content[:MAX_EXCERPT_BYTES].rsplit(None, 1)[:1])
+    try:
+        reader.text_budget.spend(reader.find_payer(path), extra=_EXCERPT_COST * len(head))
+        lines = excerpt.extract_lines(item.rule, os.fsdecode(head))
+    except LimitExceededError:
+        lines = []
     if hashlib.sha256(content).hexdigest() != item.sha256 and reader.find_users(path):
         # The user may have replaced a link since the scan, so the hash may belong to another file.
         item = item._replace(sha256="")

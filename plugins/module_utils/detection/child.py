@@ -17,6 +17,8 @@ from ..host.untrusted import load_json
 
 MAX_RESULT_BYTES = 4 * 1024 * 1024
 """Maximum size of the JSON-encoded result in bytes."""
+_WRITE_SECONDS = 5
+_EXIT_SECONDS = 5
 
 
 class Child:
@@ -34,6 +36,7 @@ class Child:
 
     def __init__(self, work: Callable[[], Any], timeout: float) -> None:
         self._deadline = time.monotonic() + timeout
+        self._is_exiting = False
         self._source, write_fd = os.pipe()
         try:
             self._pid: Optional[int] = os.fork()
@@ -60,13 +63,18 @@ class Child:
             return None
 
     def stop(self) -> None:
-        """Kill and reap the child process if it still exists."""
+        """Kill and reap the child process if it still exists.
+
+        Abandon a process that does not exit. Even SIGKILL does not end a request that a FUSE server never answers.
+        """
         pid, self._pid = self._pid, None
         if pid is not None:
             os.close(self._source)
             with suppress(ProcessLookupError, ChildProcessError):
                 os.kill(pid, signal.SIGKILL)  # safe: the process ID is not reused until waitpid() returns
-                os.waitpid(pid, 0)
+                deadline = time.monotonic() + _EXIT_SECONDS
+                while not os.waitpid(pid, 0 if self._is_exiting else os.WNOHANG)[0] and time.monotonic() < deadline:
+                    time.sleep(0.005)
 
     def _read(self) -> bytes:
         """Return the complete output of the child process (empty if it does not finish in time)."""
@@ -74,11 +82,13 @@ class Child:
 
         data = b""
         while len(data) <= MAX_RESULT_BYTES:
-            remaining = self._deadline - time.monotonic()
-            if remaining <= 0 or not select.select([self._source], [], [], remaining)[0]:
+            # This process may have been busy until after the deadline. A child that has begun to write is finished.
+            remaining = max(self._deadline - time.monotonic(), _WRITE_SECONDS if data else 0)
+            if not select.select([self._source], [], [], remaining)[0]:
                 break
             chunk = os.read(self._source, 65536)
             if not chunk:
+                self._is_exiting = True
                 return data
             data += chunk
         return b""
@@ -98,6 +108,8 @@ def _run_child(work: Callable[[], Any], timeout: float, write_fd: int) -> NoRetu
                 with suppress(OSError):
                     os.close(handle)
         result = json.dumps(work()).encode()
+        # A long result waits for the parent. If the parent has died, the write fails.
+        signal.setitimer(signal.ITIMER_REAL, 0)
         with os.fdopen(write_fd, "wb") as file:
             file.write(result)
         code = 0

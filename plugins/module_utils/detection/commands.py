@@ -59,19 +59,55 @@ def format_command(command: bytes) -> str:
     """Return the start of a command line for display, with ``***`` in place of passwords, tokens and keys."""
     parts: list[str] = []
     expects_secret, previous = False, ""
-    for argument in command[:MAX_DISPLAY_BYTES].rstrip(b"\0").split(b"\0"):
-        text = os.fsdecode(argument)
+    arguments = mask_private_keys(os.fsdecode(command[:MAX_DISPLAY_BYTES].rstrip(b"\0"))).split("\0")
+    secrets = _find_known_secrets([" ".join(arguments), *(argument for argument in arguments if "=" in argument)])
+    for argument in arguments:
+        text = _replace(argument, secrets)
         if expects_secret and not text.startswith("/"):
             parts.append(MASK)
         elif previous in _USER_OPTIONS:
             parts.append(mask_secrets(f"{previous} {text}")[len(previous) + 1 :])
         else:
             parts.append(mask_secrets(text))
-        previous = text
-        expects_secret = bool(re.fullmatch(_OPTION, text))
+        previous = argument
+        expects_secret = bool(re.fullmatch(_OPTION, argument))
     if len(command) > MAX_DISPLAY_BYTES:
         parts.append(f"…({len(command) - MAX_DISPLAY_BYTES} more bytes)")
-    return " ".join(parts)
+    return _replace(" ".join(parts), secrets)
+
+
+def mask_command(line: str) -> str:
+    """Replace the secrets in a complete command line with ``***``."""
+    line = mask_private_keys(line)
+    # In a transient unit, systemd quotes each argument.
+    unquoted = re.sub(r'(?<![^\s=])"([^\s"]+)"(?!\S)', r"\1", line)
+    # The known secrets come first, because `mask_secrets` removes the quotes that show where a secret ends.
+    return mask_secrets(_replace(line, _find_known_secrets([unquoted, line])))
+
+
+def mask_private_keys(text: str) -> str:
+    """Replace each Base64 line of a private key in PEM format with ``***``."""
+    from ..secret_patterns import PRIVATE_KEY_BODY  # noqa: PLC0415 - most runs show no command
+
+    return re.sub(PRIVATE_KEY_BODY, lambda body: re.sub(r"\S+", MASK, body[0]), text)
+
+
+def _find_known_secrets(texts: list[str]) -> list[str]:
+    """Return the secrets that modules also hide, such as key shares and password options, with the longest first."""
+    from ..redaction import MIN_SECRET_LENGTH, find_secrets  # noqa: PLC0415 - most runs show no command
+
+    # For `find_secrets`, the whole text is a secret if it has the marker of a private key. That would erase evidence.
+    found = {secret for text in {*texts} for secret in find_secrets(("command",), text.replace("KEY-----", "KEY "))}
+    # The user name in "-u USER:PASSWORD" is evidence, so only the password is masked.
+    users = set(re.findall(r"""-(?:[fiksLSv]*[uU]|user)[ =]["']?([^\s:"']{1,100}:)""", texts[0]))
+    found = {secret.partition(":")[2] if secret[: secret.find(":") + 1] in users else secret for secret in found}
+    return sorted((secret for secret in found if len(secret) >= MIN_SECRET_LENGTH), key=len, reverse=True)
+
+
+def _replace(text: str, secrets: list[str]) -> str:
+    for secret in secrets:
+        text = text.replace(secret, MASK)
+    return text
 
 
 def mask_secrets(argument: str) -> str:

@@ -13,20 +13,40 @@ import re
 from . import commands
 
 MAX_LINES = 10
+MAX_COMMAND_LENGTH = 2048
+"""Maximum characters of a command line. This limits the time for the search for secrets."""
 
 _UNIT_LINE = re.compile(r"(?:Exec\w+|On\w+|Listen\w+|Path\w+|Unit|User|Group|WantedBy|EnvironmentFile)\s*=")
 _ASSIGNMENT = re.compile(r"((?:export\s+)?[A-Za-z_]\w*\s*=).*", re.DOTALL)
 _AT_PREAMBLE = re.compile(r"^cd .*\|\| \{\n(?:.*\n){2}\}\n(?:\$\{SHELL:-/bin/sh\} <<.*\n)?", re.MULTILINE)
+_SUDOERS_SYNTAX = r"(\b(?:NO)?PASSWD\s*:|^\w+_Alias\s+\w+\s*=|(?<!\\),)"
 _KEY_TYPE = re.compile(r"(?:ssh|ecdsa|sk-ssh|sk-ecdsa)-[\w@.-]+\Z")
 
 
 def extract_lines(rule: str, text: str) -> list[str]:
     """Return at most MAX_LINES lines that show the purpose of the content, or [] if it may contain secrets."""
-    excerpt = _EXTRACTORS.get(rule, _extract_nothing)(text)
+    excerpt = _EXTRACTORS.get(rule, _extract_nothing)(commands.mask_private_keys(text))
     if rule in _COMMAND_RULES:
-        masked = [line if line.endswith("=…") else commands.mask_secrets(line) for line in excerpt[:MAX_LINES]]
+        masked = [line if line.endswith("=…") else _mask_line(rule, line) for line in excerpt[:MAX_LINES]]
         excerpt = masked + excerpt[MAX_LINES:]
     return excerpt if len(excerpt) <= MAX_LINES else [*excerpt[:MAX_LINES], f"… {len(excerpt) - MAX_LINES} more lines"]
+
+
+def _mask_line(rule: str, line: str) -> str:
+    if len(line) > MAX_COMMAND_LENGTH:
+        line = f"{line[:MAX_COMMAND_LENGTH].rpartition(' ')[0]} …"
+    if rule != "persistence.sudoers":
+        return commands.mask_command(line)
+    # The word after NOPASSWD: looks like a password, so mask only the text between the elements of the syntax.
+    parts = re.split(_SUDOERS_SYNTAX, line)
+    parts[::2] = map(_mask_sudoers_command, parts[::2])
+    return "".join(parts)
+
+
+def _mask_sudoers_command(text: str) -> str:
+    command = re.sub(r"\\([:=,])", r"\1", text)
+    masked = commands.mask_command(command)
+    return text if masked == command else masked
 
 
 def _extract_plain(text: str) -> list[str]:
@@ -91,5 +111,5 @@ _EXTRACTORS = {
     "persistence.ld_preload": _extract_plain,
     "persistence.sudoers": _extract_sudoers,
 }
-_COMMAND_RULES = ("schedule.cron", "schedule.at", "schedule.timer", "persistence.unit")
+_COMMAND_RULES = ("schedule.cron", "schedule.at", "schedule.timer", "persistence.unit", "persistence.sudoers")
 """Rules whose excerpts show command lines, which may contain passwords."""

@@ -27,6 +27,7 @@ class Finding(NamedTuple):
         summary: one sentence.
         evidence: JSON values for the investigation. They may differ from run to run (process IDs).
         key: identifies the same finding in the next run. It contains no process ID and no time.
+        user: ID of the user who can cause the finding. It counts against the limits of that user.
     """
 
     rule: str
@@ -35,6 +36,7 @@ class Finding(NamedTuple):
     summary: str
     evidence: Mapping[str, Any]
     key: tuple[str, ...]
+    user: int = 0
 
     @property
     def technique(self) -> str:
@@ -66,7 +68,8 @@ class Scan(NamedTuple):
     def from_json(cls, value: Sequence[Any]) -> Scan:
         """Restore a scan from its JSON value."""
         findings, blind_spots = value
-        return cls([Finding(*fields)._replace(key=tuple(fields[-1])) for fields in findings], blind_spots)
+        restored = (Finding(*fields) for fields in findings)
+        return cls([finding._replace(key=tuple(finding.key)) for finding in restored], blind_spots)
 
 
 def create_finding(

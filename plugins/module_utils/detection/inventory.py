@@ -11,17 +11,17 @@ the scan forever.
 from __future__ import annotations
 
 import errno
-import hashlib
 import os
 import stat
-from collections import Counter
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from itertools import islice
 from typing import Any, NamedTuple, Optional, TypeVar
 
+from .budgets import ENTRY_BYTES, Budget, LimitExceededError, TextBudget
 from .findings import one_line
-from .routes import OPEN_FLAGS, Resolver, Route, SkippedError, read_as
+from .hashing import CHUNK_BYTES, hash_file
+from .routes import OPEN_FLAGS, Resolver, Route, SkippedError, open_parent, read_as
 
 MAX_FILE_BYTES = 4 * 2**20
 """Maximum bytes of a file to hash. For a longer file the size is recorded as well."""
@@ -31,11 +31,9 @@ MAX_ENTRIES = 20_000
 """Maximum number of entries to read from one directory."""
 MAX_ENTRIES_PER_RUN = 100_000
 """Maximum number of entries to read per run for each user. The limit is ten times higher for root."""
-ROOT_UID = 0
-MAX_FULL_BUDGETS = 4
-"""Combined limit for all non-root users, as a multiple of the per-user limit. This limits the duration of a scan."""
+MAX_USER_ERRORS = 50
+"""Maximum number of blind spots that name a path of a user other than root."""
 
-_CHUNK = 128 * 2**10
 _KINDS = {
     stat.S_IFREG: "file",
     stat.S_IFLNK: "link",
@@ -114,37 +112,11 @@ def merge(*parts: Inventory) -> Inventory:
     return merged
 
 
-class _LimitExceededError(OSError):
-    """A per-run limit was reached. `message` describes the limit."""
-
-    def __init__(self, message: str) -> None:
-        super().__init__(message)
-        self.message = message
-
-
-class _Budget:
-    """A separate per-run limit for each user, so that one user's files cannot use up the limit of other users."""
-
-    def __init__(self, user_limit: int, root_limit: int) -> None:
-        self._user_limit, self._root_limit = user_limit, root_limit
-        self._used: Counter[int] = Counter()
-        self._shared_rest = MAX_FULL_BUDGETS * user_limit
-
-    def get_rest(self, uid: int) -> int:
-        """Return the amount that a user can still use. It is negative if the limit was exceeded."""
-        if uid == ROOT_UID:
-            return self._root_limit - self._used[uid]
-        return min(self._user_limit - self._used[uid], self._shared_rest)
-
-    def charge(self, uid: int, amount: int) -> None:
-        """Subtract an amount from the budget of a user."""
-        self._used[uid] += amount
-        if uid != ROOT_UID:
-            self._shared_rest -= amount
-
-
 class Reader:
     """Reads the files of one host for one run, and caches resolved paths and results.
+
+    An item is named by its resolved directory. But if a user's link leads to a directory that the user does not
+    control, the item is named by the path with the link. A user therefore cannot replace or hide the items of others.
 
     Args:
         root: directory to use as "/". Links are resolved within it.
@@ -153,10 +125,12 @@ class Reader:
 
     def __init__(self, root: str = "/", skip: Sequence[str] = ()) -> None:
         self.root = root.rstrip("/")
-        self._resolver = Resolver(self.root, skip)
+        self.text_budget = TextBudget()
+        self._resolver = Resolver(self.root, skip, self.text_budget)
         self._skipped_directories = self._resolver.skipped_directories
-        self._bytes = _Budget(MAX_HASHED_BYTES, MAX_HASHED_BYTES)
-        self._entries = _Budget(MAX_ENTRIES_PER_RUN, 10 * MAX_ENTRIES_PER_RUN)
+        self._bytes = Budget(MAX_HASHED_BYTES, MAX_HASHED_BYTES)
+        self._entries = Budget(MAX_ENTRIES_PER_RUN, 10 * MAX_ENTRIES_PER_RUN)
+        self._user_errors = 0
         # A resolved path does not show which users' links led to it, so the reader stores that route separately.
         self._entry_routes: dict[Optional[os.DirEntry[str]], Route] = {}
         self._item_routes: dict[str, set[Route]] = {}
@@ -179,29 +153,24 @@ class Reader:
         return real_path, self._entry_routes.get(entry, Route()).join(route)
 
     def find_users(self, path: str) -> tuple[int, ...]:
-        """Return the users other than root who control a path or its nearest existing parent."""
-        while True:
-            try:
-                return self._trace(path)[1].users
-            except OSError:
-                path = path.rpartition("/")[0]
+        """Return the users other than root who control a path, as far as it exists."""
+        return self._resolver.find_users(path)
 
-    def is_foreign(self, directory: str, entry: os.DirEntry[str]) -> bool:
-        """Return whether a user's link led to the entry, although that user does not control the entry's directory."""
-        linkers = self._entry_routes.get(entry, Route()).linkers
-        return bool(linkers) and not linkers.issubset(self.find_users(directory))
+    def find_payer(self, path: str) -> int:
+        """Return the first user who controls a path, or 0 for root."""
+        return next(iter(self.find_users(path)), 0)
+
+    def _name_directory(self, path: str, real_path: str, route: Route) -> str:
+        is_foreign = route.linkers and not route.linkers.issubset(self.find_users(real_path))
+        return path if is_foreign else real_path
 
     def add_file(self, inventory: Inventory, path: str, rule: str, *, follow: bool = True) -> None:
-        """Add the item at a path, if it exists.
-
-        Args:
-            follow: also read the target of a link.
-        """
+        """Add the item at a path, if it exists. If `follow` is true, also read the target of a link."""
         directory, slash, name = path.rpartition("/")
         try:
-            directory, route = self._trace(directory)
-            path = f"{directory.rstrip('/')}{slash}{name}"
-            inventory.items[path] = self._read_item(path, rule, route, follow=follow)
+            real_path, route = self._trace(directory)
+            path = f"{self._name_directory(directory, real_path, route).rstrip('/')}{slash}{name}"
+            inventory.items[path] = self._read_item(f"{real_path.rstrip('/')}{slash}{name}", rule, route, follow=follow)
             self._item_routes.setdefault(path, set()).add(route)
         except OSError as error:
             self.record_error(inventory, path, error)
@@ -209,11 +178,13 @@ class Reader:
     def add_entry(
         self, inventory: Inventory, path: str, entry: os.DirEntry[str], rule: str, *, follow: bool = True
     ) -> None:
-        """Add an entry from `list_directory`. `path` is the directory's resolved path with the entry's name."""
+        """Add an entry from `list_directory`. `path` is the returned directory with the entry's name."""
         route = self._entry_routes.get(entry, Route())
         try:
-            if entry.is_file(follow_symlinks=False) and path not in self._skipped_directories:
-                inventory.items[path] = self._read_file_item(path, rule, route)
+            if route.users:
+                inventory.items[path] = self._read_item(entry.path[len(self.root) :], rule, route, follow=follow)
+            elif entry.is_file(follow_symlinks=False) and path not in self._skipped_directories:
+                inventory.items[path] = self._read_file_item(self.root + path, None, rule, route)
             else:
                 inventory.items[path] = self._read_item(path, rule, route, follow=follow)
             self._item_routes.setdefault(path, set()).add(route)
@@ -223,11 +194,7 @@ class Reader:
     def add_directory(
         self, inventory: Inventory, path: str, rule: str, name_filter: Callable[[str], bool] = bool
     ) -> None:
-        """Add a directory and its entries, except subdirectories.
-
-        Args:
-            name_filter: returns whether to add the entry with this name.
-        """
+        """Add a directory and the entries whose names pass `name_filter`, except subdirectories."""
         real_path, entries = self.list_directory(inventory, path)
         if real_path:
             self.add_file(inventory, real_path, rule)
@@ -241,47 +208,71 @@ class Reader:
         path: str,
         visited: Optional[set[tuple[str, int]]] = None,
         entry: Optional[os.DirEntry[str]] = None,
+        select: Optional[Callable[[os.DirEntry[str]], bool]] = None,
     ) -> tuple[str, list[os.DirEntry[str]]]:
-        """Return the resolved path of a directory ("" if it does not exist) and up to MAX_ENTRIES unsorted entries.
+        """Return the name of a directory ("" if it does not exist) and up to MAX_ENTRIES unsorted entries.
 
         Args:
             visited: directories to skip, as pairs of resolved path and Route.payer. The method adds this directory.
             entry: the directory entry for `path`, if an earlier listing returned one.
+            select: returns whether to keep an entry. In a directory of root, such as /tmp, the entry's owner pays.
         """
+        entries, count = [], 0
         try:
             real_path, route = self._trace(path, entry)
             if visited is not None:
                 if (real_path, route.payer) in visited:
                     return "", []
                 visited.add((real_path, route.payer))
+            name = self._name_directory(path, real_path, route)
             with os.scandir(self.root + real_path) as listing:
                 if self._entries.get_rest(route.payer) < 0:
-                    raise _LimitExceededError(
+                    raise LimitExceededError(
                         f"There are more than {MAX_ENTRIES_PER_RUN} entries; the rest were not scanned."
                     )
-                entries = list(islice(listing, MAX_ENTRIES + 1))
-                self._entries.charge(route.payer, len(entries))
+                for found in islice(listing, MAX_ENTRIES):
+                    count += 1
+                    try:
+                        if select is None or select(found):
+                            payer = route.payer or (found.stat(follow_symlinks=False).st_uid if select else 0)
+                            if payer:
+                                self.text_budget.spend(payer, max(found.path, name + found.name, key=len), ENTRY_BYTES)
+                            entries.append(found)
+                    except LimitExceededError as error:
+                        self.record_error(inventory, name, error)
+                        if route.payer:
+                            break
+                    except OSError as error:
+                        self.record_error(inventory, f"{name}/{found.name}", error)
+                count += count == MAX_ENTRIES and next(listing, None) is not None
+                self._entries.charge(route.payer, count)
+                if count > MAX_ENTRIES:
+                    message = f"{name} contains more than {MAX_ENTRIES} entries; the rest were not scanned."
+                    inventory.add_blind_spot(name, message)
         except OSError as error:
             self.record_error(inventory, path, error)
             return "", []
         if route.users:
             self._entry_routes.update(dict.fromkeys(entries, route))
-        if len(entries) > MAX_ENTRIES:
-            inventory.add_blind_spot(
-                real_path, f"{real_path} contains more than {MAX_ENTRIES} entries; the rest were not scanned."
-            )
-        return real_path, entries[:MAX_ENTRIES]
+        return name, entries
 
     def read_bytes(self, path: str, limit: int = MAX_FILE_BYTES) -> bytes:
         """Return at most `limit` bytes from the start of a regular file. Follow links. Raises OSError."""
-        full_path = self.root + self.resolve_path(path)
-        # Opening a device can have side effects, so only regular files are opened.
-        if not stat.S_ISREG(os.lstat(full_path).st_mode):
-            raise OSError(errno.ENOENT, "is not a regular file", path)
-        handle = os.open(full_path, os.O_RDONLY | OPEN_FLAGS)
+        real_path, route = self._trace(path)
+        if route.users and real_path.startswith(self._resolver.kernel_directories):
+            return b""
+        parent, name = open_parent(self.root, real_path) if route.users else (None, self.root + real_path)
+        try:
+            # Opening a device can have side effects, so only regular files are opened.
+            if not stat.S_ISREG(os.lstat(name, dir_fd=parent).st_mode):
+                raise OSError(errno.ENOENT, "is not a regular file", path)
+            handle = os.open(name, OPEN_FLAGS, dir_fd=parent)
+        finally:
+            if parent is not None:
+                os.close(parent)
         try:
             parts: list[bytes] = []
-            while limit > 0 and (part := os.read(handle, min(_CHUNK, limit))):
+            while limit > 0 and (part := os.read(handle, min(CHUNK_BYTES, limit))):
                 parts.append(part)
                 limit -= len(part)
             return b"".join(parts)
@@ -293,7 +284,8 @@ class Reader:
         for start in self._item_routes.get(path, {Route()}):
             with suppress(OSError):
                 real_path, route = self._trace(path)
-                return read_as(self.root, real_path, start.join(route), MAX_FILE_BYTES)
+                if not real_path.startswith(self._resolver.kernel_directories):
+                    return read_as(self.root, real_path, start.join(route), MAX_FILE_BYTES)
         return None
 
     def read_text(
@@ -310,6 +302,7 @@ class Reader:
             payer = self._trace(path, entry)[1].payer
             content = self.read_bytes(path, min(limit, self._bytes.get_rest(payer)))
             self._charge_bytes(payer, len(content))
+            self.text_budget.spend(payer, extra=len(content))
             return os.fsdecode(content)
         except OSError as error:
             self.record_error(inventory, path, error)
@@ -322,47 +315,55 @@ class Reader:
                 message = f"{error.directory} was not scanned: it is a network or FUSE file system ({error.kind})."
                 inventory.add_blind_spot(error.directory, message)
             inventory.unscanned_paths.update((error.directory, path))
-        elif isinstance(error, _LimitExceededError):
+        elif isinstance(error, LimitExceededError):
             inventory.add_blind_spot(path, error.message)
         elif error.errno not in _NOT_FOUND_ERRNOS:
-            inventory.add_blind_spot(path, f"{path} cannot be read: {error.strerror or error}.")
+            message = f"{path} cannot be read: {error.strerror or error}."
+            if self.find_users(path):
+                self._user_errors += 1
+                if self._user_errors > MAX_USER_ERRORS:
+                    message = f"More than {MAX_USER_ERRORS} paths of users cannot be read."
+            inventory.add_blind_spot(path, message)
 
     def _read_item(self, path: str, rule: str, route: Route, *, follow: bool) -> Item:
         """Return the item at a path. The parent directory must already be resolved. Raises OSError."""
         mount_type = self._skipped_directories.get(path)
         if mount_type is not None:
             raise SkippedError(path, mount_type)
-        full_path = self.root + path
-        status = os.lstat(full_path)
-        kind = _KINDS.get(stat.S_IFMT(status.st_mode), "device")
-        if kind == "file":
-            return self._read_file_item(path, rule, route)
-        if kind == "link":
-            return self._read_link_item(path, rule, route, status, follow=follow)
-        return _make_unhashed_item(rule, kind, status)
-
-    def _read_link_item(self, path: str, rule: str, route: Route, status: os.stat_result, *, follow: bool) -> Item:
-        target = os.readlink(self.root + path)
-        if follow:
+        parent, name = None, self.root + path
+        status = os.lstat(name)  # Most paths do not exist, so this comes before the slower access by descriptor.
+        try:
+            if route.users:
+                parent, name = open_parent(self.root, path)
+                status = os.lstat(name, dir_fd=parent)
+            kind = _KINDS.get(stat.S_IFMT(status.st_mode), "device")
+            if kind == "file" and not (route.users and path.startswith(self._resolver.kernel_directories)):
+                return self._read_file_item(name, parent, rule, route)
+            target = os.readlink(name, dir_fd=parent) if kind == "link" else ""
+        finally:
+            if parent is not None:
+                os.close(parent)
+        if target:
+            self.text_budget.spend(route.payer, target)
+        if target and follow:
             try:
                 real_path, rest = self._trace(path)
-                return self._read_item(real_path, rule, route.join(rest), follow=False)._replace(
-                    kind="link", note=target
-                )
+                item = self._read_item(real_path, rule, route.join(rest), follow=False)
+                return item._replace(kind="link", note=target)
             except OSError as error:
                 if error.errno not in _NOT_FOUND_ERRNOS:
                     raise
-        return _make_unhashed_item(rule, "link", status)._replace(note=target)
+        return _make_unhashed_item(rule, kind, status)._replace(note=target)
 
-    def _read_file_item(self, path: str, rule: str, route: Route) -> Item:
-        handle = os.open(self.root + path, os.O_RDONLY | OPEN_FLAGS)
+    def _read_file_item(self, name: str, parent: Optional[int], rule: str, route: Route) -> Item:
+        handle = os.open(name, OPEN_FLAGS, dir_fd=parent)
         try:
             status = os.fstat(handle)
             # The file may have been replaced since it was checked.
             if not stat.S_ISREG(status.st_mode):
                 return _make_unhashed_item(rule, _KINDS.get(stat.S_IFMT(status.st_mode), "device"), status)
             payer = route.payer or status.st_uid
-            digest, length = _hash_file(handle, status.st_size, min(MAX_FILE_BYTES, self._bytes.get_rest(payer)))
+            digest, length = hash_file(handle, status.st_size, min(MAX_FILE_BYTES, self._bytes.get_rest(payer)))
         finally:
             os.close(handle)
         self._charge_bytes(payer, length)
@@ -373,21 +374,7 @@ class Reader:
     def _charge_bytes(self, payer: int, length: int) -> None:
         self._bytes.charge(payer, length)
         if self._bytes.get_rest(payer) <= 0:
-            raise _LimitExceededError(
-                f"There are more than {MAX_HASHED_BYTES} bytes to hash; the rest was not scanned."
-            )
-
-
-def _hash_file(handle: int, size: int, limit: int) -> tuple[str, int]:
-    """Return the SHA-256 of at most `limit` bytes, and the number of hashed bytes."""
-    data = os.read(handle, min(size + 1, _CHUNK, limit))
-    digest, length = hashlib.sha256(data), len(data)
-    # The first read asks for one byte more than the size. If it returns exactly the size, it has reached the end.
-    if length != size:
-        while data and (data := os.read(handle, min(_CHUNK, limit - length))):
-            digest.update(data)
-            length += len(data)
-    return digest.hexdigest(), length
+            raise LimitExceededError(f"There are more than {MAX_HASHED_BYTES} bytes to hash; the rest was not scanned.")
 
 
 def _make_unhashed_item(rule: str, kind: str, status: os.stat_result) -> Item:

@@ -20,7 +20,7 @@ from . import allowlist, baseline, programs
 from .baseline import Baseline, BaselineDamaged, BaselineMissing
 from .changes import Change, diff_items
 from .errors import DetectionError
-from .findings import Finding, Scan, create_finding
+from .findings import Finding, Scan, create_finding, one_line
 from .inventory import Inventory, Reader, empty_inventory, merge
 from .programs import run_guarded
 from .rules import SEVERITIES
@@ -324,7 +324,7 @@ def rebaseline(
         ]
         lines += [f"Not scanned, so the old baseline applies: {message}" for message in inventory.blind_spots]
     # Release the lock while waiting for the operator's answer, so that scheduled scans can run.
-    if not confirm(lines):
+    if not confirm([one_line(line, max_length=4096) for line in lines]):
         return None
     with locked(settings.state_directory, "scan"):
         return baseline.write(settings.baseline_file, baseline.build_items(old, inventory), now)

@@ -17,9 +17,12 @@ from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple, Union
 
 from . import commands
+from .budgets import Budget
 from .sockets import Socket, parse_tcp, parse_udp
 
 _FIRST_READ_BYTES = 64 * 1024
+MAX_USER_SOCKETS = 20_000
+"""Maximum number of listeners and pool connections to keep for each user other than root; each takes 300 bytes."""
 MAX_OPEN_FILES = 500_000
 """Maximum number of open files to check when searching for the processes that own sockets."""
 _KERNEL_THREAD = 0x00200000
@@ -63,6 +66,8 @@ class Proc:
         self._boot_time: float | None = None
         self._scanner_container: str | None = None
         self._listeners: dict[str, list[Socket]] = {}
+        self._socket_budget = Budget(MAX_USER_SOCKETS, 0)
+        self._socket_problems: list[str] = []
 
     def pids(self) -> list[str]:
         """Return all process IDs in ascending order. Raises OSError."""
@@ -129,14 +134,6 @@ class Proc:
         except (OSError, IndexError):
             pass
         return frozenset(chain)
-
-    def has_file_named(self, pid: str, exe: str) -> bool:
-        """Return whether " (deleted)" is part of the executable's real file name, so the file still exists."""
-        try:
-            running, on_disk = os.stat(f"{self.root}/{pid}/exe"), os.lstat(f"{self.root}/{pid}/root{exe}")
-        except OSError:
-            return False
-        return os.path.samestat(running, on_disk)
 
     def read_uid(self, pid: str) -> int:
         """Return the effective user ID."""
@@ -236,7 +233,7 @@ class Proc:
                 sockets += self._listeners[protocol]
             except (OSError, ValueError) as error:
                 problems.append(self._format_read_error(f"net/{protocol}", error))
-        return sockets, problems
+        return sockets, problems + self._socket_problems
 
     def list_connections(self, ports: frozenset[int], directory: str = "net") -> tuple[list[Socket], list[str]]:
         """Return established or pending TCP connections to the remote `ports`, and any read errors.
@@ -254,7 +251,13 @@ class Proc:
             sockets += connections
             if directory == "net":
                 self._listeners[protocol] = listeners
-        return sockets, problems
+        return sockets, problems + self._socket_problems
+
+    def _admit_socket(self, socket: Socket) -> bool:
+        if not socket.uid or self._socket_budget.take(socket.uid, 1):
+            return True
+        self._socket_problems = ["A user has too many sockets; the rest were not scanned."]
+        return False
 
     def may_have_connections(self, directory: str) -> bool:
         """Return whether a network namespace may have TCP connections. Reads only its counter CurrEstab (RFC 4022)."""
@@ -271,7 +274,9 @@ class Proc:
             return [], []
         try:
             chunks = _read_chunks(f"{self.root}/{directory}/{protocol}")
-            return (parse_udp(chunks), []) if protocol.startswith("udp") else parse_tcp(chunks, ports)
+            if protocol.startswith("udp"):
+                return parse_udp(chunks, self._admit_socket), []
+            return parse_tcp(chunks, ports, self._admit_socket)
         except FileNotFoundError:
             # A kernel without IPv6 has no such table.
             if protocol.endswith("6"):

@@ -41,20 +41,20 @@ class BackgroundScan:
             self._child.stop()
 
     def finish(self) -> dict[str, Scan]:
-        """Return the scans by name. If the child process failed, run them in this process. Call this once.
+        """Return the scans by name. If no child process could be started, run them in this process. Call this once.
 
-        If the child process timed out, the scan is not repeated, because this process would hang as well. Reading a
-        command line blocks forever if the process's memory is on a file system that does not respond.
+        If the child process failed, the scan is not repeated, because this process could hang or run out of memory as
+        well. Reading a command line blocks forever if the process's memory is on a file system that does not respond.
         """
-        result = None if self._child is None else self._child.result()
+        if self._child is None:
+            return self._work()
+        result = self._child.result()
         if result is not None:
             return {name: Scan.from_json(scan) for name, scan in result.items()}
-        if self._child is not None and time.monotonic() >= self._deadline:
-            message = (
-                f"The scan of {{}} did not finish within {MAX_SECONDS:.0f} seconds: a read from /proc may be hanging."
-            )
-            return {name: Scan([], [message.format(name)]) for name in ("processes", "listeners")}
-        return self._work()
+        problem = "failed: its process was killed, or its result was too large"
+        if time.monotonic() >= self._deadline:
+            problem = f"did not finish within {MAX_SECONDS:.0f} seconds: a read from /proc may be hanging"
+        return {name: Scan([], [f"The scan of {name} {problem}."]) for name in ("processes", "listeners")}
 
 
 def start(settings: Settings, root: str = "/") -> BackgroundScan:

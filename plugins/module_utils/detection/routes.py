@@ -10,11 +10,14 @@ import os
 import re
 import stat
 from collections.abc import Iterable, Sequence
-from contextlib import ExitStack
 from typing import NamedTuple
+
+from .budgets import LimitExceededError, TextBudget
 
 MAX_SYMLINKS = 40
 """Maximum number of symbolic links in one path, as in Linux (path_resolution(7))."""
+MAX_ROUTE_USERS = 8
+"""Maximum number of users in one route. Each one slows every step, and a user can have thousands of subordinate IDs."""
 ANY_UID = 2**32 - 1
 """Represents the users who can replace entries in a directory that they do not own. No account has this ID."""
 OPEN_FLAGS = os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC | os.O_NOCTTY
@@ -25,6 +28,10 @@ _NETWORK_FILE_SYSTEMS = frozenset(
 )
 _NETWORK_FILE_SYSTEMS |= {"nfs", "nfs4", "orangefs", "smb3", "smbfs"}
 """File systems whose server may be unavailable. FUSE is treated the same way, because any user may run the server."""
+_KERNEL_FILE_SYSTEMS = frozenset(
+    ("bpf", "cgroup", "cgroup2", "configfs", "debugfs", "efivarfs", "nfsd", "proc", "securityfs", "sysfs", "tracefs")
+)
+"""File systems in which a read can have side effects. For example, a read of /proc/kmsg removes the messages."""
 
 
 class Route(NamedTuple):
@@ -61,11 +68,15 @@ class SkippedError(OSError):
 class Resolver:
     """Resolves links within `root` and caches the results. It never enters a skipped directory or a network mount."""
 
-    def __init__(self, root: str, skip: Sequence[str]) -> None:
-        self._root = root
-        self.skipped_directories = {**_find_network_mounts(root), **{path.rstrip("/"): "" for path in skip}}
+    def __init__(self, root: str, skip: Sequence[str], budget: TextBudget) -> None:
+        self._root, self._budget = root, budget
+        mounts = _read_mounts(root)
+        network_mounts = {path: kind for path, kind in mounts.items() if kind not in _KERNEL_FILE_SYSTEMS}
+        self.skipped_directories = {**network_mounts, **{path.rstrip("/"): "" for path in skip}}
+        self.kernel_directories = ("/proc/", "/sys/", *(f"{path}/" for path in mounts.keys() - network_mounts.keys()))
         self._components: dict[str, tuple[str, Route]] = {}
         self._results: dict[str, tuple[str, Route]] = {}
+        self._last_route = Route()
 
     def resolve(self, path: str) -> tuple[str, Route]:
         """Return the path without symbolic links, and its route. Raises OSError, with ELOOP for too many links."""
@@ -73,8 +84,16 @@ class Resolver:
             self._results[path] = self._resolve(path)
         return self._results[path]
 
+    def find_users(self, path: str) -> tuple[int, ...]:
+        """Return the users other than root who control a path, as far as it can be resolved."""
+        try:
+            return self.resolve(path)[1].users
+        except OSError:
+            return self._last_route.users
+
     def _resolve(self, path: str) -> tuple[str, Route]:
         resolved, links, route = "", 0, Route()
+        self._last_route = route
         remaining_parts = path.split("/")
         remaining_parts.reverse()
         while remaining_parts:
@@ -85,8 +104,13 @@ class Resolver:
                 resolved = resolved.rpartition("/")[0]
                 continue
             current_path = f"{resolved}/{name}"
-            target, step = self._components.get(current_path) or self._inspect(current_path)
-            route = route.join(step)
+            component = self._components.get(current_path)
+            if component is None:
+                component = self._inspect(current_path, route)
+            target, step = component
+            self._last_route = route = route.join(step)
+            if len(route.users) > MAX_ROUTE_USERS:
+                raise LimitExceededError("A path leads through the files of too many users; it was not scanned.")
             if not target:
                 resolved = current_path
                 continue
@@ -94,19 +118,22 @@ class Resolver:
             if links > MAX_SYMLINKS:
                 raise OSError(errno.ELOOP, os.strerror(errno.ELOOP), path)
             if route.users:
+                self._budget.spend(route.payer, target)
                 route = Route(route.users, frozenset(route.users))
             if target.startswith("/"):
                 resolved = ""
             remaining_parts.extend(reversed(target.split("/")))
         return resolved or "/", route
 
-    def _inspect(self, path: str) -> tuple[str, Route]:
+    def _inspect(self, path: str, route: Route) -> tuple[str, Route]:
         """Return the target of a link ("" if the path is not a link), and the users who control this component."""
         kind = self.skipped_directories.get(path)
         if kind is not None:
             raise SkippedError(path, kind)
         status = os.lstat(self._root + path)
         target = os.readlink(self._root + path) if stat.S_ISLNK(status.st_mode) else ""
+        if route.users:
+            self._budget.spend(route.payer, path + target)
         is_shared = stat.S_ISDIR(status.st_mode) and status.st_mode & 0o022 and not status.st_mode & stat.S_ISVTX
         uid = status.st_uid or (ANY_UID if is_shared else 0)
         self._components[path] = target, Route((uid,) if uid else ())
@@ -121,39 +148,56 @@ def is_permitted(users: Iterable[int], owner: int, mode: int, bits: int) -> bool
     return mode & bits == bits or all(uid == owner for uid in users)
 
 
-def read_as(root: str, real_path: str, route: Route, limit: int) -> bytes:
-    """Return the start of a regular file. Refuse if a user who cannot read the file may have linked to it.
+def open_parent(root: str, real_path: str, linkers: Iterable[int] = ()) -> tuple[int, str]:
+    """Return a descriptor of a path's directory, which the caller must close, and the last component of the path.
 
     Each directory is opened by descriptor, because a user can replace it with a link after it was resolved.
-    Raises OSError.
+    Raises OSError, also if one of the `linkers` may be unable to enter a directory.
     """
     *directories, name = real_path.split("/")[1:]
-    denied = OSError(errno.EACCES, os.strerror(errno.EACCES), real_path)
-    with ExitStack() as stack:
-        parent = os.open(root or "/", os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
-        stack.callback(os.close, parent)
+    flags = os.O_PATH | os.O_DIRECTORY | os.O_CLOEXEC
+    # Not through host/: O_PATH changes nothing, and the scan must enter the directories of other users.
+    handle = os.open(root or "/", flags)
+    try:
         for directory in directories:
-            parent = os.open(directory, OPEN_FLAGS | os.O_DIRECTORY, dir_fd=parent)
-            stack.callback(os.close, parent)
-            status = os.fstat(parent)
-            if not is_permitted(route.linkers, status.st_uid, status.st_mode, 0o011):
-                raise denied
+            parent, handle = handle, os.open(directory, flags | os.O_NOFOLLOW, dir_fd=handle)
+            os.close(parent)
+            if linkers:
+                status = os.fstat(handle)
+                _require(is_permitted(linkers, status.st_uid, status.st_mode, 0o011), real_path)
+    except OSError:
+        os.close(handle)
+        raise
+    return handle, name or "."
+
+
+def read_as(root: str, real_path: str, route: Route, limit: int) -> bytes:
+    """Return the start of a regular file. Raises OSError, also if a user who cannot read it may have linked to it."""
+    parent, name = open_parent(root, real_path, route.linkers)
+    try:
         # Opening a device can have side effects, so only regular files are opened.
-        if not stat.S_ISREG(os.lstat(name, dir_fd=parent).st_mode):
-            raise denied
+        _require(stat.S_ISREG(os.lstat(name, dir_fd=parent).st_mode), real_path)
         handle = os.open(name, OPEN_FLAGS, dir_fd=parent)
-        stack.callback(os.close, handle)
+    finally:
+        os.close(parent)
+    try:
         status = os.fstat(handle)
         # If the file has several hard links, any user who controls the path may have created one, so check them all.
         users = route.users if status.st_nlink != 1 else route.linkers
-        if not stat.S_ISREG(status.st_mode) or not is_permitted(users, status.st_uid, status.st_mode, 0o044):
-            raise denied
+        _require(stat.S_ISREG(status.st_mode) and is_permitted(users, status.st_uid, status.st_mode, 0o044), real_path)
         with open(handle, "rb", closefd=False) as file:
             return file.read(limit) or b""
+    finally:
+        os.close(handle)
 
 
-def _find_network_mounts(root: str) -> dict[str, str]:
-    """Return mount points and types of file systems that may not respond, except for the root file system.
+def _require(is_allowed: bool, path: str) -> None:
+    if not is_allowed:
+        raise OSError(errno.EACCES, os.strerror(errno.EACCES), path)
+
+
+def _read_mounts(root: str) -> dict[str, str]:
+    """Return mount points and types of the network, FUSE and kernel file systems, except for the root file system.
 
     Format reference: proc_pid_mountinfo(5).
     """
@@ -166,7 +210,7 @@ def _find_network_mounts(root: str) -> dict[str, str]:
     for line in lines:
         before, _separator, after = line.partition(" - ")
         kind = after.partition(" ")[0]
-        if kind in _NETWORK_FILE_SYSTEMS or kind.startswith("fuse"):
+        if kind in _NETWORK_FILE_SYSTEMS or kind in _KERNEL_FILE_SYSTEMS or kind.startswith("fuse"):
             fields = before.split(" ")
             mounts[re.sub(r"\\([0-7]{3})", lambda octal: chr(int(octal.group(1), 8)), fields[4])] = kind
     mounts.pop("/", None)

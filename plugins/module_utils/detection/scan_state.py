@@ -34,11 +34,10 @@ from ..host.untrusted import load_json
 from .errors import DetectionError
 from .findings import Finding, Scan, create_finding
 from .rules import RULES, SEVERITIES
+from .slots import Slots
 
 FORMAT_VERSION = 1
 MAX_STATE_BYTES = 256 * 1024 * 1024
-MAX_OPEN_FINDINGS = 500
-"""Maximum recorded findings per severity, so that many minor findings cannot displace a critical one."""
 MAX_PENDING = 10_000
 """Maximum number of events queued while the log is unwritable. At this limit, new findings are deferred."""
 MAX_DAMAGED_COPIES = 5
@@ -188,7 +187,7 @@ class ScanState:
     def list_open_findings(self) -> list[dict[str, Any]]:
         """Return the open findings for the report: most severe first, then newest.
 
-        They have the fields of an event except id, host and time. Their state is new, ongoing or reminded.
+        They have the fields of an event except id, host, time and user_id. Their state is new, ongoing or reminded.
         """
         ordered = sorted(
             self.open_findings.values(),
@@ -289,27 +288,22 @@ def format_utc(seconds: float) -> str:
 def _enforce_limits(
     findings: dict[str, tuple[str, Finding]], open_findings: Mapping[str, OpenFinding], ended_fingerprints: set[str]
 ) -> None:
-    """Remove new findings above the limits from `findings`, and add one finding that counts them."""
-    capacity = dict.fromkeys(SEVERITIES, MAX_OPEN_FINDINGS)
+    """Remove new findings above the limits from `findings`, and add findings that count them.
+
+    An open finding keeps its recorded content if there is no room for its new content.
+    """
+    slots = Slots()
     for name, entry in open_findings.items():
-        capacity[entry.finding.severity] -= 0 if name in ended_fingerprints else 1
-    overflow: dict[str, int] = {}
-    for name, (_scanner, finding) in list(findings.items()):
+        if name not in ended_fingerprints:
+            slots.keep(entry.finding)
+    for name, (scanner, finding) in list(findings.items()):
         if name in open_findings:
-            continue
-        capacity[finding.severity] -= 1
-        if capacity[finding.severity] < 0:
+            recorded = open_findings[name].finding
+            if not slots.replace(recorded, finding):
+                findings[name] = scanner, recorded
+        elif not slots.admit(finding):
             del findings[name]
-            overflow[finding.severity] = overflow.get(finding.severity, 0) + 1
-    if overflow:
-        counts = ", ".join(f"{count} {severity}" for severity, count in overflow.items())
-        summary = (
-            f"The number of findings exceeds the limit of {MAX_OPEN_FINDINGS} per severity. Not listed individually: "
-            f"{counts}."
-        )
-        worst = max(overflow, key=SEVERITIES.index)
-        overflow_finding = create_finding("state.full", "findings", summary, overflow, [], severity=worst)
-        findings[overflow_finding.fingerprint] = "scan_state", overflow_finding
+    findings.update({finding.fingerprint: ("scan_state", finding) for finding in slots.list_overflow_findings()})
 
 
 def _make_blind_spot_finding(scanner: str, message: str) -> Finding:
@@ -351,7 +345,8 @@ def _make_event(state: str, entry: OpenFinding, timestamp: int, host: str) -> Ev
         entry.reminder_count if state == "reminded" else 0,
     ]
     event_id = hashlib.sha256(json.dumps(identity).encode()).hexdigest()[:32]
-    return {"id": event_id, "time": format_utc(timestamp), "state": state, "host": host, **_build_event_fields(entry)}
+    event = {"id": event_id, "time": format_utc(timestamp), "state": state, "host": host, **_build_event_fields(entry)}
+    return {**event, "user_id": entry.finding.user} if entry.finding.user else event
 
 
 def _encode_json(value: Any) -> bytes:

@@ -10,8 +10,10 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
+
+from .budgets import UNKNOWN_UID
 
 _LISTEN = re.compile(rb":0000 0A ")
 _UNCONNECTED = re.compile(rb":0000 07 ")
@@ -25,7 +27,7 @@ class Socket(NamedTuple):
         protocol: "tcp" or "udp".
         address, peer: 4 or 16 bytes in network order. An IPv4 address in IPv6 notation has 4 bytes.
         port, peer_port: local and remote port numbers.
-        uid: user ID of the process that opened the socket.
+        uid: user ID of the process that opened the socket, or UNKNOWN_UID.
         inode: the socket's inode, as shown in the link /proc/PID/fd/N.
     """
 
@@ -43,31 +45,36 @@ class Socket(NamedTuple):
         return is_loopback(self.address)
 
 
-def parse_tcp(chunks: Iterable[bytes], ports: frozenset[int]) -> tuple[list[Socket], list[Socket]]:
+def parse_tcp(
+    chunks: Iterable[bytes], ports: frozenset[int], admit: Callable[[Socket], bool] = bool
+) -> tuple[list[Socket], list[Socket]]:
     """Return a table's listeners and its established or pending outgoing connections to any of the ports.
 
-    Incoming connections are ignored. If `ports` is empty, reading stops after the listeners.
+    Incoming connections are ignored. If `ports` is empty, reading stops after the listeners. Only the sockets
+    that `admit` accepts are kept.
     """
     port_pattern = b"|".join(b"%04X" % port for port in sorted(ports))
     pattern = re.compile(rb":(?:0000 0A|(?:" + port_pattern + rb") 0[12]) ") if ports else _LISTEN
     listeners: dict[int, list[Socket]] = {}
+    endpoints: set[tuple[bytes, int]] = set()
     connections = []
     for chunk in chunks:
-        for socket in _parse_matching_lines(chunk, pattern, "tcp"):
+        for socket in filter(admit, _parse_matching_lines(chunk, pattern, "tcp")):
             # The kernel lists all listeners first, in the same table as their incoming connections. A connection is
-            # therefore incoming if its local port is already in `listeners`.
+            # therefore incoming if its local address and port are those of a known listener.
             if socket.peer_port == 0:
                 listeners.setdefault(socket.port, []).append(socket)
-            elif socket.port not in listeners:
+                endpoints.add((socket.address if any(socket.address) else b"", socket.port))
+            elif endpoints.isdisjoint(((socket.address, socket.port), (b"", socket.port))):
                 connections.append(socket)
         if not ports and chunk[chunk.rfind(b"\n", 0, -1) + 1 :].split()[3:4] not in ([b"0A"], [b"st"]):
             break
     return [listener for group in listeners.values() for listener in group], connections
 
 
-def parse_udp(chunks: Iterable[bytes]) -> list[Socket]:
+def parse_udp(chunks: Iterable[bytes], admit: Callable[[Socket], bool] = bool) -> list[Socket]:
     """Return the bound sockets that accept packets from any sender."""
-    return [socket for chunk in chunks for socket in _parse_matching_lines(chunk, _UNCONNECTED, "udp")]
+    return [socket for chunk in chunks for socket in _parse_matching_lines(chunk, _UNCONNECTED, "udp") if admit(socket)]
 
 
 def _parse_matching_lines(chunk: bytes, pattern: re.Pattern[bytes], protocol: str) -> Iterator[Socket]:
@@ -78,14 +85,17 @@ def _parse_matching_lines(chunk: bytes, pattern: re.Pattern[bytes], protocol: st
         if len(fields) < 10:
             continue
         (address, port), (peer, peer_port) = (field.split(b":") for field in fields[1:3])
+        uid, inode = int(fields[7]), int(fields[9])
+        if not uid and not inode and int(peer_port, 16):
+            uid = UNKNOWN_UID  # Some kernels show root as the owner of a connection that is not accepted yet.
         yield Socket(
             protocol,
             parse_address(address),
             int(port, 16),
             parse_address(peer),
             int(peer_port, 16),
-            int(fields[7]),
-            int(fields[9]),
+            uid,
+            inode,
         )
 
 

@@ -15,7 +15,8 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import inventory
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import budgets, inventory
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection.hashing import CHUNK_BYTES
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.inventory import (
     Inventory,
     Item,
@@ -79,7 +80,7 @@ def swap_after_lstat(monkeypatch: pytest.MonkeyPatch, path: Path, make: Callable
     monkeypatch.setattr(os, "lstat", swap)
 
 
-@pytest.mark.parametrize("size", [0, 1, 5000, inventory._CHUNK - 1, inventory._CHUNK, inventory._CHUNK + 1, 300_000])
+@pytest.mark.parametrize("size", [0, 1, 5000, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 300_000])
 def test_file_is_recorded_with_content_owner_and_mode(tree: Tree, size: int) -> None:
     tree.file("/etc/x", b"x" * size, 0o4750)
     assert scan_file(tree, "/etc/x") == Item(
@@ -226,7 +227,7 @@ def test_entries_are_limited(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> Non
     assert result.blind_spots == ["/etc/cron.d contains more than 3 entries; the rest were not scanned."]
     assert result.is_unscanned("/etc/cron.d/4")
     monkeypatch.setattr(inventory, "MAX_ENTRIES_PER_RUN", 3)
-    monkeypatch.setattr(inventory, "ROOT_UID", -1)
+    monkeypatch.setattr(budgets, "ROOT_UID", -1)
     reader, combined = tree.reader(), empty_inventory()
     reader.add_directory(combined, "/etc/cron.d", RULE)
     reader.add_directory(combined, "/etc", RULE)

@@ -124,16 +124,6 @@ def test_process_still_has_a_program_after_its_main_thread_exits(tree: Tree) -> 
     assert tree.proc().find_live_thread("9") == "9/task/11"
 
 
-def test_file_name_may_end_in_deleted(tree: Tree, tmp_path: Path) -> None:
-    program = tmp_path / "x (deleted)"
-    program.write_text("")
-    tree.process(9, "x", str(program))
-    (tree.root / "9" / "root").symlink_to("/")
-    assert tree.proc().has_file_named("9", str(program))
-    program.unlink()
-    assert not tree.proc().has_file_named("9", str(program))
-
-
 def test_owners_of_sockets(tree: Tree) -> None:
     tree.process(8, "x", "/x", sockets=[100, 101])
     tree.process(9, "x", "/x", sockets=[101, 102])

@@ -32,7 +32,7 @@ def test_blocked_child_does_not_block_this_process(monkeypatch: pytest.MonkeyPat
     ]
 
 
-def test_this_process_runs_the_scans_if_the_child_dies() -> None:
+def test_scans_are_not_repeated_if_the_child_dies() -> None:
     parent_pid = os.getpid()
 
     def work() -> dict[str, Scan]:
@@ -41,4 +41,4 @@ def test_this_process_runs_the_scans_if_the_child_dies() -> None:
         return {"processes": Scan([], ["here"])}
 
     with programs.BackgroundScan(work) as running:
-        assert running.finish()["processes"].blind_spots == ["here"]
+        assert running.finish()["processes"].blind_spots[0].startswith("The scan of processes failed")

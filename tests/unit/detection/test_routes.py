@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any, Optional
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.detection import baseline, inventory
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import baseline, budgets, inventory
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.scanners import persistence, schedules
 from unit.detection.tree import Tree
 
@@ -75,7 +75,7 @@ def test_all_users_together_have_a_limit(tree: Tree, monkeypatch: pytest.MonkeyP
     monkeypatch.setattr(inventory, "MAX_HASHED_BYTES", 10)
     for number in range(10):
         os.chown(tree.file(f"/home/{number}/.bashrc", "x" * 9).parent, 2000 + number, 0)
-    assert len(tree.paths("persistence.profile")) == inventory.MAX_FULL_BUDGETS
+    assert len(tree.paths("persistence.profile")) == budgets.MAX_FULL_BUDGETS
 
 
 def test_link_does_not_change_the_rule_of_a_file(tree: Tree) -> None:

@@ -14,6 +14,7 @@ from typing import Any, Optional
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection import scan_state as module
+from ansible_collections.custodes.security_dr.plugins.module_utils.detection import slots
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.errors import DetectionError
 from ansible_collections.custodes.security_dr.plugins.module_utils.detection.findings import (
     Finding,
@@ -227,7 +228,7 @@ class TestClock:
 class TestFlood:
     @pytest.fixture(autouse=True)
     def lower_finding_limit(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(module, "MAX_OPEN_FINDINGS", 3)
+        monkeypatch.setattr(slots, "MAX_OPEN_FINDINGS", 3)
 
     def test_findings_above_the_limit_are_counted(self) -> None:
         host = Host()

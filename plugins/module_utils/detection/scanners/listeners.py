@@ -18,6 +18,7 @@ from ...host.options import Kind, read
 from .. import allowlist
 from ..findings import Finding, Scan, create_finding
 from ..procfs import Owners, Proc
+from ..slots import Quota
 from ..sockets import Socket, format_address, format_endpoint
 
 DEFAULTS = (
@@ -180,7 +181,10 @@ class _OwnerChecker:
         self._proc = proc
         self._entries = [entry for entry in options.entries if entry.user is not None or entry.program is not None]
         self._blind_spots = blind_spots
-        self._programs: dict[str, tuple[str, set[str], dict[str, Any]]] = {}
+        self._quota = Quota(blind_spots)
+        self._programs: dict[str, tuple[str, set[str]]] = {}
+        self._evidence: dict[str, dict[str, Any]] = {}
+        self._seen: set[tuple[str, ...]] = set()
 
     def findings(self, sockets: Sequence[Socket]) -> list[Finding]:
         try:
@@ -195,21 +199,30 @@ class _OwnerChecker:
             self._blind_spots.append(
                 "Cannot identify the processes behind some listening ports: there are too many open files to search."
             )
-        findings_by_key: dict[tuple[str, ...], Finding] = {}
+        findings = []
         for socket in sockets:
+            if not self._quota.admit(socket.uid):
+                continue
             finding = self._check_socket(socket, owners.pid_by_inode.get(socket.inode))
             if finding is not None:
-                findings_by_key.setdefault(finding.key, finding)
-        return list(findings_by_key.values())
+                self._quota.charge(finding)
+                findings.append(finding)
+        return findings
 
     def _check_socket(self, socket: Socket, pid: Optional[str]) -> Optional[Finding]:
-        program, users, evidence = self._get_program(pid)
+        program, users = self._get_program(pid)
         user = self._proc.get_user_name(socket.uid)
         if any(
             entry.matches_socket(socket) and entry.matches_owner({*users, user, str(socket.uid)}, program)
             for entry in self._entries
         ):
             return None
+        key = (socket.protocol, format_address(socket.address), str(socket.port), program, str(socket.uid))
+        if key in self._seen:
+            return None
+        self._seen.add(key)
+        if pid is not None and pid not in self._evidence:
+            self._evidence[pid] = {"pid": int(pid), **(self._proc.describe(pid) if users else {})}
         endpoint = format_endpoint(socket.address, socket.port)
         return create_finding(
             "listener.unexpected_loopback" if socket.loopback else "listener.unexpected",
@@ -221,26 +234,26 @@ class _OwnerChecker:
                 "port": socket.port,
                 "program": program,
                 "user": user,
-                **evidence,
+                **self._evidence.get(pid or "", {}),
             },
-            [socket.protocol, format_address(socket.address), str(socket.port), program, str(socket.uid)],
-        )
+            key,
+        )._replace(user=socket.uid)
 
-    def _get_program(self, pid: Optional[str]) -> tuple[str, set[str], dict[str, Any]]:
-        """Return the program (prefixed with its path scope), the user's name and ID, and the evidence."""
+    def _get_program(self, pid: Optional[str]) -> tuple[str, set[str]]:
+        """Return the program (prefixed with its path scope), and the user's name and ID."""
         if pid is None:
-            return "an unknown program", set(), {}
+            return "an unknown program", set()
         if pid not in self._programs:
             self._programs[pid] = self._inspect_process(pid)
         return self._programs[pid]
 
-    def _inspect_process(self, pid: str) -> tuple[str, set[str], dict[str, Any]]:
+    def _inspect_process(self, pid: str) -> tuple[str, set[str]]:
         try:
             program, uid = self._proc.read_link(f"{pid}/exe"), self._proc.read_uid(pid)
         except (OSError, KeyError, IndexError):
-            return "an unknown program", set(), {"pid": int(pid)}
+            return "an unknown program", set()
         location = self._proc.get_path_scope(pid)
         # Remove the suffix " (deleted)": after an update, the same program still runs from the deleted file.
         name = program[: -len(" (deleted)")] if program.endswith(" (deleted)") else program
         users = {self._proc.get_user_name(uid), str(uid)}
-        return f"{location}: {name}" if location else name, users, {"pid": int(pid), **self._proc.describe(pid)}
+        return f"{location}: {name}" if location else name, users

@@ -10,6 +10,7 @@ and desktop autostart entries.
 
 from __future__ import annotations
 
+import os
 import re
 import stat
 from collections.abc import Sequence
@@ -63,6 +64,7 @@ DIRECTORIES = {
     "/etc/update-motd.d": PROFILE,
     "/etc/zsh": PROFILE,
 }
+SSH_FILES = {"authorized_keys": KEYS, "authorized_keys2": KEYS, "rc": PROFILE}
 HOME_STARTUP_FILES = (
     ".bashrc",
     ".bash_profile",
@@ -151,12 +153,9 @@ def scan(reader: Reader, options: Options) -> Inventory:
 
 
 def _scan_home(reader: Reader, inventory: Inventory, home: str) -> None:
-    directory, entries = reader.list_directory(inventory, f"{home}/.ssh")
+    directory, entries = reader.list_directory(inventory, f"{home}/.ssh", select=lambda entry: entry.name in SSH_FILES)
     for entry in entries:
-        if entry.name in ("authorized_keys", "authorized_keys2"):
-            reader.add_entry(inventory, f"{directory}/{entry.name}", entry, KEYS)
-        elif entry.name == "rc":
-            reader.add_entry(inventory, f"{directory}/{entry.name}", entry, PROFILE)
+        reader.add_entry(inventory, f"{directory}/{entry.name}", entry, SSH_FILES[entry.name])
     for name in HOME_STARTUP_FILES:
         reader.add_file(inventory, f"{home}/{name}", PROFILE)
 
@@ -199,19 +198,21 @@ def _scan_setuid(
     reader: Reader, inventory: Inventory, path: str, visited: set[tuple[str, int]], *, recurse: bool = True
 ) -> None:
     """Add the setuid and setgid files of a directory and of its direct subdirectories."""
-    directory, entries = reader.list_directory(inventory, path, visited)
+
+    def select(entry: os.DirEntry[str]) -> bool:
+        if entry.is_file(follow_symlinks=False):
+            return bool(entry.stat(follow_symlinks=False).st_mode & (stat.S_ISUID | stat.S_ISGID))
+        return recurse and entry.is_dir(follow_symlinks=False)
+
+    directory, entries = reader.list_directory(inventory, path, visited, select=select)
     subdirectory_count = 0
     for entry in entries:
-        try:
-            if entry.is_file(follow_symlinks=False):
-                if entry.stat(follow_symlinks=False).st_mode & (stat.S_ISUID | stat.S_ISGID):
-                    reader.add_entry(inventory, f"{directory}/{entry.name}", entry, SETUID)
-            elif recurse and entry.is_dir(follow_symlinks=False):
-                subdirectory_count += 1
-                if subdirectory_count <= MAX_DIRECTORIES:
-                    _scan_setuid(reader, inventory, f"{directory}/{entry.name}", visited, recurse=False)
-        except OSError as error:
-            reader.record_error(inventory, f"{directory}/{entry.name}", error)
+        if entry.is_file(follow_symlinks=False):
+            reader.add_entry(inventory, f"{directory}/{entry.name}", entry, SETUID)
+        else:
+            subdirectory_count += 1
+            if subdirectory_count <= MAX_DIRECTORIES:
+                _scan_setuid(reader, inventory, f"{directory}/{entry.name}", visited, recurse=False)
     if subdirectory_count > MAX_DIRECTORIES:
         inventory.add_blind_spot(
             directory, f"{directory} contains more than {MAX_DIRECTORIES} directories; the rest were not scanned."

@@ -17,15 +17,19 @@ from typing import Any, NamedTuple, Optional
 from ...errors import ConfigError
 from ...host.options import Kind, read
 from .. import commands
-from ..findings import Finding, Scan, create_finding
+from ..findings import Finding, Scan, create_finding, one_line
 from ..procfs import Owners, Proc
+from ..slots import Quota
 from ..sockets import Socket, format_endpoint, is_loopback, is_private
 from . import kernel_threads, miners
+from .process_groups import Group, adjust_severity, make_finding, parse_user
 
 TEMPORARY_DIRECTORIES = ("/tmp", "/var/tmp", "/dev/shm", "/run/shm", "/run/user", "/run/lock")  # noqa: S108 - only scanned
 """Temporary directories in which no program is installed."""
 MAX_NAMESPACES = 128
 """Maximum number of other network namespaces, such as those of containers, to scan; each takes up to 10 ms of CPU."""
+MAX_NAMED_BLIND_SPOTS = 20
+"""Maximum number of blind spots that name a process."""
 
 _DELETED = " (deleted)"
 _MEMFD = "/memfd:"
@@ -104,26 +108,14 @@ def scan(proc: Proc, options: Options) -> Scan:
     return Scan(scanner.findings(), scanner.blind_spots)
 
 
-class _Group:
-    """Processes with the same rule, program, user and location."""
-
-    def __init__(self, severity: Optional[str], summary: str, subject: str, evidence: dict[str, Any]) -> None:
-        self.severity = severity
-        self.summary = summary
-        self.subject = subject
-        self.evidence = evidence
-        self.pids: list[int] = []
-        self.peers: list[str] = []
-        self.containers: list[str] = []
-
-
 class _ProcessScanner:
     def __init__(self, proc: Proc, options: Options) -> None:
         self.blind_spots: list[str] = []
         self._proc = proc
         self._options = options
         self._ancestry = proc.ancestry()
-        self._groups: dict[tuple[str, ...], _Group] = {}
+        self._groups: dict[tuple[str, ...], Group] = {}
+        self._quota = Quota(self.blind_spots)
         self._mount_findings: list[Finding] = []
         self._programs: dict[str, list[tuple[str, str]]] = {}
         self._harmless: set[tuple[str, bytes, bytes]] = set()
@@ -133,8 +125,13 @@ class _ProcessScanner:
         if message not in self.blind_spots:
             self.blind_spots.append(message)
 
+    def _add_named_blind_spot(self, problem: str, name: str) -> None:
+        message = one_line(f"{problem}: {name}")
+        has_room = len(self.blind_spots) < MAX_NAMED_BLIND_SPOTS or message in self.blind_spots
+        self.add_blind_spot(message if has_room else f"{problem}: more processes")
+
     def findings(self) -> list[Finding]:
-        return [*(_make_finding(key, group) for key, group in self._groups.items()), *self._mount_findings]
+        return [*(make_finding(key, group) for key, group in self._groups.items()), *self._mount_findings]
 
     def scan_process(self, pid: str) -> None:
         """Scan one process. Skip it if it has exited or belongs to the kernel."""
@@ -167,7 +164,7 @@ class _ProcessScanner:
             if error.errno != errno.ENAMETOOLONG:
                 raise
             name = os.fsdecode(self._proc.read(f"{pid}/comm", 64)).rstrip("\n")
-            self.add_blind_spot(f"The path of a program is too long to be read: process named {name}")
+            self._add_named_blind_spot("The path of a program is too long to be read", f"process named {name}")
         return ""
 
     def _scan_live_thread(self, pid: str) -> None:
@@ -197,14 +194,12 @@ class _ProcessScanner:
             or commands.is_too_long(command)
         ):
             return True
-        if len(command) < 4096 and len(self._harmless) < 4096:
+        if len(command) < 4096 and len(exe) < 512 and len(self._harmless) < 4096:
             self._harmless.add(cache_key)
         return False
 
     def _apply_rules(self, pid: str, exe: str, name: str, command: bytes) -> None:
         for rule, summary in self._match_path_rules(exe):
-            if rule == "process.deleted_executable" and self._proc.has_file_named(pid, exe):
-                continue
             is_runc = rule == "process.memfd_executable" and exe == _RUNC_EXE and name.startswith(_RUNC_NAME_PREFIX)
             self._flag(rule, pid, exe, name, summary, severity="low" if is_runc else None)
         if _is_loader(exe.rpartition("/")[2]):
@@ -215,7 +210,7 @@ class _ProcessScanner:
             if match and not (exe in _TEXT_TOOLS and not self._proc.get_path_scope(pid)):
                 self._flag("process.miner_arguments", pid, exe, name, "Mining arguments found.", {"matched": match})
         if commands.is_too_long(command):
-            self.add_blind_spot(f"A command line is too long to be scanned completely: {exe or name}")
+            self._add_named_blind_spot("A command line is too long to be scanned completely", exe or name)
 
     def _match_path_rules(self, exe: str) -> list[tuple[str, str]]:
         """Return the rules that match the program's path. Cached, because hosts run the same programs many times."""
@@ -225,6 +220,7 @@ class _ProcessScanner:
         if exe.startswith(_MEMFD) and exe.endswith(_DELETED):
             matches.append(("process.memfd_executable", "The executable exists only in memory."))
         elif exe.endswith(_DELETED):
+            # Do not check whether the suffix is part of the real name: a user's file system can block forever.
             matches.append(("process.deleted_executable", "The executable was deleted."))
         if exe.startswith(self._options.temporary_directories):
             matches.append(("process.temporary_executable", "The executable is in a temporary directory."))
@@ -271,25 +267,28 @@ class _ProcessScanner:
         summary: str,
         extra: Optional[dict[str, Any]] = None,
         severity: Optional[str] = None,
-    ) -> _Group:
+    ) -> Optional[Group]:
         proc = self._proc
         try:
             uid = str(proc.read_uid(pid))
+            if uid == "0" and exe and proc.read_link(f"{pid}/exe") != exe:
+                uid = "unknown"  # The process may have executed a setuid program since its path was read.
         except (OSError, KeyError, IndexError, ValueError):
             uid = "unknown"
         location, program = proc.get_path_scope(pid), exe or f"process named {name}"
         key = (rule, location, program, uid)
         group = self._groups.get(key)
         if group is None:
+            if not self._quota.admit(parse_user(uid)):
+                return None
             subject = f"{location}: {program}" if location else program
             evidence = {"exe": exe, **proc.describe(pid), **(extra or {})}
-            group = self._groups[key] = _Group(severity or _adjust_severity(rule, location), summary, subject, evidence)
-        number = int(pid.partition("/")[0])
-        if number not in group.pids:
-            group.pids.append(number)
+            group = self._groups[key] = Group(severity or adjust_severity(rule, location), summary, subject, evidence)
+            self._quota.charge(make_finding(key, group))
+        group.pids[int(pid.partition("/")[0])] = None
         container = proc.find_container(pid) if location == "container" else ""
-        if container and container not in group.containers:
-            group.containers.append(container)
+        if container:
+            group.containers[container] = None
         return group
 
     def _record_network_namespace(self, pid: str) -> None:
@@ -362,29 +361,16 @@ class _ProcessScanner:
         if pid is None:
             user = self._proc.get_user_name(socket.uid)
             key = ("process.pool_connection", "", peer, str(socket.uid))
-            self._groups.setdefault(key, _Group(severity, summary, peer, {"peers": [peer], "user": user}))
+            if key not in self._groups and self._quota.admit(socket.uid):
+                self._groups[key] = Group(severity, summary, peer, {"peers": [peer], "user": user})
+                self._quota.charge(make_finding(key, self._groups[key]))
             return
         group = self._flag("process.pool_connection", pid, exe, name, summary, severity=severity)
+        if group is None:
+            return
         if not private:
             group.severity = None
-        if peer not in group.peers:
-            group.peers.append(peer)
-
-
-def _make_finding(key: tuple[str, ...], group: _Group) -> Finding:
-    evidence = {"pids": group.pids, **group.evidence}
-    if group.peers:
-        evidence["peers"] = group.peers
-    if len(group.containers) > 1:
-        evidence["containers"] = group.containers
-    return create_finding(key[0], group.subject, group.summary, evidence, key[1:], group.severity)
-
-
-def _adjust_severity(rule: str, location: str) -> Optional[str]:
-    """Return a lower severity in containers, where replaced images and programs in /tmp are usually harmless."""
-    if location != "container":
-        return None
-    return {"process.deleted_executable": "low", "process.temporary_executable": "medium"}.get(rule)
+        group.peers[peer] = None
 
 
 def _get_title(command: bytes) -> str:

@@ -44,6 +44,7 @@ SESSION_DIRECTORIES = ("systemd/user.control", "systemd/transient", "systemd/use
 
 _MAX_TIMER_BYTES = 64 * 2**10
 """Maximum bytes of a timer file to search for its unit name. The name only determines the rule."""
+_MAX_TIMER_TARGETS = 8
 
 _TRANSIENT = re.compile(r"/run/(?:user/[^/]+/)?systemd/transient(?:/|\Z)")
 
@@ -79,14 +80,13 @@ def scan(reader: Reader) -> Inventory:
                 unit_files.append(_UnitFile(entry, directory, name, follow=True))
             elif match := _SUBDIRECTORY.match(name):
                 unit_files.extend(_scan_subdirectory(reader, inventory, directory, entry, match["unit"], match["kind"]))
-    unit_directories = {directory for directory, _payer in visited}
     timer_targets = _find_timer_targets(reader, inventory, unit_files)
     for file in unit_files:
         belongs_to_timer = (
             file.unit.endswith("timer") or file.unit in timer_targets or _get_template_name(file.unit) in timer_targets
         )
         if belongs_to_timer or not _TRANSIENT.match(file.directory):
-            _add(reader, inventory, file, TIMER if belongs_to_timer else UNIT, unit_directories)
+            _add(reader, inventory, file, TIMER if belongs_to_timer else UNIT, visited)
     return inventory
 
 
@@ -126,7 +126,7 @@ def _find_timer_targets(reader: Reader, inventory: Inventory, unit_files: list[_
         timer_targets.add(f"{file.unit[: -len('.timer')]}.service")
         if file.follow:
             text = reader.read_text(inventory, f"{file.directory}/{file.entry.name}", _MAX_TIMER_BYTES, file.entry)
-            timer_targets.update(_UNIT.findall(text))
+            timer_targets.update(_UNIT.findall(text)[:_MAX_TIMER_TARGETS])
     return timer_targets | {_get_template_name(name) for name in timer_targets}
 
 
@@ -136,7 +136,7 @@ def _get_template_name(name: str) -> str:
     return f"{before}@.{after.rpartition('.')[2]}" if at else name
 
 
-def _add(reader: Reader, inventory: Inventory, file: _UnitFile, rule: str, unit_directories: set[str]) -> None:
+def _add(reader: Reader, inventory: Inventory, file: _UnitFile, rule: str, visited: set[tuple[str, int]]) -> None:
     """Add the item. For a link to another scanned unit, omit the content, because that unit is recorded separately."""
     path, follow = f"{file.directory}/{file.entry.name}", file.follow
     if follow and file.entry.is_symlink():
@@ -144,9 +144,6 @@ def _add(reader: Reader, inventory: Inventory, file: _UnitFile, rule: str, unit_
             directory = reader.resolve_path(path).rpartition("/")[0]
         except OSError:
             directory = ""
-        follow = directory not in unit_directories
-    if reader.is_foreign(file.directory, file.entry):
-        # A user must not be able to change the rule of another user's file by linking to it. Keep the existing rule,
-        # or use UNIT, which has the lowest precedence.
-        rule = inventory.items[path].rule if path in inventory.items else UNIT
+        # The scan of another user's directory may be incomplete, so only those of root and of this user count.
+        follow = visited.isdisjoint(((directory, 0), (directory, reader.find_payer(file.directory))))
     reader.add_entry(inventory, path, file.entry, rule, follow=follow)

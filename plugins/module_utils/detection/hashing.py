@@ -1,0 +1,23 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Hash the start of an open file that may grow while it is read."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+
+CHUNK_BYTES = 128 * 2**10
+
+
+def hash_file(handle: int, size: int, limit: int) -> tuple[str, int]:
+    """Return the SHA-256 of at most `limit` bytes, and the number of hashed bytes."""
+    data = os.read(handle, min(size + 1, CHUNK_BYTES, limit))
+    digest, length = hashlib.sha256(data), len(data)
+    # The first read asks for one byte more than the size. If it returns exactly the size, it has reached the end.
+    if length != size:
+        while data and (data := os.read(handle, min(CHUNK_BYTES, limit - length))):
+            digest.update(data)
+            length += len(data)
+    return digest.hexdigest(), length
