@@ -166,7 +166,9 @@ isolation_warning:
 
 import os
 import tempfile
+from collections.abc import Mapping
 from pathlib import Path
+from typing import Any
 
 from ansible.module_utils.basic import missing_required_lib
 from ansible_collections.custodes.security_dr.plugins.module_utils.escrow.certificate import CRYPTOGRAPHY_IMPORT_ERROR
@@ -175,6 +177,21 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.module import
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import STORES_SPEC
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import HVAC_IMPORT_ERROR
+
+
+def _create(module: SecurityDrModule) -> Mapping[str, Any]:
+    options = module.params
+    request = Request(
+        source=Path(options["snapshot"]),
+        shares=options["key_shares"],
+        seal={options["seal_type"]: {**options["seal_options"], **options["seal_credentials"]}},
+        stores=[open_store(store) for store in options["stores"]],
+        **{name: options[name] for name in ("canaries", "must_not_reach", "timeout", "extra_config")},
+        binary=options["vault_binary"],
+        work_directory=Path(options["work_directory"] or tempfile.gettempdir()),
+        warn=module.warn,
+    )
+    return run(request, os.environ, check_mode=module.check_mode)
 
 
 def main() -> None:
@@ -203,18 +220,7 @@ def main() -> None:
     for name, missing in (("hvac", HVAC_IMPORT_ERROR), ("cryptography", CRYPTOGRAPHY_IMPORT_ERROR)):
         if missing is not None:
             module.fail_json(msg=missing_required_lib(name), exception=str(missing))
-    options = module.params
-    request = Request(
-        source=Path(options["snapshot"]),
-        shares=options["key_shares"],
-        seal={options["seal_type"]: {**options["seal_options"], **options["seal_credentials"]}},
-        stores=[open_store(store) for store in options["stores"]],
-        **{name: options[name] for name in ("canaries", "must_not_reach", "timeout", "extra_config")},
-        binary=options["vault_binary"],
-        work_directory=Path(options["work_directory"] or tempfile.gettempdir()),
-        warn=module.warn,
-    )
-    module.run(lambda: run(request, os.environ, check_mode=module.check_mode))
+    module.run(lambda: _create(module))
 
 
 if __name__ == "__main__":

@@ -14,7 +14,8 @@ description:
   - Verifies the snapshot, sends it to the leader, and waits until the leader has loaded it.
   - The restore replaces all data of the cluster, including its tokens. Afterwards, the token that the module used is
     only valid if it also exists in the snapshot. The Raft peers do not change.
-  - The module never retries a restore. If the restore fails, the message states whether the snapshot was sent.
+  - The module never retries a restore. If the restore fails, the message states whether the snapshot was sent. The
+    result then has C(cluster_unchanged=true) if the snapshot was not sent, or if the leader refused it.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.connection
@@ -37,6 +38,10 @@ options:
       - Path to the snapshot.
     type: path
     required: true
+  sha256:
+    description:
+      - Expected SHA-256 of the snapshot. If the file has another checksum, the module does not restore it.
+    type: str
   force:
     description:
       - Whether to accept a snapshot with a different seal, such as a snapshot from another cluster.
@@ -146,17 +151,18 @@ sha256:
 import time
 from functools import partial
 from pathlib import Path
-from typing import Any, Optional
+from typing import Optional
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
-from ansible_collections.custodes.security_dr.plugins.module_utils.host.playbook_lock import is_alive
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.manifest import verify
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import (
     check_audit_stanzas,
+    check_lock,
     inspect_target,
     restore,
+    verify_expected,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.verified_upload import before_upload
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.cluster import wait_for, wait_for_peers
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault.errors import (
@@ -170,6 +176,7 @@ def main() -> None:
     module = SecurityDrModule(
         {
             "path": {"type": "path", "required": True},
+            "sha256": {"type": "str"},
             "force": {"type": "bool", "default": False},
             "allow_audit_removal": {"type": "bool", "default": False},
             "cluster_id": {"type": "str"},
@@ -183,34 +190,28 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         path = Path(module.params["path"])
-        if not path.is_file():
-            raise FileError(f"Cannot restore: the snapshot {path} does not exist on this host. Nothing was sent.")
-        # module.session() is not used because the restore deletes the token, so there is nothing to revoke.
-        client = module.login()
-        nodes = [VaultClient(module.connection(url)) for url in module.params["nodes"]]
-        if not module.params["allow_audit_removal"]:
-            check_audit_stanzas([client, *map(client.for_node, module.params["nodes"])], path)
+        with before_upload():
+            if not path.is_file():
+                raise FileError(f"Cannot restore: the snapshot {path} does not exist on this host.")
+            # module.session() is not used because the restore deletes the token, so there is nothing to revoke.
+            client = module.login()
+            nodes = [VaultClient(module.connection(url)) for url in module.params["nodes"]]
+            if not module.params["allow_audit_removal"]:
+                check_audit_stanzas([client, *map(client.for_node, module.params["nodes"])], path)
         if module.check_mode:
-            info, target = verify(path), inspect_target(client, module.params["cluster_id"], nodes)
+            info = verify_expected(path, module.params["sha256"])
+            target = inspect_target(client, module.params["cluster_id"], nodes)
             return {"changed": True, "leader": target.url, "index": info.index, "sha256": info.sha256}
         return _restore(module, client, nodes, path)
 
     module.run(action)
 
 
-def _check_lock(lock: Optional[dict[str, Any]]) -> None:
-    """Raise FileError if the ansible-playbook process holding the lock has exited. Its modules may still be running."""
-    if lock and not is_alive(Path(lock["path"]), lock["holder"]):
-        raise FileError(
-            "Cannot restore: the ansible-playbook process that started this restore has ended. No snapshot was sent."
-        )
-
-
 def _restore(module: SecurityDrModule, client: VaultClient, nodes: list[VaultClient], path: Path) -> dict[str, object]:
     options = module.params
-    timeout = options["nodes_timeout"]
-    timestamps = [time.monotonic()]
-    wait_for_peers(client, len(nodes), timeout)
+    timeout, timestamps = options["nodes_timeout"], [time.monotonic()]
+    with before_upload():
+        wait_for_peers(client, len(nodes), timeout)
     timestamps.append(time.monotonic())
     result = restore(
         client,
@@ -220,7 +221,8 @@ def _restore(module: SecurityDrModule, client: VaultClient, nodes: list[VaultCli
         options["reload_timeout"],
         cluster_id=options["cluster_id"],
         nodes=nodes,
-        check=partial(_check_lock, options["lock"]),
+        check=partial(check_lock, options["lock"]),
+        sha256=options["sha256"],
     )
     timestamps.append(time.monotonic())
     # The snapshot is restored, so a node problem is reported in the result and does not fail the task.

@@ -107,6 +107,11 @@ key_counts:
   returned: when a snapshot exists, even in check mode
   type: dict
   sample: {core: 24, logical: 120, sys/expire: 31, sys/policy: 8}
+key_generation:
+  description: Identifies the key shares and the seal key that the snapshot needs. Empty if unknown.
+  returned: when a snapshot exists
+  type: str
+  sample: 9f86d081884c7d65
 vault_version:
   description: Version of Vault that created the snapshot.
   returned: when a snapshot exists
@@ -143,6 +148,7 @@ def describe(snapshot: SnapshotFile) -> dict[str, object]:
         "taken_at": snapshot.taken_at.isoformat(timespec="seconds"),
         "verified": True,
         **{name: snapshot.info.to_dict()[name] for name in ("index", "term", "size", "sha256", "key_counts")},
+        "key_generation": snapshot.info.passport["key_generation"],
         "vault_version": snapshot.manifest.get("vault_version"),
         "cluster_id": snapshot.manifest.get("cluster_id"),
         "duration": round(snapshot.duration, 3),

@@ -86,6 +86,7 @@ from datetime import datetime, timezone
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import summarize_stores
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.ignored import describe_ignored
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores import open_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.options import STORES_SPEC
 
@@ -96,7 +97,10 @@ def main() -> None:
 
     def action() -> dict[str, object]:
         stores = [open_store(options) for options in module.params["stores"]]
-        return {"changed": False, **summarize_stores(stores, module.params["limit"], datetime.now(timezone.utc))}
+        summary = summarize_stores(stores, module.params["limit"], datetime.now(timezone.utc))
+        for warning in describe_ignored(stores):
+            module.warn(warning)
+        return {"changed": False, **summary}
 
     module.run(action)
 

@@ -54,7 +54,7 @@ def check_isolation(
 def format_isolation_warning(targets: Sequence[str], key_counts: dict[str, int]) -> str:
     """Return a warning about the systems whose isolation was not checked."""
     leases = sum(number for prefix, number in key_counts.items() if prefix.startswith("sys/expire"))
-    summary = f"The snapshot has {leases} leases, and only the isolation from {', '.join(targets)} was checked"
+    summary = f"The snapshot has {leases} leases. The only check was that this host cannot reach {', '.join(targets)}"
     return (
         f"{summary if targets else 'must_not_reach is empty, so no isolation was checked'}. This host might be able to "
         "reach other systems on which a restored copy of Vault would revoke leases. Those systems cannot be listed, "

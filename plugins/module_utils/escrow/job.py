@@ -13,9 +13,11 @@ from typing import Any, Optional
 
 from ..errors import CustodesError
 from ..host.files import FileError, new_file
+from ..snapshot.archive import verify_file
+from ..snapshot.catalog import Copy, affects_one_item
 from ..snapshot.description import describe
 from ..snapshot.download import file_name
-from ..snapshot.errors import ManifestError, SnapshotError
+from ..snapshot.errors import SnapshotError
 from ..snapshot.manifest import Origin, known_seal_type
 from ..snapshot.stores.base import Store, StoredSnapshot
 from ..snapshot.verification import verify_copy
@@ -97,7 +99,7 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
     source = describe(request.source)
     if not source["verified"]:
         raise SnapshotError(source["problem"])
-    seal_type = known_seal_type(source["manifest"] or {})
+    seal_type = source["passport"]["seal_type"] or known_seal_type(source["manifest"] or {})
     if seal_type == "shamir":
         raise EscrowError(
             f"{request.source} needs no escrow snapshot: its cluster uses a Shamir seal, so the unseal keys work "
@@ -122,7 +124,7 @@ def run(request: Request, environ: Mapping[str, str], check_mode: bool = False) 
         if manifest is not None:
             result.update(name=manifest["name"], manifest=manifest)
             if not check_mode and manifest["sha256"] not in verified:
-                result.update(_verify_existing(request, environ, store, manifest))
+                result.update(_verify_existing(request, environ, store, manifest, source["index"]))
                 verified.add(manifest["sha256"])
     if missing and not check_mode:
         result.update(_create(request, environ, source, missing))
@@ -152,7 +154,14 @@ def _create(
         escrow_file = directory / "escrow.snap"
         with request.create_node(directory / "kms", kms_node_environment(environ)) as node:
             _unused, manifest = migrate(
-                node, request.seal, request.source, request.shares, escrow_file, request.timeout, steps
+                node,
+                request.seal,
+                request.source,
+                request.shares,
+                escrow_file,
+                request.timeout,
+                steps,
+                source["sha256"],
             )
         with request.create_node(directory / "shamir", shamir_node_environment(environ)) as node:
             secrets = verify_escrow(node, escrow_file, request.shares, request.canaries, request.timeout, steps)
@@ -174,7 +183,7 @@ def _create(
 
 
 def _verify_existing(
-    request: Request, environ: Mapping[str, str], store: Store, manifest: Mapping[str, Any]
+    request: Request, environ: Mapping[str, str], store: Store, manifest: Mapping[str, Any], source_index: int
 ) -> dict[str, Any]:
     """Verify an existing escrow snapshot in full, because its manifest alone is not proof. Raise EscrowError."""
     steps, name = Steps(), manifest["name"]
@@ -184,6 +193,9 @@ def _verify_existing(
             for chunk in chunks:
                 file.write(chunk)
         try:
+            # The key shares also unseal an older escrow snapshot whose manifest was edited to name this source.
+            if (index := verify_file(copy).index) < source_index:
+                raise EscrowError(f"its Raft index is {index}, but the source snapshot has {source_index}")
             with request.create_node(directory / "shamir", shamir_node_environment(environ)) as node:
                 secrets = verify_escrow(node, copy, request.shares, request.canaries, request.timeout, steps)
         except CustodesError as error:
@@ -216,8 +228,10 @@ def _find_existing(store: Store, sha256: str) -> Optional[dict[str, Any]]:
 
     def escrow_manifest(entry: StoredSnapshot) -> Optional[dict[str, Any]]:
         try:
-            manifest = (store.read_manifest(entry.name) if entry.has_manifest else None) or {}
-        except ManifestError:
+            manifest = (Copy(store, entry).manifest() if entry.has_manifest else None) or {}
+        except FileError as error:
+            if not affects_one_item(error):
+                raise
             # The damaged manifest of another snapshot must not prevent an escrow snapshot.
             return None
         is_match = manifest.get("sha256") and (manifest.get("escrow_of") or {}).get("sha256") == sha256

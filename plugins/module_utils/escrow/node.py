@@ -26,7 +26,7 @@ from ..host.paths import discard_tree, make_directory, make_temporary_directory,
 from ..vault.client import Connection, VaultClient
 from ..vault.errors import VaultError, VaultUnreachableError
 from ..vault.health import read_health
-from ..vault.server_log import find_cause
+from ..vault.server_log import find_cause, hide_in_server_error
 from .certificate import LOOPBACK, loopback_certificate
 from .errors import EscrowError
 
@@ -214,12 +214,12 @@ class EphemeralNode:
             self._process.wait()
 
     def log_tail(self) -> str:
-        """Return the last warnings and errors of Vault's log. Vault writes no secrets there."""
+        """Return the last warnings and errors of Vault's log, without recognized secrets."""
         lines = self._log.read_text(errors="replace").splitlines() if self._log.exists() else []
         problem_lines = [
             line for line in lines if "[ERROR]" in line or "[WARN]" in line or line.lower().startswith("error")
         ]
-        return " / ".join((problem_lines or lines)[-4:]) or "(nothing)"
+        return " / ".join(map(hide_in_server_error, (problem_lines or lines)[-4:])) or "(nothing)"
 
     def _write(self, name: str, content: bytes) -> None:
         with new_file(self.directory / name, sync=False) as file:

@@ -53,7 +53,14 @@ class Steps:
 
 
 def migrate(
-    node: EphemeralNode, seal: Seal, source: Path, shares: Sequence[str], dest: Path, timeout: float, steps: Steps
+    node: EphemeralNode,
+    seal: Seal,
+    source: Path,
+    shares: Sequence[str],
+    dest: Path,
+    timeout: float,
+    steps: Steps,
+    sha256: str | None = None,
 ) -> tuple[SnapshotInfo, dict[str, Any]]:
     """Restore `source` on the node, migrate the seal to Shamir, and write a new snapshot to `dest`.
 
@@ -65,6 +72,7 @@ def migrate(
         dest: File for the new snapshot.
         timeout: Timeout for a restore or a snapshot, in seconds.
         steps: Completed steps. This function appends the steps that it runs.
+        sha256: Expected checksum of `source`.
 
     Returns:
         The metadata of the new snapshot, and its manifest.
@@ -76,7 +84,7 @@ def migrate(
         node.start(seal)
         token = str(operator.initialize(node.client(), 1, 1)["root_token"])
         node.wait_active()
-        restore(node.client(token), source, True, timeout, timeout)
+        restore(node.client(token), source, True, timeout, timeout, sha256=sha256)
         node.wait_active()
         node.stop()
     with steps.step("Migrate the seal to Shamir"):

@@ -363,7 +363,10 @@ def verify_file(path: str | os.PathLike[str]) -> SnapshotInfo:
         raise OSError(errno.EINVAL, "Not a regular file", str(path))
     reader = SnapshotReader()
     try:
-        with file_path.open("rb", buffering=0) as file:
+        # The file may have been replaced with a FIFO, which would block without O_NONBLOCK.
+        with open(os.open(file_path, os.O_RDONLY | os.O_NONBLOCK), "rb", buffering=0) as file:
+            if not stat.S_ISREG(os.fstat(file.fileno()).st_mode):
+                raise OSError(errno.EINVAL, "Not a regular file", str(path))
             while data := file.read(READ_SIZE):
                 reader.feed(data)
         return reader.finish()

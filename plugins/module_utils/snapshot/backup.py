@@ -12,13 +12,16 @@ from __future__ import annotations
 
 import queue
 import threading
-from collections.abc import Callable, Collection, Mapping, Sequence
+import time
+from collections.abc import Callable, Collection, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
+from functools import partial
 from typing import Any
 
+from ..host.deadline import MIN_PROGRESS_BYTES, run_within
 from ..host.files import FileError
 from ..vault.client import VaultClient
 from .archive import SnapshotInfo, SnapshotReader
@@ -37,6 +40,18 @@ MAX_QUEUED_CHUNKS = 8
 
 CANCEL_SECONDS = 20.0
 """Seconds to wait for a cancelled destination."""
+
+OPTIONAL_SCAN_SECONDS = 300.0
+"""Seconds that the listing of an optional destination may delay the snapshot."""
+
+OPTIONAL_WAIT_SECONDS = 1800.0
+"""Seconds to wait for each later step of an optional destination. An upload gets one more second for each MiB."""
+
+OPTIONAL_PAUSE_SECONDS = 50.0
+"""Seconds that an optional destination may pause a download that a required destination needs.
+
+Many proxies and load balancers close a connection that is idle for 60 seconds.
+"""
 
 MAX_SKIP_WARNINGS = 10
 """Maximum number of warnings about invalid snapshots in one destination."""
@@ -99,6 +114,8 @@ class Upload:
         self._manifest: dict[str, Any] = {}
         self._read_back = False
         self._cancelled = False
+        self._wait_seconds = OPTIONAL_WAIT_SECONDS
+        self._queued_at = 0.0
         self._thread: threading.Thread | None = None
 
     def to_dict(self) -> dict[str, Any]:
@@ -115,6 +132,11 @@ class Upload:
 
         If the destination does not respond, mark the upload as failed.
         """
+        seconds = None if self.destination.required else OPTIONAL_SCAN_SECONDS
+        if reason := run_within(partial(self._scan, now, clean), seconds):
+            self.problem = f"Cannot list the snapshots in {self.label}: {reason}."
+
+    def _scan(self, now: datetime, clean: bool) -> None:
         try:
             copies = list_store(self.store)
             self.entries = [copy.entry for copy in copies]
@@ -147,15 +169,32 @@ class Upload:
 
     @property
     def alive(self) -> bool:
-        """Whether the thread is still running."""
-        return self._thread is not None and self._thread.is_alive()
+        """Whether the thread is still running and was not cancelled."""
+        return self._thread is not None and self._thread.is_alive() and not self._cancelled
 
-    def put(self, chunk: bytes | None) -> None:
-        """Add the next bytes to the queue, and wait if it is full. Ignored if the destination has failed."""
-        while self.alive:
+    def put(self, chunk: bytes | None, limit_pause: bool = False) -> None:
+        """Add the next bytes to the queue, and wait if it is full. Ignored if the destination has failed.
+
+        With `limit_pause`, cancel an optional destination that has accepted no data for OPTIONAL_PAUSE_SECONDS.
+        """
+        while self.alive and (self.destination.required or self._wait_seconds > 0):
             with suppress(queue.Full):
                 self._queue.put(chunk, timeout=0.2)
+                self._queued_at = time.monotonic()
+                self._wait_seconds += len(chunk or b"") / MIN_PROGRESS_BYTES
                 return
+            self._wait_seconds -= 0.2
+            # The pause counts from the last chunk, so the pauses of several stalled destinations do not add up.
+            if limit_pause and time.monotonic() - self._queued_at > OPTIONAL_PAUSE_SECONDS:
+                self._wait_seconds = 0
+        self.finish()
+
+    def finish(self) -> None:
+        """Wait for the thread. Cancel an optional destination that has used up its waiting time."""
+        self.join(None if self.destination.required else max(self._wait_seconds, 0))
+        if self.alive:
+            self.problem = f"Cannot store the snapshot: {self.label} is too slow. Check the store and the network."
+            self.cancel()
 
     def commit(self, manifest: dict[str, Any]) -> None:
         """Finish a valid snapshot: the thread commits it, verifies the copy, and writes this manifest."""
@@ -176,17 +215,22 @@ class Upload:
         if self._thread is not None:
             self._thread.join(timeout)
 
-    def prune(self, now: datetime, own_names: Collection[str]) -> None:
-        """Delete old snapshots according to the retention rules. For `own_names`, see `select_expired`.
+    def maintain(self, step: Callable[[], None]) -> None:
+        """Run `prune` or `report_generations`, with a time limit if the destination is optional."""
+        if reason := run_within(step, None if self.destination.required else OPTIONAL_WAIT_SECONDS):
+            self.prune_problem = reason
+            self.warnings.append(f"Cannot check the old snapshots in {self.label}: {reason}.")
 
-        A failure is only a warning, because the new copy is verified.
-        """
+    def prune(self, now: datetime, own_names: Collection[str], forget: Callable[..., None] | None = None) -> None:
+        """Pass the names from `select_expired` to `forget`, then delete these snapshots. A failure is a warning."""
         try:
             with isolate_store(self.store):
                 self.entries = self.store.list_snapshots()
                 self.kept = len(self.entries)
                 if rule := self.destination.retention:
                     expired = select_expired(self.store, self.entries, now, rule, own_names, self._warn_skipped)
+                    if forget:
+                        forget({entry.name for entry in expired})
                     for name in delete_snapshots(self.store, expired):
                         self.pruned.append(name)
                         self.kept -= 1
@@ -225,12 +269,12 @@ class Upload:
                 self.store, name, self._manifest["sha256"], self._read_back, self.warnings.append
             )
             self.store.write_manifest(name, self._manifest)
-            self.verified = True
+            self.verified = self.problem is None
         except _DiscardedError:
             pass
         except FileError as error:
             self.problem = str(error)
-        except Exception as error:  # noqa: BLE001 - `store_snapshot` raises it after the other copies are stored
+        except Exception as error:  # noqa: BLE001 - `store_snapshot` raises it later if the store is required
             self.problem, self.unexpected_error = f"{self.label}: {type(error).__name__}: {error}", error
 
     def _next_chunk(self) -> bytes | None:
@@ -286,7 +330,10 @@ def store_snapshot(
     """
     used_names = {entry.name for upload in uploads for entry in upload.entries}
     taken_at = taken_at.astimezone(timezone.utc).replace(microsecond=0)
-    while file_name(origin, taken_at) in used_names:
+    required_names = {entry.name for upload in uploads if upload.destination.required for entry in upload.entries}
+    # Files in an optional destination must not move the snapshot to another day in the other destinations.
+    limit = taken_at + timedelta(seconds=5)
+    while file_name(origin, taken_at) in (used_names if taken_at < limit else required_names):
         taken_at += timedelta(seconds=1)
     name = file_name(origin, taken_at)
     running = [upload for upload in uploads if upload.problem is None]
@@ -300,7 +347,7 @@ def store_snapshot(
         for upload in running:
             upload.commit(manifest)
         for upload in running:
-            upload.join()
+            upload.finish()
     except BaseException:
         for upload in running:
             upload.cancel()
@@ -309,7 +356,7 @@ def store_snapshot(
             upload.join(CANCEL_SECONDS)
         raise
     for upload in running:
-        if upload.unexpected_error is not None:
+        if upload.unexpected_error is not None and upload.destination.required:
             raise upload.unexpected_error
     return VerifiedSnapshot(info, manifest)
 
@@ -320,8 +367,9 @@ def _stream(leader: VaultClient, uploads: Sequence[Upload], first_byte_timeout: 
         with leader.download(SNAPSHOT_API, first_byte_timeout) as chunks:
             for chunk in chunks:
                 reader.feed(chunk)
+                limit_pause = any(upload.destination.required and upload.alive for upload in uploads)
                 for upload in uploads:
-                    upload.put(chunk)
+                    upload.put(chunk, limit_pause)
                 if not any(upload.alive for upload in uploads):
                     raise StoreError(
                         f"Cannot store the snapshot: all destinations have failed. {format_problems(uploads)}"
@@ -337,31 +385,3 @@ def _stream(leader: VaultClient, uploads: Sequence[Upload], first_byte_timeout: 
 def format_problems(uploads: Sequence[Upload]) -> str:
     """Return the problem of each destination."""
     return " ".join(f"[{upload.label}] {upload.problem}" for upload in uploads if upload.problem)
-
-
-def get_flag_reason(
-    info: SnapshotInfo, origin: Origin, last_manifest: Mapping[str, Any] | None, max_key_loss_percent: float
-) -> str | None:
-    """Compare a snapshot with the last valid one. Return the reason to flag the new snapshot, or None.
-
-    Args:
-        last_manifest: manifest of the last valid snapshot.
-        max_key_loss_percent: maximum percentage of keys that may be lost between two snapshots.
-    """
-    if last_manifest is None:
-        return None
-    reasons = []
-    index, keys = last_manifest.get("index"), sum((last_manifest.get("key_counts") or {}).values())
-    current_keys = sum(info.key_counts.values())
-    if isinstance(index, int) and info.index < index:
-        reasons.append(f"its Raft index is lower than before ({info.index}, was {index})")
-    if current_keys < keys * (1 - max_key_loss_percent / 100):
-        reasons.append(f"it has {current_keys} keys, down from {keys} (a loss of more than {max_key_loss_percent:g}%)")
-    if not reasons:
-        return None
-    if last_manifest.get("cluster_id") != origin.cluster_id:
-        reasons.append(
-            f"it is from another cluster ({origin.cluster_id}, was {last_manifest.get('cluster_id')}), so "
-            "either Vault was initialized again, or two clusters share this destination and each needs its own prefix"
-        )
-    return f"compared with {last_manifest.get('name')}, {', and '.join(reasons)}"

@@ -16,7 +16,8 @@ from ..errors import CustodesError
 from ..host.files import FileError
 from ..host.untrusted import DataError, parse_timestamp
 from ..text import escape_line
-from .errors import ManifestError, RefusedError, StoreError
+from .errors import ListingLimitError, ManifestError, RefusedError, StoreError
+from .ignored import describe_ignored
 from .names import time_in_name
 from .stores.base import Store, StoredSnapshot, check_name
 
@@ -171,7 +172,7 @@ def list_store(store: Store, name: str | None = None) -> list[Copy]:
 def list_copies(stores: Sequence[Store], name: str | None = None) -> tuple[list[Copy], list[dict[str, str]]]:
     """Return all copies in all stores, and the stores that could not be read.
 
-    If a store refuses to list its snapshots and `name` is set, look up only the snapshot with that name.
+    If a store refuses to list its snapshots or has too many, and `name` is set, look up only that snapshot.
     Raises FileError if no store could be read.
     """
     copies: list[Copy] = []
@@ -190,7 +191,7 @@ def list_copies(stores: Sequence[Store], name: str | None = None) -> tuple[list[
 def _list_or_look_up(store: Store, name: str | None) -> list[StoredSnapshot]:
     try:
         return store.list_snapshots()
-    except RefusedError as refusal:
+    except (RefusedError, ListingLimitError) as refusal:
         if name is None:
             raise
         try:
@@ -221,8 +222,11 @@ def sort_newest_first(copies: Iterable[Copy], now: datetime, *, verified_only: b
     if not future or not past:
         return sorted_copies
     index = next((value for value in map(_read_index, past) if value is not None), -1)
-    newer_by_index = [copy for copy in future if (_read_index(copy) or 0) > index]
-    return [*newer_by_index, *past, *(copy for copy in future if copy not in newer_by_index)]
+    newer: list[Copy] = []
+    older: list[Copy] = []
+    for copy in future:
+        (newer if (_read_index(copy) or 0) > index else older).append(copy)
+    return [*newer, *past, *older]
 
 
 def iter_valid_copies(
@@ -282,7 +286,7 @@ def summarize_stores(stores: Sequence[Store], limit: int, now: datetime) -> dict
         "snapshots": sorted(
             descriptions, key=lambda snapshot: (not snapshot["verified"], snapshot["flagged"] is not None)
         ),
-        "table": _format_table(descriptions, len(copies), now),
+        "table": _format_table(descriptions, len(copies), now) + describe_ignored(stores),
         "stores": [_describe_store(store, copies, problems.get(store.label)) for store in stores],
     }
 
@@ -327,7 +331,7 @@ def _describe_store(store: Store, copies: list[Copy], problem: str | None) -> di
         "count": len(entries),
         "unverified": sum(not entry.has_manifest for entry in entries),
         "size": sum(entry.size for entry in entries),
-        "warnings": warnings,
+        "warnings": warnings + describe_ignored([store]),
     }
 
 

@@ -29,5 +29,9 @@ class StoreError(FileError):
     """A store (a directory or a bucket) cannot be used, or does not have the snapshot."""
 
 
+class ListingLimitError(StoreError):
+    """A listing exceeds a limit. A snapshot can still be requested by name."""
+
+
 class RefusedError(StoreError):
     """A store denies access, or has archived the object. The same request would be refused again."""

@@ -27,12 +27,15 @@ from .catalog import (
 )
 from .errors import RefusedError, SnapshotError, StoreError
 from .generations import describe_later_rekey
-from .manifest import manifest_path, read_manifest, remove_stale_manifest, verify
+from .ignored import describe_ignored, list_ignored
+from .manifest import check_fields, manifest_path, read_manifest, remove_stale_manifest, verify
 from .names import SUFFIX, taken_at
-from .stores.base import Store, StoredSnapshot, is_valid_name
+from .not_found import describe_not_found
+from .stores.base import Store, StoredSnapshot, is_valid_name, limit_size
 from .stores.filesystem import FilesystemStore
 
 LATEST, PREVIOUS = "latest", "previous"
+_MAX_REJECTED = 100
 
 
 class _RejectedError(Exception):
@@ -129,8 +132,10 @@ def fetch(
     fetched, rejected = _find_first_usable(
         chosen, load_copy, candidates, by_name=name.endswith(SUFFIX), skip_newest=name == PREVIOUS, seal_type=seal_type
     )
+    searched = [] if name.endswith(SUFFIX) else stores
     if fetched is None:
-        raise SnapshotError(_not_found_message(name, copies, rejected, unreachable))
+        raise SnapshotError(describe_not_found(name, copies, rejected + list_ignored(searched), unreachable))
+    _report_ignored(fetched, searched)
     fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, copies)
     return fetched
 
@@ -180,11 +185,18 @@ def find(path: Path, candidates: int, now: datetime, seal_type: str | None = Non
     chosen = sort_newest_first(copies, now, verified_only=False)
     fetched, rejected = _find_first_usable(chosen, load_copy, candidates, by_name=not is_directory, seal_type=seal_type)
     if fetched is None:
-        raise SnapshotError(_not_found_message(str(path), copies, rejected, []))
+        raise SnapshotError(describe_not_found(str(path), copies, rejected + list_ignored([store]), []))
+    _report_ignored(fetched, [store] if is_directory else [])
     with suppress(FileError):
         neighbors = copies if is_directory else list_store(store)
         fetched.rekey = describe_later_rekey(fetched.copy, fetched.manifest or {}, neighbors)
     return fetched
+
+
+def _report_ignored(fetched: FetchResult, stores: Sequence[Store]) -> None:
+    """Warn about snapshots with invalid names, and list them as rejected unless they are older than the chosen one."""
+    fetched.warnings += describe_ignored(stores)
+    fetched.rejected += list_ignored(stores, fetched.copy.entry.taken_at)
 
 
 def _find_first_usable(
@@ -252,6 +264,9 @@ def _find_first_usable(
         except _CannotWriteError as error:
             raise StoreError(str(error)) from error
         else:
+            # The list is stored in the journal of a recovery, which has a size limit.
+            if omitted := rejected[_MAX_REJECTED:]:
+                rejected[_MAX_REJECTED:] = [{**omitted[0], "name": f"{len(omitted)} more", "problem": "not listed"}]
             fetched.rejected = rejected
             if refusal:
                 fetched.warnings = [f"{name} was not compared with its manifest, and may be flagged. {refusal}"]
@@ -264,7 +279,7 @@ def _find_first_usable(
 
 
 def _reject(copy: Copy, problem: str) -> dict[str, str]:
-    return {"name": copy.entry.name, "store": copy.store.label, "problem": problem}
+    return {"name": copy.entry.name, "store": copy.store.label, "problem": problem[:2000]}
 
 
 def _select_candidates(copies: list[Copy], name: str, now: datetime) -> list[Copy]:
@@ -312,12 +327,15 @@ def _check_index(manifest: dict[str, Any] | None, info: SnapshotInfo) -> None:
 def _download_if_needed(fetched: FetchResult, check: bool) -> None:
     """Download the chosen copy unless the file already has the same content."""
     path, manifest = fetched.path, fetched.manifest
+    # The reason for a flag may have made the manifest too large for the restore.
+    check_fields(manifest or {}, f"{fetched.copy.entry.name}.json")
     if manifest is not None and path.is_file():
-        with suppress(SnapshotError, OSError):
+        with suppress(SnapshotError, FileError, OSError):
             info = verify_file(path)
             if info.sha256 == manifest.get("sha256"):
                 _check_index(manifest, info)
-                fetched.info, fetched.changed = info, not manifest_path(path).is_file()
+                fetched.info = info
+                fetched.changed = read_manifest(path) != manifest
     if check and fetched.info is None and not (manifest or {}).get("passport"):
         # Not through host/: this opens the null device.
         with Path(os.devnull).open("wb") as sink:
@@ -357,7 +375,7 @@ def _receive(copy: Copy, path: Path, file: IO[bytes]) -> SnapshotInfo:
         with ExitStack() as stack:
             with isolate_store(copy.store):
                 chunks = stack.enter_context(copy.store.reader(copy.entry.name))
-            for chunk in chunks:
+            for chunk in limit_size(chunks, copy.entry.name, copy.entry.size):
                 reader.feed(chunk)
                 try:
                     file.write(chunk)
@@ -369,24 +387,3 @@ def _receive(copy: Copy, path: Path, file: IO[bytes]) -> SnapshotInfo:
         return reader.finish()
     except (FileError, SnapshotError) as error:
         raise _RejectedError(str(error)) from error
-
-
-def _not_found_message(
-    name: str, copies: list[Copy], rejected: list[dict[str, str]], unreachable: list[dict[str, str]]
-) -> str:
-    reasons = [f"{entry['name']} in {entry['store']}: {entry['problem']}" for entry in rejected]
-    if len(omitted := reasons[5:-5]) > 1:
-        reasons[5:-5] = [f"{len(omitted)} more copies were rejected"]
-    if not name.endswith(SUFFIX) and any("InvalidObjectState" in entry["problem"] for entry in rejected):
-        reasons.append("if only a manifest is archived, request the snapshot by name")
-    reasons += [f"{entry['store']} could not be read: {entry['problem']}" for entry in unreachable]
-    if not reasons:
-        reasons.append("there is no snapshot that matches" if copies else "there is no snapshot")
-        if not all(copy.entry.has_manifest for copy in copies):
-            reasons.append("a snapshot without a manifest is used only if you request it by name")
-    untried = sorted({copy.entry.name for copy in copies} - {entry["name"] for entry in rejected}, reverse=True)
-    advice = (
-        f" Not tried: {', '.join(untried[:5])}{' and more' if untried[5:] else ''}; you can request any of them by "
-        "name."
-    )
-    return f"Cannot find a valid snapshot for '{name}': {'; '.join(reasons)}.{advice if untried else ''}"

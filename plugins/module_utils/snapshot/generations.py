@@ -21,13 +21,18 @@ from .stores.base import StoredSnapshot
 MAX_REPORTED = 2000
 """Maximum number of snapshots to examine for a warning. Each snapshot requires one request."""
 
+_BATCH_SIZE = 32
 
-def read_generations(copies: Iterable[Copy], cluster_id: str | None = None) -> dict[str | None, list[StoredSnapshot]]:
+
+def read_generations(
+    copies: Iterable[Copy], cluster_id: str | None = None, *, with_flagged: bool = False
+) -> dict[str | None, list[StoredSnapshot]]:
     """Group the valid snapshots by key generation, newest first. Those with an unreadable manifest are under None.
 
     Args:
         copies: the snapshots. Escrow snapshots and manifests without a passport are left out.
         cluster_id: consider only the snapshots of this cluster.
+        with_flagged: include flagged snapshots.
     """
 
     def read(copy: Copy) -> str | None:
@@ -36,14 +41,17 @@ def read_generations(copies: Iterable[Copy], cluster_id: str | None = None) -> d
         except FileError:
             return None
         is_other_cluster = cluster_id not in (None, manifest.get("cluster_id"))
-        return "" if is_other_cluster or manifest.get("flagged") else _get_generation(manifest)
+        return "" if is_other_cluster or (manifest.get("flagged") and not with_flagged) else _get_generation(manifest)
 
     newest_first = sorted(copies, key=lambda copy: copy.entry.taken_at, reverse=True)
     generations: dict[str | None, list[StoredSnapshot]] = {}
     with ThreadPoolExecutor(max_workers=8) as pool:
-        for copy, generation in zip(newest_first, pool.map(read, newest_first)):
-            if generation != "":
-                generations.setdefault(generation, []).append(copy.entry)
+        # Python finishes all queued reads before it exits, even if the caller has stopped waiting. Queue only a few.
+        for start in range(0, len(newest_first), _BATCH_SIZE):
+            batch = newest_first[start : start + _BATCH_SIZE]
+            for copy, generation in zip(batch, pool.map(read, batch)):
+                if generation != "":
+                    generations.setdefault(generation, []).append(copy.entry)
     return generations
 
 

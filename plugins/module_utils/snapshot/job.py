@@ -26,7 +26,7 @@ from ..vault.client import Connection, VaultClient
 from ..vault.errors import VaultConfigError
 from ..vault.products import replication_problem
 from ..vault.survey import Survey
-from . import backup, metrics
+from . import backup, flagging, metrics
 from .archive import SnapshotInfo
 from .backup import Upload
 from .catalog import MAX_CLOCK_SKEW
@@ -145,6 +145,7 @@ class _Run:
         self.report = report
         self.client = client
         self.state = State()
+        self.healthy_manifest: dict[str, Any] | None = None
         self.uploads = [Upload(destination) for destination in settings.destinations]
 
     def load_state(self) -> None:
@@ -194,27 +195,37 @@ class _Run:
                 self.state.read_back_is_due(self.settings.read_back_every),
             )
         finally:
+            self._remember()
             client.logout()
         self.report.snapshot = snapshot.manifest
         self._set_result(snapshot)
-        # A forged manifest in a store can cause a healthy snapshot to be flagged. If the snapshot is healthy compared
-        # with this host's last valid one, remember it anyway, so that the retention rules still protect it.
-        is_healthy = not snapshot.flagged or (
-            self.state.last_good and not self._compare_with_own(snapshot.info, origin)
-        )
         for upload in self.uploads:
             if upload.verified:
-                if is_healthy:
-                    self._remember(upload, snapshot.manifest["name"])
                 if self.report.ok:
-                    upload.prune(self.started, set(self.state.own_snapshots[upload.label]))
-                upload.report_generations()
+                    own_names = set(self.state.own_snapshots[upload.label])
+                    upload.maintain(partial(upload.prune, self.started, own_names, partial(self._forget, upload.label)))
+                upload.maintain(upload.report_generations)
 
-    def _remember(self, upload: Upload, name: str) -> None:
-        """Add a snapshot to those that this host stored in a destination, and forget the deleted ones."""
-        stored = {entry.name for entry in upload.entries}
-        names = [earlier for earlier in self.state.own_snapshots.get(upload.label, ()) if earlier in stored]
-        self.state.own_snapshots[upload.label] = [*names, name][-MAX_OWN_SNAPSHOTS:]
+    def _remember(self) -> None:
+        """Add the verified copies of a healthy snapshot to this host's state, and forget the deleted snapshots."""
+        verified = [upload for upload in self.uploads if upload.verified]
+        if self.healthy_manifest is None or not verified:
+            return
+        self.state.last_good = self.healthy_manifest
+        for upload in verified:
+            stored = {entry.name for entry in upload.entries}
+            names = [earlier for earlier in self.state.own_snapshots.get(upload.label, ()) if earlier in stored]
+            self.state.own_snapshots[upload.label] = [*names, self.healthy_manifest["name"]][-MAX_OWN_SNAPSHOTS:]
+        # A store can stall the pruning until the process is killed. If this fails, `record` reports it.
+        with suppress(FileError):
+            save(self.settings.state_directory, self.state)
+
+    def _forget(self, label: str, names: set[str]) -> None:
+        """Forget snapshots before they are deleted. Afterwards, any writer of the store can reuse their names."""
+        if names:
+            self.state.own_snapshots[label] = [name for name in self.state.own_snapshots[label] if name not in names]
+            with suppress(FileError):
+                save(self.settings.state_directory, self.state)
 
     def _build_manifest(
         self, leader: VaultClient, origin: Origin, name: str, info: SnapshotInfo, taken_at: datetime
@@ -231,7 +242,12 @@ class _Run:
             if section not in unneeded
         ]
         origin = replace(origin, dependencies=dependencies)
-        return build_manifest(name, info, origin, taken_at, self._get_flag_reason(info, origin))
+        manifest = build_manifest(name, info, origin, taken_at, self._get_flag_reason(info, origin))
+        # A forged manifest in a store can cause a healthy snapshot to be flagged. If the snapshot is healthy compared
+        # with this host's last one, or there is none, remember it anyway, so that the retention rules protect it.
+        if not manifest["flagged"] or not self._compare_with_own(info, origin):
+            self.healthy_manifest = manifest
+        return manifest
 
     def _skip(self, reason: str) -> None:
         self.report.result, self.report.skipped = "skipped", reason
@@ -254,7 +270,7 @@ class _Run:
 
     def _get_flag_reason(self, info: SnapshotInfo, origin: Origin) -> str | None:
         last_manifest = self._find_last_valid_manifest()
-        reason = backup.get_flag_reason(info, origin, last_manifest, self.settings.max_key_loss_percent)
+        reason = flagging.get_flag_reason(info, origin, last_manifest, self.settings.max_key_loss_percent)
         # Also compare with this host's own last snapshot: a manifest in a store may be forged to hide a loss of data.
         reason = reason or self._compare_with_own(info, origin)
         if reason is None and last_manifest is not None and last_manifest.get("cluster_id") != origin.cluster_id:
@@ -269,14 +285,14 @@ class _Run:
         return reason
 
     def _compare_with_own(self, info: SnapshotInfo, origin: Origin) -> str | None:
-        """Return the reason to flag a snapshot, compared with the last valid snapshot that this host took."""
-        return backup.get_flag_reason(info, origin, self.state.last_good, self.settings.max_key_loss_percent)
+        """Return the reason to flag a snapshot, compared with the last healthy snapshot that this host took."""
+        return flagging.get_flag_reason(info, origin, self.state.last_good, self.settings.max_key_loss_percent)
 
     def _find_last_valid_manifest(self) -> dict[str, Any] | None:
         """Return the newest valid manifest found in any destination or in the local state file."""
-        manifests = [
-            manifest for manifest in (*(upload.last_good for upload in self.uploads), self.state.last_good) if manifest
-        ]
+        candidates = (*(upload.last_good for upload in self.uploads), self.state.last_good)
+        # If this host's snapshot is flagged, the store may be right. The next snapshot must then be flagged too.
+        manifests = [manifest for manifest in candidates if manifest and not manifest.get("flagged")]
         past_manifests = [
             manifest for manifest in manifests if _parse_taken_at(manifest) <= self.started + MAX_CLOCK_SKEW
         ]
@@ -322,7 +338,6 @@ class _Run:
             state.last_snapshot = report.snapshot
         if report.result == "success":
             state.last_success = ended.timestamp()
-            state.last_good = report.snapshot
             due = state.read_back_is_due(self.settings.read_back_every)
             state.runs_since_read_back = 0 if due else state.runs_since_read_back + 1
         try:

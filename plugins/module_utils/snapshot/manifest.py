@@ -75,20 +75,23 @@ def taken_by() -> dict[str, str]:
 def build_manifest(
     name: str, info: SnapshotInfo, origin: Origin, taken_at: datetime, flagged: str | None = None
 ) -> dict[str, Any]:
-    """Return the manifest of a verified snapshot. `flagged` is the reason why it is flagged, if any."""
-    return {
+    """Return the manifest of a verified snapshot. `flagged` is the reason why it is flagged, if any.
+
+    Raises FileError if a recovery would reject the manifest.
+    """
+    manifest = {
         "format": FORMAT,
         "name": name,
         "taken_at": taken_at.astimezone(timezone.utc).isoformat(timespec="seconds"),
         "taken_by": taken_by(),
-        "cluster_name": origin.cluster_name,
-        "cluster_id": origin.cluster_id,
+        "cluster_name": _to_text(origin.cluster_name),
+        "cluster_id": _to_text(origin.cluster_id),
         "product": origin.product,
-        "vault_version": origin.vault_version,
-        "seal_type": origin.seal_type,
-        "seal_key_id": origin.seal_key_id,
-        "audit_stanzas": origin.audit_stanzas,
-        "node": origin.node,
+        "vault_version": _to_text(origin.vault_version),
+        "seal_type": _to_text(origin.seal_type),
+        "seal_key_id": _to_text(origin.seal_key_id),
+        "audit_stanzas": origin.audit_stanzas and [_to_text(stanza) or "" for stanza in origin.audit_stanzas],
+        "node": _to_text(origin.node),
         "index": info.index,
         "term": info.term,
         "size": info.size,
@@ -98,6 +101,15 @@ def build_manifest(
         "dependencies": origin.dependencies,
         "flagged": flagged,
     }
+    try:
+        return check_fields(manifest, "The manifest")
+    except FileError as error:
+        reason = str(error).partition(": ")[2].rpartition(". ")[0]
+        raise ManifestError(f"Cannot use the metadata that the server returned for {name}: {reason}.") from error
+
+
+def _to_text(value: str | None) -> str | None:
+    return value if value is None or _is_text(value) else sanitize(value, str)
 
 
 def write_manifest(snapshot: Path, info: SnapshotInfo, origin: Origin, taken_at: datetime) -> dict[str, Any]:
@@ -191,6 +203,9 @@ def check_fields(manifest: dict[str, Any], source: str | Path) -> dict[str, Any]
         raise damaged_file_error(
             source, f"it contains a value that cannot be encoded as JSON or UTF-8: {error}"
         ) from error
+    # A fetch writes the manifest again, in the format of a backup. The restore must be able to read that file.
+    if len(json.dumps(manifest, indent=2)) >= MAX_LENGTH:
+        raise damaged_file_error(source, f"it is larger than {MAX_LENGTH} bytes when it is indented")
     return manifest
 
 

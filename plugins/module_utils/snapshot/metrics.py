@@ -41,7 +41,7 @@ def render(result: str, values: Mapping[str, Any], destinations: Sequence[tuple[
     """
     families: list[Family] = [(name, text, [({}, values.get(name))]) for name, text in _RUN_METRICS.items()]
     result_samples = [({"result": outcome}, int(outcome == result)) for outcome in RESULTS]
-    result_help = "Whether the last run ended with the result that the result label names (1) or not (0)."
+    result_help = "1 if the result label matches the outcome of the last run, otherwise 0."
     families.append(("last_run_result", result_help, result_samples))
     if values.get("product"):
         server = {"product": values["product"], "version": values.get("version") or ""}

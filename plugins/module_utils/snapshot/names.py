@@ -26,11 +26,11 @@ def taken_at(name: str, mtime: float) -> datetime:
 
 
 def time_in_name(name: str) -> datetime | None:
-    """Return the timestamp in the name of a snapshot in UTC, or None if the name has no timestamp."""
-    match = _TIMESTAMP.search(name)
-    if match:
+    """Return the last timestamp in the name of a snapshot in UTC, or None if the name has no timestamp."""
+    # A name starts with the cluster name, which may contain a timestamp too.
+    for fields in reversed(_TIMESTAMP.findall(name)):
         try:
-            return datetime(*map(int, match.groups()), tzinfo=timezone.utc)  # type: ignore[misc,arg-type]
+            return datetime(*map(int, fields), tzinfo=timezone.utc)  # type: ignore[misc,arg-type]
         except ValueError:
             pass  # The digits are not a valid date. They could be a ticket number.
     return None

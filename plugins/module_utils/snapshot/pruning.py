@@ -44,6 +44,10 @@ def select_expired(
     protected = set(generations.pop(None, ()))
     for snapshots in generations.values():
         protected.update([snapshots[0], *[entry for entry in snapshots if entry.name in own_names][:1]])
+    # A forged manifest can cause a healthy snapshot of this host to be flagged.
+    flagged = set(entries).difference(*generations.values()) if rule.keep_key_generations else set()
+    own_flagged = (Copy(store, entry) for entry in flagged if entry.name in own_names)
+    protected.update(snapshots[0] for snapshots in read_generations(own_flagged, with_flagged=True).values())
 
     def is_valid(entry: StoredSnapshot) -> bool:
         copy = Copy(store, entry, entries)
@@ -71,7 +75,8 @@ def delete_snapshots(store: Store, entries: Sequence[StoredSnapshot]) -> Iterato
             store.delete(entry.name)
         except FileError as error:
             errors.append(error)
-            failure_count += not affects_one_item(error) and len(entry.name.encode()) <= MAX_NAME_BYTES
+            is_refused = affects_one_item(error) or isinstance(error.__cause__, (IsADirectoryError, PermissionError))
+            failure_count += not is_refused and len(entry.name.encode()) <= MAX_NAME_BYTES
             if failure_count >= MAX_FAILED_DELETIONS:
                 break
         else:

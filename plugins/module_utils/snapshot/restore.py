@@ -10,7 +10,10 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
+from ..host.files import FileError
+from ..host.playbook_lock import is_alive
 from ..vault.audit import SERVER_CONFIG, read_declared_devices
 from ..vault.client import VaultClient
 from ..vault.errors import (
@@ -27,7 +30,9 @@ from ..vault.health import NodeHealth, read_health
 from ..vault.products import VAULT, has_declarative_audit
 from .archive import SnapshotInfo
 from .download import SNAPSHOT_API
+from .errors import SnapshotMismatchError
 from .manifest import known_product, read_manifest, verify
+from .verified_upload import VerifiedUpload, before_upload, mark_unchanged
 
 
 @dataclass(frozen=True)
@@ -48,6 +53,25 @@ class RestoreResult:
     sealed: bool
     seconds: dict[str, float]
     cluster_id: str | None = None
+
+
+def check_lock(lock: dict[str, Any] | None) -> None:
+    """Raise FileError if the ansible-playbook process holding the lock has exited. Its modules may still be running."""
+    if lock and not is_alive(Path(lock["path"]), lock["holder"]):
+        raise FileError(
+            "Cannot restore: the ansible-playbook process that started this restore has ended. No snapshot was sent."
+        )
+
+
+def verify_expected(path: Path, sha256: str | None) -> SnapshotInfo:
+    """Verify a snapshot, and compare its checksum with `sha256` if that is set. Raises SnapshotError or OSError."""
+    info = verify(path)
+    if sha256 and info.sha256 != sha256.lower():
+        raise SnapshotMismatchError(
+            f"Cannot restore: {path} is not the chosen snapshot (sha256 {info.sha256}, expected {sha256}). No snapshot "
+            "was sent. Find out who replaced the file before the next run."
+        )
+    return info
 
 
 def inspect_target(client: VaultClient, cluster_id: str | None = None, nodes: Sequence[VaultClient] = ()) -> NodeHealth:
@@ -101,7 +125,7 @@ def check_audit_stanzas(nodes: Sequence[VaultClient], path: Path) -> None:
     if expected == [] or known_product(manifest) == VAULT:
         return
     # Each audit device has one storage entry, its salt. The entry remains after the device is removed.
-    salts = (manifest.get("key_counts") or verify(path).key_counts).get("audit", 0)
+    salts = verify(path).key_counts.get("audit", 0) if expected is None else 0
     for node in nodes if expected or salts else ():
         declared = read_declared_devices(node)
         if declared is None:
@@ -163,6 +187,7 @@ def restore(
     cluster_id: str | None = None,
     nodes: Sequence[VaultClient] = (),
     check: Callable[[], None] = lambda: None,
+    sha256: str | None = None,
 ) -> RestoreResult:
     """Replace all data of the cluster with a snapshot. The upload is retried only if it was rate limited.
 
@@ -170,40 +195,47 @@ def restore(
         cluster_id: expected ID of the target cluster. It is checked immediately before the upload.
         nodes: see `inspect_target`.
         check: function that is called immediately before the upload. If it raises an error, the snapshot is not sent.
+        sha256: expected checksum of the snapshot. If None, any valid snapshot is accepted.
         force: accept a snapshot with a different seal, such as one from another cluster.
         upload_timeout: seconds to wait for the response after the upload.
         reload_timeout: seconds to wait for the leader to load the snapshot.
 
     Raises:
-        SnapshotError: the snapshot is invalid. Nothing was sent.
+        SnapshotError: the snapshot is invalid or was changed. No other data than the verified data was sent.
         VaultError: the restore failed before, during or after the upload. The message says when.
     """
     timestamps = [monotonic()]
-    info = verify(path)
-    timestamps.append(monotonic())
-    before = inspect_target(client, cluster_id, nodes)
-    leader = client.for_node(before.url)
+    with before_upload():
+        info = verify_expected(path, sha256)
+        file = VerifiedUpload(path, info)
+    with file:
+        with before_upload():
+            file.hash_blocks()
+            timestamps.append(monotonic())
+            before = inspect_target(client, cluster_id, nodes)
+            leader = client.for_node(before.url)
+            check()
+        try:
+            leader.upload(SNAPSHOT_API + ("-force" if force else ""), file, upload_timeout)
+        except VaultApiError as error:
+            hint = _explain_seal_mismatch(before) if "snapshot-force" in " ".join(error.errors) else ""
+            message = f"The leader refused the snapshot: {error}{hint}"
+            # A proxy can return 502 or a higher status after the leader has received the snapshot.
+            raise mark_unchanged(VaultApiError(message, error.status, error.errors), error.status < 502) from error
+        except (VaultRateLimitError, VaultPermissionError, VaultAuthError) as error:
+            raise mark_unchanged(type(error)(f"The leader refused the snapshot: {error}")) from error
+        except VaultUnreachableError as error:
+            raise VaultUnreachableError(
+                f"The upload of {path} ({info.size / 1e6:.0f} MB) to {leader.connection.url} ended after "
+                f"{monotonic() - timestamps[1]:.1f} s: {error} Vault aborts a request that takes longer than the "
+                "listener's http_read_timeout. Vault's default is 30 s. The vault_server role sets the timeout from "
+                "vault_server_http_read_timeout. If the upload ran for about as long as the timeout, increase the "
+                "timeout and restart Vault. It is unknown whether the snapshot was restored. Wait for a leader, read a "
+                "secret that exists only in the snapshot, and restore again if the secret is missing."
+                f"{_describe_read_timeout(leader)}"
+            ) from error
     # The restore replaces the token store, so the token is not valid afterwards.
     anonymous_client = VaultClient(leader.connection)
-    check()
-    try:
-        with path.open("rb") as file:
-            leader.upload(SNAPSHOT_API + ("-force" if force else ""), file, upload_timeout)
-    except VaultApiError as error:
-        hint = _explain_seal_mismatch(before) if "snapshot-force" in " ".join(error.errors) else ""
-        raise VaultApiError(f"The leader refused the snapshot: {error}{hint}", error.status, error.errors) from error
-    except (VaultRateLimitError, VaultPermissionError, VaultAuthError) as error:
-        raise type(error)(f"The leader refused the snapshot: {error}") from error
-    except VaultUnreachableError as error:
-        raise VaultUnreachableError(
-            f"The upload of {path} ({info.size / 1e6:.0f} MB) to {leader.connection.url} ended after "
-            f"{monotonic() - timestamps[1]:.1f} s: {error} Vault aborts a request that takes longer than the "
-            "listener's http_read_timeout. Vault's default is 30 s. The vault_server role sets the timeout from "
-            "vault_server_http_read_timeout. If the upload ran for about as long as the timeout, increase the timeout "
-            "and restart Vault. It is unknown whether the snapshot was restored. Wait for a leader, read a secret that "
-            "exists only in the snapshot, and restore again if the secret is missing."
-            f"{_describe_read_timeout(leader)}"
-        ) from error
     timestamps.append(monotonic())
     # Vault sends its response and locks its state for the restore at the same time. Wait until Vault holds that lock.
     # Until then, normal writes on a busy cluster can raise the Raft index, which would look like a finished restore.

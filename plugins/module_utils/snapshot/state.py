@@ -26,7 +26,7 @@ class State:
         last_success: time of the last successful run, seconds since the Unix epoch.
         last_run: end time of the last run, seconds since the Unix epoch.
         runs_since_read_back: number of successful runs since the last complete download of all copies.
-        last_good: manifest of the last valid snapshot.
+        last_good: manifest of the last snapshot that was valid, or was flagged only because of a manifest in a store.
         last_snapshot: manifest of the last complete snapshot.
         own_snapshots: names of the valid snapshots that this host stored, oldest first, by destination label.
     """

@@ -62,7 +62,8 @@ class TestIsolation:
             "must_not_reach is empty, so no isolation was checked. This host might"
         )
         expected = (
-            "The snapshot has 31 leases, and only the isolation from db:1 was checked. This host might be able to "
+            "The snapshot has 31 leases. The only check was that this host cannot reach db:1. "
+            "This host might be able to "
             "reach other"
         )
         assert expected in format_isolation_warning(["db:1"], {"sys/expire": 31})

@@ -87,7 +87,7 @@ class TestDirectory:
         (tmp_path / "directory.snap").mkdir()
         (tmp_path / "gone.snap").symlink_to("nowhere")
         result = choose(tmp_path, 9)
-        assert (str(result.path), result.rejected) == (valid_path, [])
+        assert (str(result.path), [entry["name"] for entry in result.rejected]) == (valid_path, [".vault.snap"])
 
     def test_selects_the_newest_valid_snapshot(self, tmp_path: Path) -> None:
         write_snapshot(tmp_path, "1.snap", MTIME + 1)

@@ -608,7 +608,8 @@ def test_forged_manifests_do_not_displace_the_snapshots_of_this_host(world: Worl
     assert [name for name in names if name in store.data] == names[1:]
     world.now += DAY
     world.run(destinations=destinations, min_interval=0)
-    assert read_own_snapshots(world)["a"][:-1] == names[1:], "a deleted snapshot is forgotten"
+    kept = [name for name in names if name in store.data]
+    assert read_own_snapshots(world)["a"][:-1] == kept, "a deleted snapshot is forgotten"
 
 
 def read_own_snapshots(world: World) -> dict[str, list[str]]:
@@ -631,3 +632,18 @@ def test_snapshot_that_only_a_forged_manifest_flags_stays_protected(world: World
     world.now += DAY
     assert world.run().result == "flagged"
     assert len(read_own_snapshots(world)["a"]) == 2
+
+
+def test_unexpected_exception_of_an_optional_store_is_a_warning(world: World) -> None:
+    world.store("b").errors["checksum"] = KeyError("ContentLength")
+    destinations = [{"type": "filesystem", "path": "a"}, {"type": "filesystem", "path": "b", "required": False}]
+    report = world.run(destinations=destinations)
+    assert report.ok
+    assert any("KeyError" in warning for warning in report.warnings)
+
+
+def test_files_in_an_optional_store_do_not_change_the_date(world: World) -> None:
+    for seconds in range(60):
+        world.store("b").add(NOW + timedelta(seconds=seconds), none=True)
+    destinations = [{"type": "filesystem", "path": "a"}, {"type": "filesystem", "path": "b", "required": False}]
+    assert world.run(destinations=destinations).snapshot["taken_at"] == (NOW + timedelta(seconds=5)).isoformat()

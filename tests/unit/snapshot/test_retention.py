@@ -29,7 +29,7 @@ def make_entry(hours: float, number: int = 0, manifest: bool = True) -> StoredSn
 
 
 def is_valid(entry: StoredSnapshot) -> bool:
-    """Return False for every third snapshot, which is flagged."""
+    """Treat every third snapshot as flagged, and therefore as not valid."""
     return entry.has_manifest and int(entry.name[5:11]) % 3 != 0
 
 

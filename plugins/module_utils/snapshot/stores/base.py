@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import re
+import unicodedata
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
@@ -23,6 +25,9 @@ MAX_NAME_BYTES = 200
 
 A file system allows 255, but manifests and partial files have longer names.
 """
+
+_NAME_PUNCTUATION = " ._-+:,@()"
+_SIZE_TOLERANCE = 1024 * 1024
 
 
 @dataclass(frozen=True)
@@ -104,21 +109,45 @@ class Store(Protocol):
 
 def is_valid_name(name: str) -> bool:
     """Return True if this is a valid name for a snapshot."""
-    return name.endswith(SUFFIX) and not name.startswith(".") and "/" not in name and name.isprintable()
+    # Ansible expands $NAME in every path, and an operator may paste a name into a shell or into a variable.
+    return (
+        name.endswith(SUFFIX)
+        and not name.startswith(".")
+        # In an unquoted name, this would be a command-line option.
+        and not re.search(" -[^ ]", name)
+        # The categories are letters, marks such as accents, and numbers.
+        and all(char in _NAME_PUNCTUATION or unicodedata.category(char)[0] in "LMN" for char in set(name))
+    )
+
+
+def find_ignored_names(names: Iterable[str]) -> list[str]:
+    """Return the names that end like a snapshot, but are not valid. Keys below another prefix are left out."""
+    return [name for name in names if name.endswith(SUFFIX) and "/" not in name and not is_valid_name(name)]
 
 
 def check_name(name: str) -> None:
     """Raise StoreError if the name of a snapshot is invalid, points outside the store, or is hidden."""
     if not is_valid_name(name):
         raise StoreError(
-            f"{name!r} is not a valid snapshot name. It must end in {SUFFIX}, and must not contain a slash or start "
-            "with a dot."
+            f"{name!r} is not a valid snapshot name. It must end in {SUFFIX}, and may contain only letters, digits, "
+            f"spaces and the characters {_NAME_PUNCTUATION.strip()}. It must not start with a dot, and no word after a "
+            "space may start with a hyphen. Rename the snapshot and its manifest."
         )
     if len(name.encode()) > MAX_NAME_BYTES:
         raise StoreError(
             f"{name!r} is too long for a snapshot name: the limit is {MAX_NAME_BYTES} bytes, to leave room for the "
             "manifest suffix. Rename it, or use another snapshot."
         )
+
+
+def limit_size(chunks: Iterable[bytes], name: str, size: int) -> Iterator[bytes]:
+    """Yield the chunks of a snapshot. Raise StoreError if they clearly exceed its expected size in bytes."""
+    received = 0
+    for chunk in chunks:
+        received += len(chunk)
+        if received > size + _SIZE_TOLERANCE:
+            raise StoreError(f"Cannot read {name}: the store sends more than the expected {size} bytes.")
+        yield chunk
 
 
 def sort_newest_first(entries: Iterable[StoredSnapshot]) -> list[StoredSnapshot]:

@@ -19,7 +19,15 @@ from ...host.paths import make_directory, remove_file
 from ..errors import RefusedError, StoreError
 from ..manifest import read_manifest
 from ..names import SUFFIX, taken_at
-from .base import LOCK, MANIFEST_SUFFIX, StoredSnapshot, check_name, is_valid_name, sort_newest_first
+from .base import (
+    LOCK,
+    MANIFEST_SUFFIX,
+    StoredSnapshot,
+    check_name,
+    find_ignored_names,
+    is_valid_name,
+    sort_newest_first,
+)
 
 _CHUNK = 1024 * 1024
 
@@ -56,12 +64,14 @@ class FilesystemStore:
     def __init__(self, path: str) -> None:
         self.label = path
         self._directory = Path(path)
+        self.ignored_names: list[str] = []
+        """Snapshots that the last listing left out because of their names."""
 
     @contextmanager
     def writer(self, name: str) -> Iterator[_FileWriter]:
         path = self._path(name)
         self._make_directory()
-        if path.exists():
+        if os.path.lexists(path):
             raise StoreError(
                 f"{path} already exists and was not overwritten. Check the clock of this host, and run this again."
             )
@@ -72,6 +82,7 @@ class FilesystemStore:
         try:
             with os.scandir(self._directory) as entries:
                 files = {entry.name: entry for entry in entries if entry.is_file(follow_symlinks=False)}
+            self.ignored_names = find_ignored_names(files)
             snapshots = []
             for name, entry in files.items():
                 if is_valid_name(name):

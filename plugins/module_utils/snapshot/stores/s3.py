@@ -17,7 +17,16 @@ from ...times import seconds_until
 from ..errors import ManifestError, StoreError
 from ..manifest import MAX_LENGTH, parse_manifest
 from ..names import taken_at
-from .base import LOCK, MANIFEST_SUFFIX, StoredSnapshot, check_name, is_valid_name, sort_newest_first
+from .base import (
+    LOCK,
+    MANIFEST_SUFFIX,
+    StoredSnapshot,
+    check_name,
+    find_ignored_names,
+    is_valid_name,
+    limit_size,
+    sort_newest_first,
+)
 from .s3_client import Bucket, S3Error, S3RefusedError
 from .s3_listing import list_pages
 from .s3_preflight import check_bucket
@@ -33,6 +42,10 @@ class ArchivedManifestError(S3RefusedError, ManifestError):
 
 def _utc_now() -> datetime:
     return datetime.now(timezone.utc)
+
+
+def _clamp_size(size: int) -> int:
+    return min(max(size, 0), 2**63 - 1)
 
 
 class S3Store:
@@ -60,6 +73,8 @@ class S3Store:
         """Checksum algorithm that the service accepted for the last snapshot."""
         self.clock_offset: int | None = None
         """Seconds by which the clock of the service was ahead of this host's clock in the last listing."""
+        self.ignored_names: list[str] = []
+        """Snapshots that the last listing left out because of their names."""
 
     @contextmanager
     def writer(self, name: str) -> Iterator[Upload]:
@@ -98,11 +113,12 @@ class S3Store:
             self.clock_offset = seconds_until(page.get("ResponseMetadata", {}).get("HTTPHeaders", {}).get("date"))
             for entry in page.get("Contents", ()):
                 objects[entry["Key"][len(self._bucket.prefix) :]] = entry
+        self.ignored_names = find_ignored_names(objects)
         return sort_newest_first(
             StoredSnapshot(
                 name,
                 taken_at(name, entry["LastModified"].timestamp()),
-                entry["Size"],
+                _clamp_size(entry["Size"]),
                 name + MANIFEST_SUFFIX in objects,
             )
             for name, entry in objects.items()
@@ -125,14 +141,16 @@ class S3Store:
                 raise
             self._without_manifest.add(name)
         timestamp = taken_at(name, head.get("LastModified", self._now()).timestamp())
-        return StoredSnapshot(name, timestamp, head.get("ContentLength", 0), name not in self._without_manifest)
+        size = _clamp_size(head.get("ContentLength", 0))
+        return StoredSnapshot(name, timestamp, size, name not in self._without_manifest)
 
     @contextmanager
     def reader(self, name: str) -> Iterator[Iterator[bytes]]:
         action = f"read {name}"
         body = self._bucket.send("get_object", action, Key=self._key(name))["Body"]
         try:
-            yield self._bucket.chunks(body, action, _CHUNK)
+            chunks = self._bucket.chunks(body, action, _CHUNK)
+            yield limit_size(chunks, name, self._written[name].size) if name in self._written else chunks
         finally:
             body.close()
 

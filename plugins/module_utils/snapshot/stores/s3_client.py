@@ -15,9 +15,11 @@ from functools import partial
 from typing import Any
 
 from ...host.deadline import SlowResponseError
+from ...redaction import Redactor
+from ...text import escape_line
 from ...times import parse_retry_after
 from ...tls_errors import explain_certificate_error
-from ..errors import RefusedError, StoreError
+from ..errors import ManifestError, RefusedError, StoreError
 from .response_limit import limit_responses
 
 CONNECT_TIMEOUT = 5
@@ -50,6 +52,7 @@ _CREDENTIAL_ERRORS = {
 }
 _KMS_KEY_ERRORS = {"KMS.DisabledException", "KMS.NotFoundException", "KMS.KMSInvalidStateException"}
 _THROTTLING_ERRORS = {"SlowDown", "Throttling", "RequestLimitExceeded", "TooManyRequests", "KMS.ThrottlingException"}
+_PARSER_ERRORS = (ValueError, ArithmeticError, TypeError, LookupError, AttributeError)
 _MAX_MESSAGE_LENGTH = 500
 _HEAD_CODES = {"403": "AccessDenied", "Forbidden": "AccessDenied", "404": "NoSuchKey", "301": "PermanentRedirect"}
 """Error codes for responses to HEAD requests, which have no body with a code."""
@@ -73,6 +76,10 @@ class S3Error(StoreError):
 
 class S3RefusedError(S3Error, RefusedError):
     """The service denies access, or has archived the object."""
+
+
+class InvalidObjectError(StoreError, ManifestError):
+    """The headers of one object cannot be parsed. Its writer chooses them, so the other objects are not affected."""
 
 
 def format_label(options: Mapping[str, Any]) -> str:
@@ -148,10 +155,20 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
             config=config,
         )
     except (BotoCoreError, ValueError) as error:
-        raise StoreError(f"Cannot use {label}: {error}. Correct the options of this destination.") from error
+        reason = _quote(options, error)
+        raise StoreError(f"Cannot use {label}: {reason}. Correct the options of this destination.") from None
     limit_responses(client, label, timeout)
     client.meta.events.register_first("needs-retry.s3", partial(_get_rate_limit_delay, retries))
     return client
+
+
+def _quote(options: Mapping[str, Any], text: object) -> str:
+    """Return a text of botocore or of the service, shortened and without the secrets of the destination.
+
+    The agent and action plugins report errors without a module's redaction. A traceback would show the original
+    text, so raise the new error without its cause.
+    """
+    return escape_line(Redactor(options).text(str(text)[: 100 * _MAX_MESSAGE_LENGTH])[:_MAX_MESSAGE_LENGTH])
 
 
 def _get_session_variables(options: Mapping[str, Any]) -> dict[str, tuple[None, None, Any, None]]:
@@ -238,9 +255,15 @@ class Bucket:
         try:
             response: dict[str, Any] = getattr(self._client, operation)(Bucket=self.name, **arguments)
         except (ClientError, BotoCoreError) as error:
-            raise self._explain(error, action, operation) from error
-        except (ResponseParserError, ValueError) as error:
-            raise self.invalid_response(action, operation, str(error)[:_MAX_MESSAGE_LENGTH]) from error
+            raise self._explain(error, action, operation) from None
+        except (ResponseParserError, *_PARSER_ERRORS) as error:
+            kind = InvalidObjectError if operation == "get_object" else StoreError
+            raise kind(str(self.invalid_response(action, operation, _quote(self.options, error)))) from None
+        except StoreError:
+            raise
+        except Exception as error:  # noqa: BLE001 - it becomes a StoreError
+            # botocore passes on other types too, such as RecursionError for a redirect loop.
+            raise self.invalid_response(action, operation, type(error).__name__) from None
         return response
 
     def invalid_response(self, action: str, operation: str, reason: str) -> StoreError:
@@ -256,30 +279,52 @@ class Bucket:
         except BotoCoreError as error:
             # botocore wraps the exception of urllib3, which wraps the exception of the socket.
             if isinstance(cause := getattr(error.__context__, "__context__", None), SlowResponseError):
-                raise self.invalid_response(action, "get_object", str(cause)) from error
-            raise self._explain(error, action, "get_object") from error
+                raise self.invalid_response(action, "get_object", str(cause)) from None
+            raise self._explain(error, action, "get_object") from None
+        except Exception as error:  # noqa: BLE001 - it becomes a StoreError
+            # botocore does not wrap every exception of urllib3, such as the one for an invalid TLS record.
+            raise self.invalid_response(action, "get_object", type(error).__name__) from None
 
     def _describe(self, action: str, operation: str) -> str:
         endpoint = str(self._client.meta.endpoint_url)
         proxy = (self.options.get("proxies") or {}).get(endpoint.partition(":")[0], "")
         proxy_note = f" through the proxy {proxy.rpartition('@')[2]}" if proxy else ""
         request = self._client.meta.method_to_api_mapping[operation]
-        return f"Cannot {action} in {self.label} at {endpoint}{proxy_note}: {request}"
+        return f"Cannot {action} in {self.label} at {_quote(self.options, endpoint)}{proxy_note}: {request}"
 
     def _explain(self, error: Any, action: str, operation: str) -> StoreError:
         start = self._describe(action, operation)
         if not isinstance(getattr(error, "response", None), dict):
-            reason = str(error).rstrip(".")
+            reason = _quote(self.options, error).rstrip(".")
+            if operation == "get_object" and (cause := _find_header_error(error)):
+                return InvalidObjectError(
+                    f"{start} returned headers that cannot be parsed ({cause}). Remove the object's metadata."
+                )
             return StoreError(f"{start} got no response: {reason}. {_get_no_response_advice(error)}".rstrip())
         response, meta = error.response.get("Error", {}), error.response.get("ResponseMetadata", {})
         code, status = str(response.get("Code") or "?"), int(meta.get("HTTPStatusCode") or 0)
         code = "NoSuchBucket" if (operation, code) == ("head_bucket", "404") else _HEAD_CODES.get(code, code)
         tries = f" (tried {meta['RetryAttempts'] + 1} times)" if meta.get("RetryAttempts") else ""
-        reason = str(response.get("Message") or "no reason given")[:_MAX_MESSAGE_LENGTH].rstrip(".")
+        reason = _quote(self.options, response.get("Message") or "no reason given").rstrip(".")
         advice = _get_advice(operation, code, status, reason)
         kind = S3RefusedError if code in ("AccessDenied", "InvalidObjectState") else S3Error
-        message = f"{start} failed with {status} {code}: {reason}{tries}. {advice}"
+        message = f"{start} failed with {status} {_quote(self.options, code)}: {reason}{tries}. {advice}"
         return kind(message.rstrip(), code, status, recognized=bool(advice))
+
+
+def _find_header_error(error: Exception) -> str | None:
+    """Return the reason if a botocore exception wraps a failure to parse the response headers, or None."""
+    from http.client import HTTPException, LineTooLong  # noqa: PLC0415 - not needed for directories
+
+    cause = getattr(error, "kwargs", {}).get("error")
+    # The subclasses of HTTPClientError indicate network problems.
+    if type(error).__name__ == "HTTPClientError" and isinstance(cause, (*_PARSER_ERRORS, RecursionError)):
+        return type(cause).__name__
+    # urllib3 passes the exception of http.client as an argument. Its other subclasses indicate a broken connection.
+    for argument in getattr(cause, "args", ()):
+        if type(argument) in (HTTPException, LineTooLong):
+            return str(argument)
+    return None
 
 
 def _get_advice(operation: str, code: str, status: int, reason: str) -> str:

@@ -9,13 +9,17 @@ supports only version 1 of ListObjects sends such pages, and the newest snapshot
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator
 from typing import Any
 
 from ...host.untrusted import estimate_memory
+from ..errors import ListingLimitError
 from .s3_client import Bucket, S3Error
 
 MAX_PAGES = 10_000
+MAX_LISTING_SECONDS = 600
+"""Time limit for all pages together, or ten times the timeout of the store if that is longer."""
 MAX_LISTING_MIB = 256
 """Memory limit for all pages together. An object needs about 1 KiB."""
 _DEFAULT_PAGE_SIZE = 1000
@@ -37,6 +41,8 @@ def list_pages(bucket: Bucket, operation: str, action: str, **arguments: Any) ->
     position: dict[str, str] = {}
     visited = set()
     size = 0
+    seconds = max(MAX_LISTING_SECONDS, 10 * (bucket.options.get("timeout") or 0))
+    deadline = time.monotonic() + seconds
     for _page_number in range(MAX_PAGES):
         try:
             page = bucket.send(operation, action, **arguments, **position)
@@ -50,16 +56,22 @@ def list_pages(bucket: Bucket, operation: str, action: str, **arguments: Any) ->
         size += estimate_memory(page)
         if size > MAX_LISTING_MIB * 2**20:
             reason = f"the listing needs more than {MAX_LISTING_MIB} MiB of memory"
-            raise bucket.invalid_response(action, operation, reason)
+            raise _limit_error(bucket, action, operation, reason)
         yield page
         if not _is_truncated(page):
             return
         next_operation, position = _get_next_request(operation, page)
         if not position or str(position) in visited:
             raise bucket.invalid_response(action, operation, "the listing is incomplete, and has no next page")
+        if time.monotonic() > deadline:
+            raise _limit_error(bucket, action, operation, f"the listing was not complete after {seconds} seconds")
         visited.add(str(position))
         operation = next_operation
-    raise bucket.invalid_response(action, operation, f"the listing has more than {MAX_PAGES} pages")
+    raise _limit_error(bucket, action, operation, f"the listing has more than {MAX_PAGES} pages")
+
+
+def _limit_error(bucket: Bucket, action: str, operation: str, reason: str) -> ListingLimitError:
+    return ListingLimitError(str(bucket.invalid_response(action, operation, reason)))
 
 
 def _is_truncated(page: dict[str, Any]) -> bool:

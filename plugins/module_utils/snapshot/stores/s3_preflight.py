@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from .s3_client import Bucket, S3Error
+from .s3_client import Bucket, S3Error, _quote
 
 Response = Mapping[str, Any]
 
@@ -88,7 +88,8 @@ def check_bucket(bucket: Bucket) -> list[str]:
             if error.code == "NoSuchBucket" or (error.status >= 500 and error.status != 501):
                 raise
             if error.code != missing_code:
-                warnings.append(f"{bucket.label}: cannot check {setting}: {error.status} {error.code}.")
+                code = _quote(bucket.options, error.code)
+                warnings.append(f"{bucket.label}: cannot check {setting}: {error.status} {code}.")
                 continue
             response = {}
         warnings += [f"{bucket.label}: {warning}" for warning in check(response, bucket.options)]

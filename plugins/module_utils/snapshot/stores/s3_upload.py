@@ -254,7 +254,7 @@ def is_stored(bucket: Bucket, key: str, action: str, written: UploadedObject) ->
         if mode and _may_reject_checksum(error):
             return None
         raise
-    if head["ContentLength"] != written.size:
+    if head.get("ContentLength") != written.size:
         return False
     if written.algorithm == "md5":
         reported, expected = head.get("ETag", "").strip('"'), written.digest.hex()

@@ -1,0 +1,204 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test that a writer of a store cannot change a restore, block the store, or make a host delete its snapshots."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import re
+import socket
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any
+from unittest.mock import Mock
+
+import pytest
+from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot import backup, state
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.catalog import (
+    affects_one_item,
+    list_store,
+    summarize_stores,
+)
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import SnapshotMismatchError
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.fetch import fetch, find
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.generations import read_generations
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import restore
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.base import is_valid_name
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.filesystem import FilesystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3 import S3Store
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault.client import VaultClient
+from lab import archives
+from unit.snapshot.test_fetch import DAY, add
+from unit.snapshot.test_job import serve, world  # noqa: F401 - world is a fixture
+from unit.snapshot.world import NOW, MemoryStore, World
+from unit.vault.fake import URL, FakeVault, errors, node
+
+
+@pytest.mark.parametrize("offset", [0, 2**20 + 5])
+def test_restore_sends_only_verified_bytes(
+    vault: FakeVault, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, offset: int
+) -> None:
+    chosen = archives.archive(archives.members(archives.encode_entry("core/a", os.urandom(1_200_000))))
+    (path := tmp_path / "x.snap").write_bytes(chosen)
+    node(vault, URL, 200)
+    vault.on("GET", "sys/storage/raft/autopilot/state", errors(), 404)
+    sent = bytearray()
+
+    def upload(_client: VaultClient, _path: str, body: Any, _timeout: float) -> None:
+        path.write_bytes((chosen[:offset] + archives.archive()).ljust(len(chosen), b"\0"))
+        while data := body.read(10_000):
+            sent.extend(data)
+
+    monkeypatch.setattr(VaultClient, "upload", upload)
+    with pytest.raises(SnapshotMismatchError) as caught:
+        restore(vault.client(token="hvs.t"), path, True, 1, 1)
+    is_prefix = chosen.startswith(sent)
+    assert is_prefix
+    assert not caught.value.fields
+    assert "No snapshot was sent" not in str(caught.value)
+
+
+@pytest.mark.parametrize(
+    ("headers", "expected"),
+    [
+        (b"x-amz-meta-a: b\r\n" * 101, True),
+        (b"x-amz-meta-a: " + b"b" * 70_000 + b"\r\n", True),
+        (b"Content-Type: multipart/mixed; boundary*=a; boundary*0=b\r\n", True),
+        (None, False),
+    ],
+    ids=["many", "long", "content-type", "no-response"],
+)
+def test_unparsable_headers_affect_only_their_object(headers: bytes | None, expected: bool) -> None:
+    def respond() -> None:
+        with server.accept()[0] as connection:
+            connection.recv(65536)
+            if headers:
+                connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 1\r\n" + headers + b"\r\n[")
+
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        threading.Thread(target=respond, daemon=True).start()
+        options = {"bucket": "b", "region": "r", "access_key": "aaaa", "secret_key": "bbbbbbbb", "retries": 0}
+        store = S3Store({**options, "endpoint_url": f"http://127.0.0.1:{server.getsockname()[1]}"})
+        with pytest.raises(FileError) as caught:
+            store.read_manifest("a.snap")
+    assert affects_one_item(caught.value) is expected
+
+
+def run_day(host: World, keys: int) -> str:
+    host.now += DAY
+    entries = b"".join(archives.encode_entry(f"logical/{number}", b"v") for number in range(keys))
+    data = archives.archive(archives.members(entries))
+    serve(host.vault, data)
+    return host.run().result
+
+
+@pytest.mark.parametrize("step", ["prune", "finish"])
+def test_aborted_run_remembers_every_copy(world: World, monkeypatch: pytest.MonkeyPatch, step: str) -> None:  # noqa: F811
+    def abort(upload: backup.Upload, *_arguments: Any) -> None:
+        upload.join()
+        if step == "prune" or upload.label == "b":
+            raise SystemExit
+
+    monkeypatch.setattr(backup.Upload, step, abort)
+    with pytest.raises(SystemExit):
+        world.run()
+    assert set(state.load(Path(world.config()["state_directory"])).own_snapshots) == {"a", "b"}
+
+
+def test_forged_flag_does_not_hide_a_later_loss(world: World) -> None:  # noqa: F811
+    assert run_day(world, 10) == "success"
+    world.store("a").add(world.now + DAY / 2, index=10**9)
+    assert run_day(world, 40) == "flagged"
+    world.store("a").add(world.now + DAY / 2, index=1, key_counts={})
+    assert run_day(world, 10) == "flagged"
+
+
+def test_loss_that_only_the_store_shows_stays_flagged(world: World) -> None:  # noqa: F811
+    world.store("a").add(NOW, index=1, key_counts={"logical": 40})
+    assert [run_day(world, 10), run_day(world, 10)] == ["flagged", "flagged"]
+
+
+@pytest.mark.parametrize(
+    "name", [r"\x7b\x7b1}}", "a<(id)", "a confirm=prod b", "a;id", "a|id", "a&id", "a>b", "a'b", "a*", "a --check -l b"]
+)
+def test_name_with_syntax_is_invalid(name: str) -> None:
+    assert not is_valid_name(f"{name}.snap")
+
+
+@pytest.mark.parametrize(
+    "name",
+    ["before upgrade - copy", "2026-11-24T05:30:00+01:00", "Zürich_v1.2", "Zu\u0308rich", "本番", "हिंदी", "-a@b,c (1)"],
+)
+def test_ordinary_name_is_valid(name: str) -> None:
+    assert is_valid_name(f"{name}.snap")
+
+
+def test_fetch_rejects_a_manifest_that_grows_too_large(tmp_path: Path) -> None:
+    store = MemoryStore("a")
+    manifest = store.manifests[name := add(store, NOW - DAY, 10)]
+    manifest.update(flagged="\u200b" * 1000, x="")
+    manifest["x"] = "a" * (2**20 - 2 - len(json.dumps(manifest, indent=2)))
+    with pytest.raises(CustodesError, match="larger"):
+        fetch([store], name, tmp_path, 1, NOW)
+
+
+def test_deleted_name_is_forgotten_before_it_can_be_added_again(world: World, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: F811
+    destinations = [{"type": "filesystem", "path": "a", "retention": {"max_age_days": 0, "min_count": 1}}]
+    remembered = []
+
+    def delete(name: str) -> None:
+        remembered.append(name in state.load(world.directory / "state").own_snapshots["a"])
+
+    monkeypatch.setattr(world.store("a"), "delete", delete)
+    for _day in range(2):
+        world.now += DAY
+        world.run(destinations=destinations)
+    assert remembered == [False]
+
+
+def test_manifests_are_queued_in_batches(monkeypatch: pytest.MonkeyPatch) -> None:
+    store, sizes = MemoryStore("a"), []
+    for day in range(100):
+        store.add(NOW - day * DAY, passport={"key_generation": "a"})
+
+    def run_batch(_pool: object, read: Any, copies: list[Any]) -> Any:
+        sizes.append(len(copies))
+        return map(read, copies)
+
+    monkeypatch.setattr(ThreadPoolExecutor, "map", run_batch)
+    assert read_generations(list_store(store)) == {"a": store.list_snapshots()}
+    assert max(sizes) < 100
+
+
+def test_file_with_an_invalid_name_is_reported(tmp_path: Path) -> None:
+    (directory := tmp_path / "store").mkdir()
+    store = FilesystemStore(str(directory))
+    (directory / "env=prod-20260102T000000Z.snap").write_bytes(archives.archive())
+    shown = "env?prod-20260102T000000Z.snap"
+    for choose in (lambda: find(directory, 3, NOW), lambda: fetch([store], "latest", tmp_path, 3, NOW)):
+        with pytest.raises(CustodesError, match=re.escape(shown)):
+            choose()
+    for name, is_newer in (("prod-20260101T000000Z.snap", True), ("prod-20260103T000000Z.snap", False)):
+        (directory / name).write_bytes(archives.archive())
+        store.write_manifest(name, {"sha256": hashlib.sha256(archives.archive()).hexdigest()})
+        for result in (find(directory, 3, NOW), fetch([store], "latest", tmp_path, 3, NOW)):
+            assert shown in result.warnings[-1]
+            assert [entry["name"] for entry in result.rejected] == [shown] * is_newer
+        assert fetch([store], name, tmp_path, 3, NOW).warnings == []
+    summary = summarize_stores([store], 5, NOW)
+    assert shown in summary["table"][-1]
+    assert shown in summary["stores"][0]["warnings"][-1]
+
+
+def test_object_with_an_invalid_name_is_reported() -> None:
+    contents = [{"Key": key, "Size": 1, "LastModified": NOW} for key in ("a=b.snap", "a=b.snap.json", "a.snap")]
+    client = Mock(**{"list_objects_v2.return_value": {"Contents": contents, "IsTruncated": False}})
+    store = S3Store({"bucket": "b"}, client)
+    assert [entry.name for entry in store.list_snapshots()] == ["a.snap"]
+    assert store.ignored_names == ["a=b.snap"]
