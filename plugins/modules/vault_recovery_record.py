@@ -97,7 +97,8 @@ options:
   facts:
     description:
       - Facts for a later run and for the record. The keys are C(snapshot), C(safety_snapshot), C(restore), C(checks),
-        C(secrets), C(dynamic_canaries), C(product), C(server_versions), C(redundant).
+        C(secrets), C(dynamic_canaries), C(product), C(server_versions), C(redundant), C(keeps_safety_snapshot),
+        C(restore_keeps_keys).
       - If all C(secrets) are readable, the measured recovery time ends at this step.
     type: dict
     default: {}

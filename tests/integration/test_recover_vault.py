@@ -173,8 +173,8 @@ def total(
         log=(directory / "ansible.log").read_text(),
         others={
             file.name: file.read_text(errors="replace")
-            for file in playbook.directory.iterdir()
-            if file.suffix != ".snap"
+            for file in playbook.directory.rglob("*")
+            if file.is_file() and file.suffix != ".snap"
         },
     )
 
@@ -209,7 +209,7 @@ def steps(total: TotalLossRecovery) -> list[str]:
 
 @pytest.mark.both_products
 def test_skips_and_reports_the_damaged_snapshot(total: TotalLossRecovery) -> None:
-    record, fetched = total.finished.record, total.finished.directory / total.origin.snapshot.name
+    record, fetched = total.finished.record, total.finished.directory / "downloads" / total.origin.snapshot.name
     assert record["snapshot"]["path"] == str(fetched)
     assert fetched.stat().st_mode & 0o777 == 0o600
     [rejected] = record["rejected_snapshots"]
@@ -276,10 +276,10 @@ def test_record_is_private_and_has_a_markdown_version(total: TotalLossRecovery) 
 
 @pytest.mark.both_products
 def test_removes_keys_and_token_of_the_temporary_cluster(total: TotalLossRecovery) -> None:
-    remaining_files = {file.name for file in total.finished.directory.iterdir()}
+    remaining_files = {file.name for file in total.finished.directory.rglob("*")}
     record, snapshot = total.finished.record_file, total.origin.snapshot.name
     records = {file.name for file in total.finished.directory.glob(f"{record.stem}.*")}
-    assert remaining_files == {"recovery.lock", snapshot, f"{snapshot}.json"} | records
+    assert remaining_files == {"recovery.lock", "downloads", snapshot, f"{snapshot}.json"} | records
     with pytest.raises(hvac.exceptions.Forbidden):
         total.origin.cluster.client(token=total.temporary["root_token"]).read("auth/token/lookup-self")
 

@@ -248,12 +248,8 @@ def test_missed_key_change_without_an_inventory_asks_for_a_restart(lost: Origin,
     playbook = lost.playbook(tmp_path, login=lost.seed.recovery, **nodes, **SKIP_REDUNDANCY_WAIT)
     playbook.inventory = None
     stopped = recover_while_a_node_is_down(lost, playbook)
-    if stopped.rc == 0:
-        assert_recovered(lost)
-        # A standby forwards reads, so only its own health shows that it has loaded the restored keys.
-        assert len({node.request("GET", "sys/health").json()["cluster_id"] for node in lost.cluster.nodes}) == 1
-        pytest.skip("the recovery succeeded: missing the key change is a race in Vault that the test cannot force")
     assert stopped.rc == 2, stopped.output
+    assert "a node missed the restored keys" in stopped.record["problem"]
     assert "Stop Vault on all nodes, then start it on all nodes" in stopped.record["problem"]
     assert "not recognized" not in stopped.record["problem"]
 

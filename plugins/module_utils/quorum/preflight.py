@@ -92,14 +92,21 @@ def plan(
         result.problems += _check_lost_directories(lost_nodes)
     if result.problems:
         return result
-    result.seal_type = next(
-        (seal["type"] for name in result.survivors if (seal := by_name[name].health.get("seal"))),
-        (earlier_plan or {}).get("seal_type"),
-    )
+    result.seal_type = _choose_seal_type([by_name[name] for name in result.survivors], earlier_plan)
     result.to_rejoin = [node.name for node in lost_nodes if node.connected]
     result.to_reset = [node.name for node in lost_nodes if node.connected and not node.api_reachable]
     result.follow_ups = _build_follow_ups(lost_nodes, [name for name in result.lost if name not in by_name])
     return result
+
+
+def _choose_seal_type(survivors: Sequence[Node], earlier_plan: Optional[Mapping[str, Any]]) -> Optional[str]:
+    """Return the seal type. It is Shamir only if the survivors agree, because each of them then gets the key shares."""
+    seals = [seal for node in survivors if (seal := node.health.get("seal"))]
+    # A node with a wrong seal stanza waits for a seal migration, and may report either type.
+    types = [seal["type"] for seal in seals if not seal.get("migration")] or [seal["type"] for seal in seals]
+    if earlier_plan and len(seals) < len(survivors):
+        types.append(earlier_plan.get("seal_type"))
+    return next((kind for kind in types if kind != "shamir"), "shamir" if types else None)
 
 
 def _check_lost_directories(lost_nodes: Sequence[Node]) -> list[str]:

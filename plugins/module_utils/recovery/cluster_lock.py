@@ -12,6 +12,7 @@ atomic operations.
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta, timezone
@@ -19,6 +20,7 @@ from typing import Any
 
 from ..host.files import FileError
 from ..schema import sanitize
+from ..snapshot.catalog import isolate_store
 from ..snapshot.stores import open_store
 from ..snapshot.stores.base import LOCK, MANIFEST_SUFFIX, Store
 from .errors import RecoveryError
@@ -71,7 +73,9 @@ def lock_cluster(
             # The path may be a typo, and writing the lock would create that directory.
             reasons.append(f"{store['path']} does not exist")
         elif store:
-            lock_store(open_store(store), holder, nodes, force_unlock, datetime.now(timezone.utc), writes=writes)
+            opened = open_store(store)
+            with isolate_store(opened):
+                lock_store(opened, holder, nodes, force_unlock, datetime.now(timezone.utc), writes=writes)
             return {"store": writes}
     except FileError as error:
         reasons.append(str(error))
@@ -79,7 +83,7 @@ def lock_cluster(
         return {"store": False}
     source = "A controller without SSH access to the nodes" if nodes_locked else "Another controller"
     explanation = "; ".join(reason.rstrip(".") for reason in reasons)
-    advice = "The recovery continues. Make sure that no other operator starts a second recovery."
+    advice = "This recovery continues. Make sure that no other operator starts a second recovery."
     return {
         "store": False,
         "warnings": [f"The lock is incomplete: {explanation}. {source} could still start a recovery. {advice}"],
@@ -118,7 +122,7 @@ def _refuse_if_locked(
             other = store.read_manifest(name) or {}
             valid = name == _get_lock_name(other) and abs(now - datetime.fromisoformat(other["since"])) < EXPIRES_AFTER
             # Ignore a lock without a usable ID, because the operator could not remove it with force_unlock.
-            valid = valid and isinstance(other["id"], str) and other["id"] != ""
+            valid = valid and _is_lock_id(other["id"])
             if valid and other["id"] not in (holder["id"], force_unlock) and set(nodes) & set(other["nodes"]):
                 raise _make_locked_error(other, f"{store.label}/{name}{MANIFEST_SUFFIX}")
 
@@ -127,7 +131,9 @@ def unlock_cluster(holder: Mapping[str, Any], store: Mapping[str, Any], *, write
     """Remove the lock from the snapshot store. A failure is only a warning, because the recovery has ended."""
     try:
         if writes:
-            unlock_store(open_store(store), holder)
+            opened = open_store(store)
+            with isolate_store(opened):
+                unlock_store(opened, holder)
     except FileError as error:
         return {
             "warnings": [(f"Cannot remove the lock from the snapshot store (the lock expires after 24 hours): {error}")]
@@ -144,6 +150,11 @@ def unlock_store(store: Store, holder: Mapping[str, Any]) -> None:
         store.write_manifest(_get_lock_name(holder), {})
 
 
+def _is_lock_id(value: object) -> bool:
+    # The operator pastes the ID into a shell and into a variable, which would both evaluate special characters.
+    return isinstance(value, str) and re.fullmatch(r"[\w.-]+", value) is not None
+
+
 def _get_lock_name(holder: Mapping[str, Any]) -> str:
     return LOCK.format(holder["id"])
 
@@ -152,6 +163,8 @@ def _make_locked_error(other: Mapping[str, Any], location: str) -> RecoveryError
     details = {
         name: sanitize(other.get(name), str) or "not known" for name in ("id", "user", "host", "since", "directory")
     }
+    if not _is_lock_id(details["id"]):
+        details["id"] = "not known"
     return RecoveryError(
         f"Cannot start: another recovery of this cluster is in progress. It was started by {details['user']} on the "
         f"controller {details['host']} at {details['since']}. Its lock is {location}. Its progress is in journal.json "

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
@@ -51,10 +52,11 @@ def _create_secret_id(client: VaultClient, path: str) -> dict[str, Any]:
         raise VaultConfigError(
             f"Cannot create a secret ID: {path} does not exist. Create a token with policies instead."
         )
-    # The role ID goes into a variables file, where Ansible could evaluate braces as a template.
-    if "{" in role_id:
+    # The role ID goes into a variables file, where Ansible could evaluate it as a template. The header #jinja2
+    # replaces the braces with other delimiters.
+    if "{" in role_id or "#jinja2" in role_id:
         raise VaultConfigError(
-            f"Cannot use {path}: its role ID contains a brace. Create a token with policies instead."
+            f"Cannot use {path}: its role ID contains a brace or '#jinja2'. Create a token with policies instead."
         )
     # Unlock the role. Logins with a secret ID that is newer than the snapshot fail, and may have locked the role out.
     # Ignore an error from the unlock request, because old versions have no lockout.
@@ -62,7 +64,7 @@ def _create_secret_id(client: VaultClient, path: str) -> dict[str, Any]:
     if accessor:
         with suppress(VaultApiError):
             client.request("POST", f"sys/locked-users/{accessor}/unlock/{quote(role_id)}")
-    secret_id = approle.new_secret_id(client, mount, name)
+    secret_id = _check_generated(client, "secret ID", approle.new_secret_id(client, mount, name))
     return {"auth_method": "approle", "mount_point": mount, "role_id": role_id, "secret_id": secret_id}
 
 
@@ -72,7 +74,18 @@ def _create_token(client: VaultClient, policies: Sequence[str]) -> dict[str, Any
     if not policies or set(policies) - set(known):
         raise VaultConfigError(f"Cannot create a token with the policies {list(policies)}. Use: {', '.join(known)}.")
     body = {"policies": list(policies), "ttl": LIFETIME, "explicit_max_ttl": LIFETIME, "display_name": "recovery"}
-    return {"token": client.hvac.adapter.get_login_token(client.request("POST", "auth/token/create-orphan", json=body))}
+    token = client.hvac.adapter.get_login_token(client.request("POST", "auth/token/create-orphan", json=body))
+    return {"token": _check_generated(client, "token", token)}
+
+
+def _check_generated(client: VaultClient, label: str, value: str) -> str:
+    """Return a value that Vault generated. It goes into a variables file, so it must not be a template."""
+    if not re.fullmatch(r"[\w.+/=:-]+", value, re.ASCII):
+        raise VaultConfigError(
+            f"Cannot create a login: {client.connection.url} returned a {label} with characters that Vault does not "
+            "use. The value was not stored. Check that the address points to your Vault server."
+        )
+    return value
 
 
 def _revoke_root_token(client: VaultClient) -> None:

@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 from urllib.parse import SplitResult, urlsplit
 
-from ..host.deadline import SlowResponseError, finish_in_time
+from ..host.deadline import SlowResponseError, convert_parser_errors, finish_in_time
 from ..host.untrusted import load_json, read_response
 
 MAX_RESPONSE_BYTES = 64 * 1024
@@ -92,7 +92,7 @@ def _query_health(parts: SplitResult, context: ssl.SSLContext | None, timeout: f
         connection.connect()
         try:
             connection.request("GET", "/v1/sys/health")
-            body = load_json(read_response(connection.getresponse(), MAX_RESPONSE_BYTES))
+            body = load_json(read_response(convert_parser_errors(connection.getresponse), MAX_RESPONSE_BYTES))
         except (OSError, http.client.HTTPException, ValueError) as error:
             return {"reachable": True, "problem": str(error) or type(error).__name__}
     finally:
@@ -145,5 +145,11 @@ def check_origin(
         ]
         explanation = "; ".join(sorted(set(reasons))) or "the manifest has no cluster ID"
         return NOT_CHECKED, f"Cannot check whether the source cluster is running: {explanation}"
+    # This is normal for a rebuilt cluster, so it does not stop the recovery. However, the manifest may have a false ID.
+    if others := sorted({response["url"] for response in responses if response["cluster_id"]}):
+        return NOT_CHECKED, (
+            f"A cluster is running at {', '.join(others)}, but its ID differs from the ID in the manifest. Check that "
+            "it is not the source cluster, because anyone who can write to the store can change the manifest"
+        )
     hosts = ", ".join(sorted({str(response["from"]) for response in responses}))
     return PASSED, f"No node of the source cluster responds at {', '.join(origin_urls)} (queried from {hosts})"

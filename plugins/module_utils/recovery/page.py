@@ -15,7 +15,7 @@ from typing import Any
 from ..report import charts
 from ..report.charts import Bar, duration
 from ..report.page import Page, svg_markup
-from .report import RECOVERED, step_detail, verdict
+from .report import RECOVERED, list_other_safety_snapshots, step_detail, verdict
 
 REDUNDANCY_STEP = "Tolerates the loss of a node"
 """Name of the step that waits until the cluster tolerates the loss of a node."""
@@ -192,6 +192,7 @@ def _build_snapshot_rows(record: Record, manifest: Mapping[str, Any]) -> list[tu
         ("Verified SHA-256", snapshot["sha256"]),
         ("File on the controller", snapshot["path"]),
         ("Safety snapshot of the cluster that was replaced", record["safety_snapshot"]),
+        *(("Safety snapshot of another run", path) for path in list_other_safety_snapshots(record)),
     ]
     return [(name, str(value)) for name, value in rows if value is not None]
 

@@ -18,7 +18,7 @@ from ..host.untrusted import MAX_BYTES
 from ..snapshot.passport import get_passport
 from ..text import escape_line
 from ..vault.client import VaultClient
-from ..vault.cluster import read_cluster
+from ..vault.cluster import read_settled_cluster
 from ..vault.errors import VaultError
 from ..vault.generate_root import is_allowed
 from ..vault.health import NodeHealth
@@ -85,6 +85,7 @@ def plan_recovery(
         has_init_file=root_token is not None,
         init_file_empty=owns_keys and root_token is None and init_file.exists(),
         restore=restore,
+        restore_keeps_keys=bool(journal and journal.data.get("restore_keeps_keys")),
         temporary_cluster_id=journal.data.get("temporary_cluster_id") if journal else None,
         restored_cluster_id=journal.data.get("restored_cluster_id") if journal else None,
         restored_sha256=(journal.data.get("snapshot") or {}).get("sha256") if journal and restore else None,
@@ -138,7 +139,8 @@ def _find_recent_record(directory: Path, snapshot: Mapping[str, Any], now: datet
     sha256 = snapshot.get("sha256") or (snapshot.get("manifest") or {}).get("sha256")
     # A damaged record must not prevent a recovery.
     with suppress(FileError, OSError, LookupError, TypeError, ValueError):
-        for file in sorted(directory.glob("recovery-*.json"), reverse=True):
+        # The pattern must not match the manifest of a snapshot that is in the same directory.
+        for file in sorted(directory.glob("recovery-*Z.json"), reverse=True):
             record = read_json(file)
             if record["restore"]:
                 recent = now - datetime.fromisoformat(record["finished_at"]) < ABANDONED_AFTER
@@ -179,7 +181,7 @@ def _wait_for_leader(
     """Return the health of the nodes, after the unsealed nodes have a leader or the timeout has expired."""
     deadline = monotonic() + timeout
     while True:
-        nodes = read_cluster(clients).check_config().nodes
+        nodes = read_settled_cluster(clients).check_config().nodes
         unsealed = [node for node in nodes if node.initialized and not node.sealed]
         if not unsealed or any(node.http_status == 200 for node in unsealed) or monotonic() >= deadline:
             return nodes

@@ -48,6 +48,7 @@ class PlanInputs:
         has_init_file: whether the temporary cluster's keys are in the recovery directory.
         init_file_empty: whether the file for these keys exists but is empty, because a run was killed.
         restore: state of a previous run's restore: ``begun``, ``done`` or None.
+        restore_keeps_keys: whether the snapshot of that restore has the same keys as the cluster that it replaces.
         temporary_cluster_id: ID of the cluster that a previous run initialized, or None if not recorded.
         restored_cluster_id: ID of the cluster after a previous run's restore, or None if not recorded.
         restored_sha256: checksum of the snapshot that a previous run restored.
@@ -69,6 +70,7 @@ class PlanInputs:
     has_init_file: bool = False
     init_file_empty: bool = False
     restore: str | None = None
+    restore_keeps_keys: bool = False
     temporary_cluster_id: str | None = None
     restored_cluster_id: str | None = None
     restored_sha256: str | None = None
@@ -283,7 +285,8 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
             return CONTINUE, None
         if restore == "begun":
             return VERIFY, None
-    elif restore == "begun" and sealed:
+    elif restore == "begun" and sealed and not inputs.restore_keeps_keys:
+        # Only a restore with other keys seals a node. With the same keys, the key shares would unseal the old data too.
         return VERIFY, None
     if len(sealed) == len(initialized):
         return None, (
@@ -312,6 +315,14 @@ def _choose_action(inputs: PlanInputs, nodes: Sequence[Mapping[str, Any]]) -> tu
             f"Cannot replace the cluster '{name}': none of the nodes in vault_recovery_nodes is its leader (leader: "
             f"{leaders or 'unknown'}). List all nodes of the cluster in vault_recovery_nodes, or wait until it has a "
             "leader."
+        )
+    active = sorted({str(node["url"]) for node in initialized if node["http_status"] == 200})
+    if inputs.confirm == name and len(active) > 1:
+        # The leader gets the key shares or the token, and supplies the safety snapshot.
+        return None, (
+            f"Cannot replace the cluster '{name}': several nodes report that they are its leader "
+            f"({', '.join(active)}). List each node only once in vault_recovery_nodes, and no load balancer. Find the "
+            "leader with 'vault operator raft list-peers', and stop any other node that reports that it is active."
         )
     if inputs.confirm == name:
         return REPLACE, None

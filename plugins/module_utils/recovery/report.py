@@ -96,6 +96,12 @@ def build_record(journal: Journal, run_result: RunResult, now: datetime) -> dict
     }
 
 
+def list_other_safety_snapshots(record: Mapping[str, Any]) -> list[str]:
+    """Return the safety snapshots other than ``safety_snapshot``, oldest first. Each run takes its own."""
+    paths = (step["detail"].get("safety_snapshot") for step in record["steps"])
+    return [path for path in paths if path and path != record["safety_snapshot"]]
+
+
 def _describe_rejection(rejection: Mapping[str, Any]) -> dict[str, str]:
     """Return the address and the problem of a snapshot that was not used."""
     return {"path": f"{rejection['store']}/{rejection['name']}", "problem": rejection["problem"]}
@@ -195,6 +201,7 @@ def _build_verdict_rows(record: Mapping[str, Any]) -> list[tuple[str, str]]:
         rows.append(("Security", "Revocations and rekeys made after the snapshot are lost. Repeat them."))
     if record["safety_snapshot"]:
         rows.append(("Safety snapshot of the replaced cluster", record["safety_snapshot"]))
+    rows += [("Safety snapshot of another run", path) for path in list_other_safety_snapshots(record)]
     rows += [(f"Rejected snapshot {item['path']}", item["problem"]) for item in record["rejected_snapshots"]]
     return rows
 

@@ -1,9 +1,19 @@
 ---
+# The store determines the file names. In their own directory, they cannot replace a safety snapshot or pose as a record.
+- name: Create the directory for downloaded snapshots
+  ansible.builtin.file:
+    path: "{{ __vault_recovery_directory }}/downloads"
+    state: directory
+    mode: "0700"
+    follow: false
+  changed_when: false
+  when: __vault_recovery_from_store
+
 - name: Fetch and verify the snapshot from its store
   custodes.security_dr.vault_snapshot_fetch:
     stores: "{{ [vault_recovery_store] }}"
     name: "{{ vault_recovery_snapshot }}"
-    dest: "{{ __vault_recovery_directory }}"
+    dest: "{{ __vault_recovery_directory }}/downloads"
     candidates: "{{ vault_recovery_snapshot_candidates }}"
     seal_type: "{{ vault_recovery_seal | default(omit, true) }}"
   register: __vault_recovery_fetched

@@ -8,12 +8,10 @@
     facts:
       restore: null
       snapshot: null
-  when:
-    - __vault_recovery_restored.msg | default('') is search('^The leader refused the snapshot|No snapshot was sent')
-    # A proxy can return these status codes after the leader has received the snapshot, so the restore may have started.
-    - __vault_recovery_restored.msg is not search('HTTP 50[234]')
+  when: __vault_recovery_restored.cluster_unchanged | default(false)
 
 # If a task fails after the restore, its error may be only a symptom. The state of each node shows the cause.
+# Messages can quote a store or a server, so the searches in this file may only select diagnostics.
 - name: Read the state of every node
   custodes.security_dr.vault_cluster_info:
     nodes: "{{ __vault_recovery_nodes }}"

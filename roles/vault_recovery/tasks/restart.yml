@@ -23,9 +23,10 @@
     msg: >-
       The recovery is not complete: the snapshot is restored, but a node missed the restored keys because of a race
       condition in Vault. The playbook cannot restart nodes that are not in the inventory. Stop Vault on all nodes, then
-      start it on all nodes. Do not delete their data. Details: {{ __vault_recovery_key_check.msg }}
+      start it on all nodes. Do not delete their data. Details:
+      {{ __vault_recovery_key_check.msg | default(__vault_recovery_restored.nodes_problem) }}
   when:
-    - __vault_recovery_key_check.error_type | default('') == 'VaultMissedRestoreError'
+    - __vault_recovery_missed_keys
     - __vault_recovery_node_hosts | length < __vault_recovery_nodes | length
 
 - name: Restart Vault on every node if the restore requires it

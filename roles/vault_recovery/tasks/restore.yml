@@ -27,6 +27,9 @@
     directory: "{{ __vault_recovery_directory }}"
     facts:
       restore: begun
+      restore_keeps_keys: >-
+        {{ __vault_recovery_safety_snapshot.key_generation is defined
+        and __vault_recovery_safety_snapshot.key_generation == __vault_recovery_chosen_snapshot.passport.key_generation }}
       snapshot: "{{ __vault_recovery_chosen_snapshot }}"
 
 # If skipped tasks are hidden, Ansible prints the name of a task only when the task ends.
@@ -40,6 +43,8 @@
     url: "{{ __vault_recovery_leader }}"
     token: "{{ __vault_recovery_restore_token }}"
     path: "{{ __vault_recovery_chosen_snapshot.path }}"
+    # The file may have been replaced since the plan.
+    sha256: "{{ __vault_recovery_chosen_snapshot.sha256 }}"
     # If force is false, the server first checks that its seal key decrypts the snapshot.
     force: "{{ __vault_recovery_plan.seal_type not in ['static', 'transit'] }}"
     allow_audit_removal: "{{ vault_recovery_allow_audit_removal }}"

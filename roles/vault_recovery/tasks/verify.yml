@@ -137,8 +137,9 @@
         # A token from a child namespace can never read the autopilot state, so the task does not wait in that case.
         wait_timeout: "{{ 0 if (__vault_recovery_options | combine(vault_recovery_auth)).namespace else vault_recovery_redundancy_timeout }}"
       register: __vault_recovery_redundant
-      # The secrets are already readable, so a timeout is only a warning in the record.
-      failed_when: false
+      # The secrets are already readable, so a timeout is only a warning in the record. A node without the restored keys
+      # is a failure: that node forwards reads, but it can never become the leader.
+      failed_when: __vault_recovery_redundant.missed_keys | default(false)
       when: __vault_recovery_readable
 
     - name: Record whether the cluster tolerates the loss of a node

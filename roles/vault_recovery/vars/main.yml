@@ -31,10 +31,16 @@ __vault_recovery_directory: "{{ vault_recovery_directory | custodes.security_dr.
 __vault_recovery_snapshot: "{{ vault_recovery_snapshot | custodes.security_dr.controller_path }}"
 __vault_recovery_ca_cert: "{{ vault_recovery_ca_cert | custodes.security_dr.controller_path }}"
 __vault_recovery_origin_id: "{{ (__vault_recovery_chosen_snapshot.manifest or {}).cluster_id | default('', true) }}"
+# The node that the snapshot was taken from, as a list of at most one address. The manifest is untrusted, so only the scheme, host and port are kept.
+__vault_recovery_manifest_urls: >-
+  {{ [(__vault_recovery_chosen_snapshot.manifest | default({}, true)).node | default('', true) | regex_replace('/+$', '')] | difference(__vault_recovery_nodes)
+  | map('regex_replace', '^([^/]*//)[^/]*@', __vault_recovery_first_group) | map('regex_search', __vault_recovery_address_pattern) | select | list }}
+__vault_recovery_first_group: '\1'
+__vault_recovery_address_pattern: '(?i)^https?://(\[[0-9a-f:.]+\]|[\w.-]+)(:[0-9]+)?'
 # Addresses at which the source cluster may still run: the node that the snapshot was taken from, and every host in the
 # group `vault`.
 __vault_recovery_origin_urls: >-
-  {{ ([(__vault_recovery_chosen_snapshot.manifest | default({}, true)).node | default('', true)]
+  {{ (__vault_recovery_manifest_urls
   + (groups['vault'] | default([]) | map('extract', hostvars) | map(attribute='vault_api_addr', default='') | list))
   | map('regex_replace', '/+$', '') | select | unique | difference(__vault_recovery_nodes) }}
 # The leader, as listed in vault_recovery_nodes. The leader address that a node reports may belong to another cluster.

@@ -61,7 +61,7 @@ def test_warns_if_the_nodes_or_the_store_cannot_be_locked() -> None:
     (warning,) = lock(make_holder("1"), unreachable)["warnings"]
     assert warning == (
         "The lock is incomplete: vault-2: Failed to connect to the host via ssh. Another controller could still start "
-        "a recovery. The recovery continues. Make sure that no other operator starts a second recovery."
+        "a recovery. This recovery continues. Make sure that no other operator starts a second recovery."
     )
     (warning,) = lock(make_holder("1"), store={"type": "filesystem", "path": "/nowhere/store"})["warnings"]
     assert "none of the nodes is in the inventory group 'vault'; " in warning

@@ -71,7 +71,7 @@ def test_exactly_one_of_many_simultaneous_recoveries_gets_the_lock(path: str, mo
         unlock(path, str(outcomes.index(True)))
 
 
-def test_one_recovery_continues_if_two_lock_different_nodes(tmp_path: Path) -> None:
+def test_only_one_continues_if_two_recoveries_lock_different_nodes(tmp_path: Path) -> None:
     first, second = str(tmp_path / "node-1"), str(tmp_path / "node-2")
     assert acquire(first, make_holder("1")) is None
     assert acquire(second, make_holder("2")) is None

@@ -96,7 +96,7 @@ def decide(nodes: list[dict[str, Any]], **facts: Any) -> Plan:
         ),
         # The cluster has data, and the operator confirmed its name.
         ([serving_node()], {**SNAPSHOT_OF_ID_2, "restore": "done", "confirm": "prod"}, REPLACE),
-        ([serving_node(), serving_node(OTHER)], {"confirm": "prod"}, REPLACE),
+        ([serving_node(), {**serving_node(OTHER), "http_status": 429}], {"confirm": "prod"}, REPLACE),
         ([serving_node()], {**KEYS, "temporary_token_valid": False, "confirm": "prod"}, REPLACE),
         ([serving_node()], {**STARTED, "confirm": "prod"}, REPLACE),
         ([serving_node(name=None)], {"confirm": "vault"}, REPLACE),
@@ -123,6 +123,7 @@ def test_selects_the_action(nodes: list[dict[str, Any]], facts: dict[str, Any], 
         # The keys belong to another cluster.
         ([serving_node()], {**KEYS, "temporary_token_valid": False}, "holds the data of the cluster"),
         ([serving_node()], STARTED, "holds the data of the cluster"),
+        ([sealed_node()], {**STARTED, "restore_keeps_keys": True}, "is initialized but sealed"),
         # A restore was recorded, but the nodes are neither in the source cluster nor in the temporary cluster.
         ([serving_node()], {**SNAPSHOT_OF_ID_2, "restore": "done"}, "holds the data of the cluster"),
         (

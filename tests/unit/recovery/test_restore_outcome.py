@@ -1,0 +1,85 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Check that text from a store or a server does not decide whether a restore counts as started."""
+
+from __future__ import annotations
+
+import json
+import os
+from pathlib import Path
+from typing import Any
+
+import pytest
+from ansible.parsing.dataloader import DataLoader
+from ansible.template import Templar
+from ansible_collections.custodes.security_dr.plugins.module_utils.errors import CustodesError
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import restore
+from unit.modules.runner import for_vault
+from unit.recovery.test_replaced_files import CHOSEN, load
+from unit.vault.fake import URL, FakeVault, errors, node
+
+Capture = pytest.CaptureFixture[str]
+
+
+def is_forgotten(result: dict[str, Any]) -> bool:
+    templar = Templar(DataLoader(), {"__vault_recovery_restored": result})
+    when = load("tasks/fail.yml")[0]["when"]
+    return all(map(templar.evaluate_conditional, when if isinstance(when, list) else [when]))
+
+
+def test_manifest_cannot_claim_that_the_upload_began(vault: FakeVault, capsys: Capture, tmp_path: Path) -> None:
+    node(vault, URL, 200)
+    (path := tmp_path / "x.snap").write_bytes(CHOSEN)
+    (tmp_path / "x.snap.json").write_text(json.dumps({"index": "HTTP 502"}))
+    result = for_vault(capsys, "vault_raft_restore", path=str(path), token="hvs.t").fails()
+    assert "HTTP 502" in result["msg"]
+    assert is_forgotten(result)
+
+
+@pytest.mark.parametrize(
+    ("status", "text", "expected"),
+    [
+        (400, "HTTP 502", True),
+        (403, "HTTP 502", True),
+        (500, "no space left", True),
+        (502, "No snapshot was sent", False),
+        (500, "node not active. No snapshot was sent", False),
+    ],
+)
+def test_only_a_refusal_proves_that_an_upload_changed_nothing(
+    vault: FakeVault, capsys: Capture, tmp_path: Path, status: int, text: str, expected: bool
+) -> None:
+    node(vault, URL, 200)
+    vault.on("POST", "sys/storage/raft/snapshot", errors(text), status)
+    (path := tmp_path / "x.snap").write_bytes(CHOSEN)
+    result = for_vault(capsys, "vault_raft_restore", path=str(path), token="hvs.t").fails()
+    assert text in result["msg"]
+    assert is_forgotten(result) is expected
+
+
+def test_unreadable_file_was_not_sent(vault: FakeVault, tmp_path: Path) -> None:
+    os.mkfifo(path := tmp_path / "x.snap")
+    with pytest.raises(CustodesError) as caught:
+        restore(vault.client(token="hvs.t"), path, True, 1, 1)
+    assert is_forgotten(dict(caught.value.fields))
+
+
+@pytest.mark.parametrize(("safety", "expected"), [(None, False), ("a", True), ("b", False)])
+def test_journal_records_whether_the_restore_keeps_the_keys(safety: str | None, expected: bool) -> None:
+    task = next(task for task in load("tasks/restore.yml") if task["name"] == "Record the start of the restore")
+    variables: dict[str, Any] = {"__vault_recovery_chosen_snapshot": {"passport": {"key_generation": "a"}}}
+    if safety:
+        variables["__vault_recovery_safety_snapshot"] = {"key_generation": safety}
+    facts = Templar(DataLoader(), variables).template(task["custodes.security_dr.vault_recovery_record"]["facts"])
+    assert facts["restore_keeps_keys"] is expected
+
+
+@pytest.mark.parametrize(("status", "cluster_id", "expected"), [(429, "old", True), (503, None, False)])
+def test_missed_keys_are_reported_in_a_field(
+    vault: FakeVault, capsys: Capture, status: int, cluster_id: str | None, expected: bool
+) -> None:
+    node(vault, URL, 200)
+    node(vault, other := "https://vault-9:8200", status, cluster_id=cluster_id)
+    run = for_vault(capsys, "vault_cluster_info", nodes=[URL, other], wait_for="serving", wait_timeout=0)
+    assert run.fails()["missed_keys"] is expected
