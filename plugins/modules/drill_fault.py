@@ -126,6 +126,7 @@ fault:
     - Details of the fault. Times are in UTC.
     - C(rolled_back_by) is C(drill) if this module rolled the fault back, C(timer) if the rollback timer ran first, or
       C(other) if the service recovered before either rollback ran.
+    - For O(commands), C(description) shows the inject command only up to its first option or script.
     - Null in check mode, and if there was no fault to roll back.
   returned: always
   type: dict
@@ -143,7 +144,7 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault as faults
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import Redactor
+from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import Redactor, describe_command
 
 _COMMAND = {"type": "list", "elements": "str", "required": True}
 
@@ -203,7 +204,7 @@ def _from_options(options: dict[str, Any], state: Any) -> faults.Fault:
                 "Nothing was changed."
             )
         # The description is saved, and appears in the drill record.
-        description = Redactor(options).text(" ".join(commands["inject"]))
+        description = Redactor(options).text(describe_command(commands["inject"]))
         return faults.Fault(name, description, commands["inject"], commands["rollback"], commands["check"])
     target = options["kubernetes"]
     kubectl = ["kubectl"]

@@ -35,7 +35,8 @@ attributes:
     details: Each run adds to the record.
 options:
   directory:
-    description: Directory containing the drill records. It is created with mode 0700.
+    description: Directory containing the drill records. It is created with mode 0700. A drill refuses a directory that
+      another user can write to.
     type: path
     required: true
   state:
@@ -136,6 +137,11 @@ killed_record:
   returned: when O(state=started)
   type: str
   sample: drill-20260827T090000Z.json
+killed_record_sha256:
+  description: Hash of RV(killed_record). Null if no such record was written.
+  returned: when O(state=started)
+  type: str
+  sample: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
 record:
   description: Record of the drill.
   returned: when O(state) is V(finished) or V(aborted)

@@ -43,6 +43,11 @@ options:
     type: str
     choices: [signed, verified]
     default: signed
+  sha256:
+    description:
+      - Hash that the record must have. Used only if O(state=signed). Without this option, the module signs the
+        record even if an attacker has replaced it.
+    type: str
   method:
     description:
       - Signature method.
@@ -77,6 +82,7 @@ EXAMPLES = r"""
 - name: Sign a record with a Vault transit key
   custodes.security_dr.drill_signature:
     path: /var/lib/dr-drills/drill-20261127T221500Z.json
+    sha256: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
     method: vault_transit
     key: dr-drill
     url: https://vault.example.com:8200
@@ -113,6 +119,7 @@ def main() -> None:
         {
             "path": {"type": "path", "required": True},
             "state": {"type": "str", "choices": ["signed", "verified"], "default": "signed"},
+            "sha256": {"type": "str"},
             "method": {"type": "str", "choices": ["ssh", "vault_transit"], "required": True},
             "key": {"type": "str", "required": True, "no_log": False},
             "allowed_signers": {"type": "path"},
@@ -141,7 +148,7 @@ def _sign_or_verify(module: SecurityDrModule, signer: Any) -> dict[str, Any]:
                 f"Cannot sign {path}: it is a directory. Check the record that you want to sign, "
                 "then set the path option to its file."
             )
-        return {"changed": signature.sign(path, signer, check_mode=module.check_mode)}
+        return {"changed": signature.sign(path, signer, module.check_mode, options["sha256"])}
     records = chain.read_records(path)
     if not records:
         raise DrillError(f"Cannot verify the signatures: there are no drill records in {path}. Check the path option.")

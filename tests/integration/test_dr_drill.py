@@ -138,7 +138,7 @@ def test_next_drill_cleans_up_a_killed_restore_and_skips_a_damaged_snapshot(site
     run = site.drill_playbook(dr_drill_records=str(tmp_path)).start("--tags", "vault")
     run.wait_for_task("Wait for the Raft peers and restore the snapshot on the leader")
     run.kill_all()
-    assert list(tmp_path.glob("recovery-*/*.snap"))
+    assert list(tmp_path.glob("recovery-*/**/*.snap"))
     # A rehearsal fails and deletes nothing. A drill of another DR cluster deletes nothing either.
     assert site.playbook(dr_drill_records=str(tmp_path)).run("--tags", "vault").rc == 2
     content, mark = (tmp_path / "dr-cluster.restored").read_text(), tmp_path / "dr-cluster.restored"
@@ -156,7 +156,7 @@ def test_next_drill_cleans_up_a_killed_restore_and_skips_a_damaged_snapshot(site
     ]
     assert (outcomes[0], outcomes[-1]) == (("drill", "aborted", "failed"), ("drill", "completed", "passed"))
     assert not mark.exists()
-    assert list(tmp_path.glob("recovery-*/*.snap")) == []
+    assert list(tmp_path.glob("recovery-*/**/*.snap")) == []
 
 
 def test_records_are_signed_with_vault(site: DrillLab, tmp_path: Path) -> None:
@@ -382,7 +382,7 @@ def test_drill_runs_all_parts(site: DrillLab, tmp_path: Path, capsys: pytest.Cap
     assert find_part(record, "vault")["measurements"]["rpo_seconds"] > 0
     assert "renewal without the CA failed with status 1" in find_part(record, "certificates")["evidence"]
     assert [node.health() for node in site.dr.nodes] == [501, 501, 501], "the DR cluster is empty again"
-    assert list(directory.glob("recovery-*/*.snap")) == [], "the copy of the snapshot is deleted"
+    assert list(directory.glob("recovery-*/**/*.snap")) == [], "the copy of the snapshot is deleted"
     passed = re.findall(r'^custodes_drill_last_passed_timestamp_seconds{part="(\w+)"} [1-9]', metrics.read_text(), re.M)
     assert passed == sorted(site.parts)
     assert [len(site.lab.receiver.arrived(f"hook-{name}")) for name in ("start", "end")] == [1, 1]

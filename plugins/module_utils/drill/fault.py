@@ -21,10 +21,11 @@ from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any, Optional
 
+from ..command_output import hide_in_output
 from ..host.files import FileError, explain, is_refusal, parse_json, read_at_most, write_json
 from ..host.paths import open_private_directory, remove_file
 from ..host.untrusted import MAX_BYTES
-from ..redaction import Redactor, describe_command
+from ..redaction import describe_command
 from .errors import DrillError
 from .times import format_timestamp
 
@@ -392,5 +393,6 @@ def _build_result(state: dict[str, Any]) -> dict[str, Any]:
 
 def _describe_failure(argv: Sequence[str], status: int, output: str) -> str:
     # Hide the secrets before shortening the text, because Redactor does not recognize a truncated secret.
-    text = " ".join(Redactor({"command": argv}).text(output).split())[:300]
+    text = hide_in_output(output[:16384], {"command": argv})
+    text = " ".join(text.split())[:300]
     return f"'{describe_command(argv)}' failed with status {status}{': ' + text.rstrip('.') if text else ''}."

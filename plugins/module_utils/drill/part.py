@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Optional
 
+from ..command_output import hide_in_output
 from ..text import escape_line
 from .times import format_timestamp
 
@@ -40,7 +41,8 @@ def skip_reason(window_end: Optional[str], firing: Mapping[str, Any], now: datet
     if "alerts" not in firing:
         return str(firing.get("msg") or "Alertmanager was not queried")
     names = dict.fromkeys(alert["labels"].get("alertname", "unnamed") for alert in firing["alerts"])
-    return f"a real alert is firing: {', '.join(names)}" if names else ""
+    # The size of a record is limited, and Alertmanager chooses the names.
+    return f"a real alert is firing: {', '.join(names):.1000}" if names else ""
 
 
 def merge(result: Result, updates: Mapping[str, Any]) -> Result:
@@ -63,7 +65,11 @@ def result_from_failure(task: Mapping[str, Any]) -> Result:
     """Return the failure reason from the result of a failed task. The task may have used a loop."""
     failed_items = [item for item in task.get("results", [task]) if item.get("failed")]
     texts = dict.fromkeys(
-        str(item[key]) for key in ("msg", "problem", "stderr") for item in failed_items if item.get(key)
+        # No module has redacted the error output of a command, and a record cannot be changed later.
+        hide_in_output(str(item[key])) if key == "stderr" else str(item[key])
+        for key in ("msg", "problem", "stderr")
+        for item in failed_items
+        if item.get(key)
     )
     return {"failure_reason": " ".join(texts) or "The part failed without an error message."}
 

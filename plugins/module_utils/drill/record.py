@@ -9,6 +9,7 @@ Format of a record: docs/reference/schemas/drill-record.schema.json.
 
 from __future__ import annotations
 
+import os
 import re
 from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime, timedelta, timezone
@@ -16,8 +17,10 @@ from pathlib import Path
 from typing import Any, Optional
 
 from ..host import playbook_lock, textfile
-from ..host.files import FileError, explain, read_json, read_own_json, write_json
+from ..host.directories import open_directory
+from ..host.files import FileError, damaged_file_error, explain, parse_json, read_at_most, write_json
 from ..host.paths import make_directory, remove_file
+from ..host.untrusted import MAX_BYTES
 from . import chain
 from .errors import DrillError
 from .times import format_timestamp, parse_timestamp
@@ -45,7 +48,7 @@ class Drill:
     """The records directory and the drill in progress.
 
     Args:
-        directory: created with mode 0700 if it does not exist.
+        directory: created with mode 0700 if it does not exist. It is refused if another user can write to it.
         check_mode: if True, no files are written.
     """
 
@@ -61,13 +64,14 @@ class Drill:
             closed: findings to close, each with id, by and text.
 
         Returns:
-            A dict. ``drill`` is the journal. ``killed_record`` is the file name of a killed drill's record, or None.
+            A dict. ``drill`` is the journal. ``killed_record`` is the file name of the record that this call wrote for
+            a killed drill, and ``killed_record_sha256`` is its hash. Both are None if no record was written.
 
         Raises:
             FileError: another drill is running, or the directory cannot be used.
             DrillError: a record cannot be read, the chain of records is broken, or a finding to close does not exist.
         """
-        killed_record = None
+        killed_record = killed_sha256 = None
         if not self.check_mode:
             try:
                 make_directory(self.directory)
@@ -75,10 +79,13 @@ class Drill:
                 raise FileError(f"Cannot create {self.directory}: {explain(error)}. Use another directory.") from error
             playbook_lock.acquire(self.directory, playbook_lock.current_holder(), LOCK)
             killed_drill = self._read_journal()
-            if killed_drill is not None:
-                killed_record = self._write_record(
-                    killed_drill, ABORTED, "The drill was killed, or its controller was lost.", now
-                )
+            if killed_drill is not None and self._record_file(killed_drill).exists():
+                # The drill was killed after it wrote the record. This run cannot vouch for that record.
+                remove_file(self.directory / JOURNAL)
+            elif killed_drill is not None:
+                reason = "The drill was killed, or its controller was lost."
+                killed_sha256 = self._write_record(killed_drill, ABORTED, reason, now)["sha256"]
+                killed_record = self._record_file(killed_drill).name
         records = chain.read_records(self.directory)
         problems = chain.find_problems(records)
         if problems:
@@ -107,7 +114,7 @@ class Drill:
             "findings": findings,
         }
         self._save_journal(drill)
-        return {"changed": True, "drill": drill, "killed_record": killed_record}
+        return {"changed": True, "drill": drill, "killed_record": killed_record, "killed_record_sha256": killed_sha256}
 
     def start_part(self, name: str, title: str, objective: Mapping[str, Any], now: datetime) -> Json:
         """Add a drill part to the journal, so that it is recorded even if the drill is killed.
@@ -189,13 +196,24 @@ class Drill:
         Raises FileError, DrillError.
         """
         drill = self._current_drill()
-        name = self._write_record(drill, ABORTED if abort_reason else "completed", abort_reason, now)
-        record = drill if self.check_mode else read_json(self.directory / name)
+        record = drill
         if not self.check_mode:
+            record = self._write_record(drill, ABORTED if abort_reason else "completed", abort_reason, now)
             playbook_lock.release(self.directory, playbook_lock.current_holder(), LOCK)
-        return {"changed": True, "record": record, "record_file": str(self.directory / name)}
+        return {"changed": True, "record": record, "record_file": str(self._record_file(drill))}
 
-    def _write_record(self, drill: Mapping[str, Any], outcome: str, abort_reason: Optional[str], now: datetime) -> str:
+    def _record_file(self, drill: Mapping[str, Any]) -> Path:
+        return self.directory / f"drill-{drill['id']}.json"
+
+    def _write_record(self, drill: Mapping[str, Any], outcome: str, abort_reason: Optional[str], now: datetime) -> Json:
+        """Write the record, and return it from memory: the file may be replaced before it is signed."""
+        file = self._record_file(drill)
+        # The journal never has a hash. A file with a hash is a record that was renamed.
+        if file.exists() or "sha256" in drill:
+            raise DrillError(
+                f"Cannot write {file}: a record of this drill already exists, under that name or as {JOURNAL}. Keep "
+                "the directory as evidence, find the cause, and use an empty directory for new drills."
+            )
         parts = [{**part, "finished_at": part["finished_at"] or format_timestamp(now)} for part in drill["parts"]]
         all_parts_ran = {part["name"] for part in parts} == set(drill["scope"])
         passed = outcome == "completed" and all_parts_ran and all(part["verdict"] == PASSED for part in parts)
@@ -207,23 +225,31 @@ class Drill:
             "abort_reason": abort_reason,
             "verdict": PASSED if passed else FAILED,
         }
-        name = f"drill-{drill['id']}.json"
-        if self.check_mode:
-            return name
-        # The record already exists if a drill was killed after it wrote the record but before it removed the journal.
-        if not (self.directory / name).exists():
-            records = chain.read_records(self.directory)
-            write_json(
-                self.directory / name, {**chain.link(record, records[-1] if records else None), "signature": None}
-            )
+        records = chain.read_records(self.directory)
+        record = {**chain.link(record, records[-1] if records else None), "signature": None}
+        write_json(file, record)
         remove_file(self.directory / JOURNAL)
-        return name
+        return record
 
     def _read_journal(self) -> Optional[Json]:
+        path = self.directory / JOURNAL
         try:
-            return read_own_json(self.directory / JOURNAL)
+            with open_directory(self.directory) as directory:
+                if directory.is_shared():
+                    raise FileError(
+                        f"Cannot use {self.directory}: another user can write to it, and could forge the result of "
+                        "the drill. Use a directory that belongs to this user and has mode 0700."
+                    )
+                with os.fdopen(directory.open_file(JOURNAL, os.O_RDONLY, own=True), "rb") as file:
+                    drill = parse_json(read_at_most(file, MAX_BYTES), path)
         except FileNotFoundError:
             return None
+        except OSError as error:
+            raise FileError(f"Cannot read {path}: {explain(error)}.") from error
+        # The ID becomes a part of a file name.
+        if not re.fullmatch("[0-9]{8}T[0-9]{6}Z", str(drill.get("id"))):
+            raise damaged_file_error(path, "it has no valid drill ID")
+        return drill
 
     def _current_drill(self) -> Json:
         drill = self._read_journal()

@@ -24,6 +24,9 @@ from .errors import DrillError
 NAMESPACE = "custodes-drill"
 """Namespace of the SSH signatures. It prevents the reuse of signatures that were made for another purpose."""
 
+_MAX_LENGTH = 128 * 1024
+"""Maximum number of characters in a transit signature. It leaves room for post-quantum signatures."""
+
 Run = Callable[[Sequence[str], bytes], tuple[int, str, str]]
 """Run a command with this input and return its exit status, its output and its error output."""
 
@@ -57,6 +60,8 @@ class SshSigner:
 
     def sign(self, digest: str) -> str:
         """Return the signature of a digest. Raises DrillError."""
+        if "PRIVATE KEY-----" in self.key:
+            raise DrillError("Cannot sign the record. Set the path of the SSH key, not its content.")
         argv = ["ssh-keygen", "-Y", "sign", "-f", self.key, "-n", NAMESPACE]
         status, output, stderr = self._run(argv, digest.encode())
         if status != 0 or "SIGNATURE" not in output:
@@ -83,8 +88,7 @@ class SshSigner:
 
     def _check(self, arguments: Sequence[str], digest: str, signature: str) -> str | None:
         """Return the output of ssh-keygen, or None if it rejects the signature."""
-        # The helpers in host/ are not needed: tempfile creates a new file with a random name, and a signature is
-        # not a secret.
+        # Not through host/: tempfile creates a new file with a random name, and a signature is not a secret.
         with tempfile.NamedTemporaryFile("w", suffix=".sig") as file:
             file.write(signature)
             file.flush()
@@ -115,7 +119,7 @@ class TransitSigner:
         """Return the signature of a digest. Raises VaultError, DrillError."""
         data = self._call("sign", {"input": _encode_input(digest)})
         signature = data.get("signature")
-        if not isinstance(signature, str) or not signature.startswith("vault:"):
+        if not isinstance(signature, str) or not signature.startswith("vault:") or len(signature) > _MAX_LENGTH:
             raise DrillError(
                 f"{self._mount}/sign/{self.key} returned no signature. Use a key type that can sign, such as ed25519."
             )
@@ -146,8 +150,11 @@ def _encode_input(digest: str) -> str:
     return base64.b64encode(digest.encode()).decode()
 
 
-def sign(file: Path, signer: Any, check_mode: bool = False) -> bool:
+def sign(file: Path, signer: Any, check_mode: bool = False, sha256: str | None = None) -> bool:
     """Sign a record that has no signature. Return whether it was signed, or would be in check mode.
+
+    Args:
+        sha256: the hash that the record must have. None accepts any record that matches its own hash.
 
     Raises:
         DrillError: the record is missing or was modified, it has a signature that this key did not make, or it cannot
@@ -159,7 +166,7 @@ def sign(file: Path, signer: Any, check_mode: bool = False) -> bool:
         record = read_json(file)
     except FileNotFoundError as error:
         raise DrillError(f"Cannot sign {file}: the record does not exist.") from error
-    if record.get("sha256") != chain.digest(record):
+    if record.get("sha256") != chain.digest(record) or sha256 not in (None, record["sha256"]):
         raise DrillError(f"Cannot sign {file}: it was modified after it was written. Nothing was signed.")
     if record.get("signature") is not None:
         existing = _get_value(record["signature"], signer.method)

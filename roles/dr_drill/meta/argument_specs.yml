@@ -51,7 +51,7 @@ argument_specs:
         default: {}
       dr_drill_records:
         description:
-          - Directory on the controller that stores the drill records.
+          - Directory on the controller that stores the drill records. The drill refuses a directory that another user can write to.
         type: path
       dr_drill_stop_on_failure:
         description:

@@ -15,6 +15,7 @@
 - name: Read the cluster ID of each DR node
   custodes.security_dr.vault_health_info:
     url: "{{ item }}"
+    token: no-token  # This placeholder keeps the operator's own token away from the DR nodes.
   loop: "{{ __dr_drill_vault_nodes }}"
   register: __dr_drill_node_health
   # With auto-unseal, Vault reports the cluster ID only after the node is unsealed, so the task retries.
@@ -82,6 +83,7 @@
     - name: Check that the DR cluster is empty
       custodes.security_dr.vault_health_info:
         url: "{{ item }}"
+        token: no-token  # This placeholder keeps the operator's own token away from the DR nodes.
       loop: "{{ __dr_drill_vault_nodes }}"
       register: __dr_drill_final_health
       until: __dr_drill_final_health.initialized | default(none) is false

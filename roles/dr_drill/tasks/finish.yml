@@ -8,15 +8,20 @@
   register: __dr_drill_record
 
 # Sign only the records that this run wrote. Never sign other unsigned records: an attacker may have written them.
+# The hashes come from this run's memory, so a record that was replaced in the meantime is not signed either.
 - name: Sign this drill's record and any record written for a killed drill
-  custodes.security_dr.drill_signature: "{{ {'path': item} | combine(dr_drill_signature) }}"
-  loop: "{{ [__dr_drill_record.record_file] + __dr_drill_killed_records }}"
-  vars:
-    __dr_drill_killed_records: "{{ [__dr_drill_directory] | product([__dr_drill_start_result.killed_record] | select) | map('path_join') | list }}"
+  custodes.security_dr.drill_signature: "{{ dr_drill_signature | combine(item) }}"
+  loop:
+    - path: "{{ __dr_drill_record.record_file }}"
+      sha256: "{{ __dr_drill_record.record.sha256 | default('') }}"
+    - path: "{{ __dr_drill_directory }}/{{ __dr_drill_start_result.killed_record | default('', true) }}"
+      sha256: "{{ __dr_drill_start_result.killed_record_sha256 | default('', true) }}"
+  loop_control:
+    label: "{{ item.path }}"
   register: __dr_drill_signed
   # If signing fails, continue: an unsigned record is still valid. A later task reports the error.
   failed_when: false
-  when: dr_drill_signature | length > 0 and not ansible_check_mode
+  when: dr_drill_signature | length > 0 and not ansible_check_mode and item.sha256 | length > 0
 
 - name: Write the report that covers all drills
   custodes.security_dr.drill_report:

@@ -1,22 +1,21 @@
 ---
 # Input: __dr_drill_hook (an entry of dr_drill_hooks) and __dr_drill_text (the message to send).
 - name: Send the request to the webhook
-  ansible.builtin.uri:
+  custodes.security_dr.http_request:
     url: "{{ __dr_drill_hook.url }}"
     method: "{{ __dr_drill_hook.method | default('POST') }}"
     headers: "{{ __dr_drill_hook.headers | default({}) }}"
     body: "{{ __dr_drill_hook.body | default({'text': __dr_drill_text, 'drill': __dr_drill_marker}) }}"
-    body_format: json
-    ca_path: "{{ __dr_drill_hook.ca_cert | default(omit) }}"
-    status_code: [200, 201, 202, 204]
-    timeout: 10
-    # A redirect would send the headers to another server.
-    follow_redirects: none
+    ca_cert: "{{ __dr_drill_hook.ca_cert | default(omit, true) }}"
   # The headers and the URL contain secrets.
   no_log: true
   register: __dr_drill_hook_response
   # The drill must not fail if the webhook is unavailable.
   failed_when: false
+  # failed_when does not apply if the task times out.
+  ignore_errors: true
+  # The module's timeout restarts with every byte of the response.
+  timeout: 120
   when: not ansible_check_mode
 
 - name: Warn if the webhook request failed
@@ -24,4 +23,4 @@
     msg: "The webhook request failed with status {{ __dr_drill_hook_response.status | default('none') }}. This does not affect the drill. Check dr_drill_hooks."
   when:
     - not ansible_check_mode
-    - __dr_drill_hook_response.status | default(0) not in [200, 201, 202, 204]
+    - __dr_drill_hook_response.msg is defined

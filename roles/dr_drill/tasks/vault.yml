@@ -68,6 +68,7 @@
     - name: Check that the DR nodes respond and are empty
       custodes.security_dr.vault_health_info:
         url: "{{ item }}"
+        token: no-token  # This placeholder keeps the operator's own token away from the DR nodes.
       loop: "{{ __dr_drill_vault_nodes }}"
       register: __dr_drill_health
       failed_when: __dr_drill_health.msg is defined or __dr_drill_health.initialized
@@ -192,6 +193,21 @@
       ansible.builtin.include_role:
         name: custodes.security_dr.vault_recovery
         tasks_from: unseal
+
+    # The ID in the manifest may be missing or false. The cleanup would then keep the copy of the production data.
+    - name: Read the cluster ID of the restored copy
+      custodes.security_dr.vault_health_info:
+        url: "{{ __dr_drill_vault_nodes | first }}"
+        token: no-token  # This placeholder keeps the operator's own token away from the DR nodes.
+      register: __dr_drill_restored_health
+      failed_when: false
+
+    - name: Correct the cluster ID in the state file
+      ansible.builtin.copy:
+        content: "{{ __dr_drill_initial_state | combine({'cluster_id': __dr_drill_restored_health.cluster_id}) | to_json }}\n"
+        dest: "{{ __dr_drill_state_file }}"
+        mode: "0600"
+      when: __dr_drill_restored_health.cluster_id | default('', true) not in ['', __dr_drill_saved_state.cluster_id]
 
     - name: Read the canaries on every node
       ansible.builtin.include_role:

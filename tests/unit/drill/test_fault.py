@@ -17,6 +17,7 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill import fault as faults
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.fault import FaultInjector, systemd_fault
+from ansible_collections.custodes.security_dr.plugins.module_utils.drill.part import result_from_failure
 
 LOKI = systemd_fault("logs", "loki.service")
 
@@ -245,3 +246,10 @@ class TestWithoutSystemd:
         assert (tmp_path / "healthy").exists()
         status = os.waitpid(state["timer_pid"], 0)[1]
         assert os.WTERMSIG(status) == signal.SIGTERM
+
+
+def test_secrets_in_the_output_of_a_command_are_hidden(tmp_path: Path) -> None:
+    output = "+ export PGPASSWORD=sesame\n> Authorization: Bearer sesame\nconnection refused"
+    with pytest.raises(DrillError, match="connection refused") as error:
+        FaultInjector(tmp_path, lambda _argv: (1, output)).check(LOKI)
+    assert "sesame" not in str(error.value) + str(result_from_failure({"failed": True, "stderr": output}))

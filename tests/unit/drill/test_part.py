@@ -72,3 +72,9 @@ def test_failed_part_aborts_the_drill_only_on_request() -> None:
     assert part.outcome(failed, {}, False) == {"summary": "logs: failed, 31.0 s of 30", "abort_reason": ""}
     assert part.outcome(failed, {}, True)["abort_reason"] == "the part logs failed: it missed its objective"
     assert part.outcome({**failed, "verdict": "passed"}, {}, True)["abort_reason"] == ""
+
+
+@pytest.mark.parametrize(("length", "count"), [(100_000, 1), (10, 10_000)])
+def test_alert_names_cannot_fill_the_record(length: int, count: int) -> None:
+    alerts = [{"labels": {"alertname": f"{number}{'x' * length}"}} for number in range(count)]
+    assert len(part.skip_reason("2999", {"alerts": alerts}, NOW)) < 2000

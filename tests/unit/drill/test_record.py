@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.drill import 
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.errors import DrillError
 from ansible_collections.custodes.security_dr.plugins.module_utils.drill.record import JOURNAL, Drill, render_metrics
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import playbook_lock
+from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.playbook_lock import Holder, LockHeldError
 
 START = datetime(2026, 11, 27, 9, tzinfo=timezone.utc)
@@ -280,3 +281,36 @@ def test_retired_part_has_no_metric(directory: Path) -> None:
     text = render_metrics(chain.read_records(directory))
     assert 'part="vault"' in text
     assert 'part="logs"' not in text
+
+
+class TestForgery:
+    def test_directory_that_others_can_write_to_is_refused(self, directory: Path) -> None:
+        directory.mkdir()
+        directory.chmod(0o777)
+        with pytest.raises(FileError, match="another user can write to it"):
+            Drill(directory).start(make_details(), [], START)
+
+    def test_planted_record_of_the_running_drill_is_refused(self, directory: Path) -> None:
+        Drill(directory).start(make_details(), [], START)
+        (directory / "drill-20261127T090000Z.json").write_text(json.dumps(chain.link({"findings": []}, None)))
+        with pytest.raises(DrillError, match="already exists"):
+            Drill(directory).finish("failed", time_at(1))
+        result = Drill(directory).start(make_details(), [], time_at(60))
+        assert (result["killed_record"], result["killed_record_sha256"]) == (None, None)
+
+    def test_renamed_record_is_not_a_journal(self, directory: Path) -> None:
+        run_drill(directory, {"measured": 1.0})
+        (directory / "drill-20261127T090000Z.json").rename(directory / JOURNAL)
+        with pytest.raises(DrillError, match="already exists"):
+            Drill(directory).start(make_details(), [], time_at(60))
+
+    def test_id_in_the_journal_is_not_a_path(self, directory: Path) -> None:
+        (directory / "drill-x").mkdir(0o700, parents=True)
+        (directory / JOURNAL).write_text(json.dumps({"id": "x/../../all", "parts": [], "scope": []}))
+        with pytest.raises(FileError, match="no valid drill ID"):
+            Drill(directory).start(make_details(), [], START)
+
+    def test_hash_of_a_killed_drill_is_returned(self, directory: Path) -> None:
+        Drill(directory).start(make_details(), [], START)
+        result = Drill(directory).start(make_details(), [], time_at(60))
+        assert result["killed_record_sha256"] == chain.read_records(directory)[0][1]["sha256"]

@@ -165,3 +165,11 @@ def test_record_that_another_key_signed_does_not_count_as_signed(record: Path, t
     signature.sign(record, SshSigner(str(generate_key(tmp_path, "other"))))
     with pytest.raises(DrillError, match="not a valid signature by"):
         signature.sign(record, SshSigner(str(generate_key(tmp_path, "drill"))))
+
+
+def test_replaced_record_is_not_signed(record: Path) -> None:
+    sha256 = json.loads(record.read_text())["sha256"]
+    assert signature.sign(record, None, check_mode=True, sha256=sha256)
+    write_json(record, {**chain.link({"verdict": "forged"}, None), "signature": None})
+    with pytest.raises(DrillError, match="modified after it was written"):
+        signature.sign(record, None, sha256=sha256)
