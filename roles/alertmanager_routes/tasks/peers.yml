@@ -63,14 +63,14 @@
 
     # systemd reports a successful start even if the process exits a moment later, so the role checks Alertmanager itself.
     - name: Wait until Alertmanager responds
-      ansible.builtin.uri:
+      custodes.security_dr.http_request:
         # Remove any credentials from the URL, because -vvv shows the URL. This check works without them.
         url: "{{ alertmanager_routes_url | regex_replace('://.*@', '://') }}/-/ready"
-        ca_path: "{{ alertmanager_routes_ca_cert | default(omit, true) }}"
+        ca_cert: "{{ alertmanager_routes_ca_cert | default(omit, true) }}"
         use_proxy: false
-        follow_redirects: none
         # A 401 response also shows that Alertmanager is running.
-        status_code: [200, 401]
+        status_codes: [200, 401]
+        timeout: 30
       retries: 30
       delay: 1
       register: __alertmanager_routes_readiness

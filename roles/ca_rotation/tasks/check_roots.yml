@@ -5,6 +5,20 @@
     mode: "0700"
   check_mode: false
 
+# The fetch module follows links in this directory. The current directory is exempt, because its writers already control ansible.cfg.
+- name: Check whether another user can change the directory for the roots
+  custodes.security_dr.safe_file_info:
+    paths: ["{{ __ca_rotation_directory }}/new.pem"]
+  register: __ca_rotation_directory_check
+  when: __ca_rotation_directory | normpath | dirname != '.' | custodes.security_dr.controller_path
+
+- name: Fail if another user can change the directory for the roots
+  ansible.builtin.fail:
+    msg: >-
+      Cannot use {{ __ca_rotation_directory }}: another user can write to it or to one of its parent directories. No host was changed.
+      Set ca_rotation_directory to a path that only you can write to.
+  when: __ca_rotation_directory_check is not skipped and __ca_rotation_directory_check.exposed
+
 - name: Write the roots to the directory
   ansible.builtin.copy:
     content: "{{ item.value | trim }}\n"

@@ -3,6 +3,13 @@
   ansible.builtin.include_tasks: prepare_vault_pki.yml
   when: ca_rotation_provider == 'vault_pki'
 
+# The output of later tasks shows the content of the files.
+- name: Fail if the file of a root contains a private key
+  ansible.builtin.fail:
+    msg: "Cannot use {{ item }}: the file contains a private key. Nothing was changed. Provide a file with only the certificate."
+  loop: ["{{ __ca_rotation_old_path }}", "{{ __ca_rotation_new_path }}"]
+  when: ca_rotation_provider == 'files' and 'PRIVATE KEY-----' in lookup('ansible.builtin.file', item)
+
 - name: Read both roots from their files
   ansible.builtin.set_fact:
     __ca_rotation_pem:

@@ -48,6 +48,12 @@
     quiet: true
   when: ca_rotation_provider == 'vault_pki'
 
+# The output of later tasks shows the content of the file.
+- name: Fail if the file of the new root contains a private key
+  ansible.builtin.fail:
+    msg: "Cannot use {{ __ca_rotation_new_path }}: the file contains a private key. Nothing was changed. Provide a file with only the certificate."
+  when: ca_rotation_provider == 'files' and 'PRIVATE KEY-----' in lookup('ansible.builtin.file', __ca_rotation_new_path)
+
 - name: Read the root from its file
   ansible.builtin.set_fact:
     __ca_rotation_pem:

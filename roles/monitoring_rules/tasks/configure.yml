@@ -72,6 +72,9 @@
   custodes.security_dr.safe_file:
     path: "{{ __monitoring_rules_config_file }}"
     content: "{{ lookup('ansible.builtin.template', 'prometheus.yml.j2') | b64encode }}"
+    # The owner chose the mode, and may have replaced the file since it was read. Never apply that mode to a file of another user.
+    uid: "{{ __monitoring_rules_config_stat.uid | default(omit) }}"
+    gid: "{{ __monitoring_rules_config_stat.gid | default(omit) }}"
     mode: "{{ __monitoring_rules_config_stat.mode | default('0644') }}"
     validate: ["{{ monitoring_rules_promtool }}", check, config]
   when: __monitoring_rules_present and monitoring_rules_install | bool

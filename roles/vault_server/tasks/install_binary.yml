@@ -41,8 +41,7 @@
         __vault_server_source: "{{ vault_server_binary }}"
         __vault_server_source_on_host: "{{ vault_server_binary_on_host | bool }}"
         __vault_server_program_sum: "{{ __vault_server_sum }}"
-        # Another user could replace a program on the host with a link to a secret. Keep the copy private until it is verified.
-        __vault_server_copy_mode: "{{ '0700' if vault_server_binary_on_host | bool else '0755' }}"
+        __vault_server_source_is_untrusted: "{{ vault_server_binary_on_host | bool }}"
       when: not __vault_server_release_intact
 
     - name: Allow all users to run the verified program

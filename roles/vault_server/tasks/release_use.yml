@@ -17,7 +17,7 @@
   ansible.builtin.include_tasks: check_plugin.yml
   vars:
     # In check mode, the program does not run, so the task uses the name of the archive, which usually contains the version.
-    __vault_server_version_text: "{{ __vault_server_version.stdout | default(__vault_server_archive | basename) | split('(') | first }}"
+    __vault_server_version_text: "{{ __vault_server_version.stdout | default(__vault_server_archive | urlsplit('path') | basename) | split('(') | first }}"
   when: __vault_server_lacks_plugin
 
 - name: Read the link to the active release

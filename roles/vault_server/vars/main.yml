@@ -60,7 +60,7 @@ __vault_server_old_text: "{{ __vault_server_old.files[0].content | default('') |
 __vault_server_old_id: >-
   {{ __vault_server_old_text | regex_search('node_id"?\s*[:=]\s*"([^"]*)"', '\1') | default([''], true) | first }}
 __vault_server_old_path: >-
-  {{ __vault_server_old_text | regex_search('storage[^}]*?\bpath"?\s*[:=]\s*"([^"]*)"', '\1') | default([''], true) | first }}
+  {{ __vault_server_old_text | regex_search('storage(?:(?!storage)[^}])*?\bpath"?\s*[:=]\s*"([^"]*)"', '\1') | default([''], true) | first }}
 
 # Each release has its own directory, named after the checksum of its archive or program. /usr/local/bin/vault is a link to
 # the active release. The role changes the link only after it copied the program completely and checked that it runs.

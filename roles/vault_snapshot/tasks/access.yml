@@ -17,6 +17,7 @@
   ansible.builtin.command:
     argv:
       - "{{ vault_snapshot_python }}"
+      - -I
       - -c
       - |
         import ipaddress, socket, sys

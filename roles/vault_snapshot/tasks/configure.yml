@@ -30,6 +30,17 @@
   diff: false
   register: __vault_snapshot_credentials_written
 
+# The copy module makes a new file readable by all users for a moment. If the file exists, the module keeps its mode.
+- name: Create a private file for the configuration
+  ansible.builtin.copy:
+    content: ""
+    dest: "{{ __vault_snapshot_config_file }}"
+    force: false
+    owner: root
+    group: root
+    mode: "0600"
+  diff: false
+
 - name: Configure the agent
   ansible.builtin.copy:
     content: "{{ __vault_snapshot_config | to_nice_json(sort_keys=true) }}\n"

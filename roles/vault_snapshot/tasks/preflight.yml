@@ -6,7 +6,7 @@
 
 - name: Check the Python version
   ansible.builtin.command:
-    argv: ["{{ vault_snapshot_python }}", -c, "import sys; sys.exit(sys.version_info < (3, 9))"]
+    argv: ["{{ vault_snapshot_python }}", -I, -c, "import sys; sys.exit(sys.version_info < (3, 9))"]
   changed_when: false
   check_mode: false
   register: __vault_snapshot_python

@@ -31,6 +31,9 @@ __vault_snapshot_credential_names: >-
 __vault_snapshot_directories: >-
   {{ vault_snapshot_destinations | selectattr('type', 'equalto', 'filesystem') | map(attribute='path') | list }}
 __vault_snapshot_metrics_file: "{{ (vault_snapshot_metrics_directory ~ '/vault_snapshot.prom') if vault_snapshot_metrics_directory | length > 0 else none }}"
+# The user prometheus owns /var/lib/prometheus, and could replace a subdirectory with a link that systemd cannot resolve. The service would
+# then fail to start, so the unit names the directory that this user cannot replace.
+__vault_snapshot_writable_metrics_path: "{{ vault_snapshot_metrics_directory | regex_replace('^/var/lib/prometheus/.*', '/var/lib/prometheus') }}"
 __vault_snapshot_config:
   vault: "{{ (__vault_snapshot_approle_options if __vault_snapshot_creates_approle else {}) | combine(vault_snapshot_vault) }}"
   destinations: "{{ vault_snapshot_destinations }}"

@@ -1,0 +1,120 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Check the tasks that protect root from local users, and that keep secrets out of the output."""
+
+from __future__ import annotations
+
+import json
+import os
+import stat
+import subprocess
+import sys
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+ROOT = Path(__file__).parents[2]
+ROLES = ROOT / "roles"
+
+
+def find_task(file: str, name: str) -> dict[str, Any]:
+    (task,) = (task for task in yaml.safe_load((ROLES / file).read_text()) if name in task["name"])
+    return dict(task)
+
+
+def test_python_imports_nothing_from_the_working_directory() -> None:
+    for file, name in (("preflight", "Python version"), ("access", "is an IP address")):
+        assert find_task(f"vault_snapshot/tasks/{file}.yml", name)["ansible.builtin.command"]["argv"][1] == "-I"
+    pip = find_task("vault_snapshot/tasks/install.yml", "Install the Python packages")["ansible.builtin.pip"]
+    assert pip["virtualenv_command"].endswith(" -I -m venv")
+    assert pip["chdir"] == "{{ __vault_snapshot_home }}"
+
+
+def test_requirements_file_is_private() -> None:
+    task = find_task("vault_snapshot/tasks/install.yml", "list of pinned")
+    assert (task["ansible.builtin.copy"]["mode"], task["diff"]) == ("0600", False)
+
+
+@pytest.mark.parametrize(
+    ("plant", "content"),
+    [
+        ("printf 'program and more' > source; chmod 4755 source", b"program"),
+        ("mkdir source; touch source/id; chmod 4755 source/id", b""),
+        ("mkfifo source", b""),
+        ("echo secret > secret; ln -s secret source", None),
+    ],
+)
+def test_copy_of_a_replaced_program_is_private(tmp_path: Path, plant: str, content: bytes | None) -> None:
+    subprocess.run(["sh", "-ec", f"{plant}; touch copy; chmod 755 copy"], cwd=tmp_path, check=True)
+    argv = find_task("vault_server/tasks/release_copy.yml", "private file")["ansible.builtin.command"]["argv"]
+    subprocess.run([*argv[:4], "source", "copy", "7"], cwd=tmp_path, check=False, timeout=60)
+    copy = tmp_path / "copy"
+    if content is None:
+        assert not copy.exists()
+    else:
+        assert (copy.stat().st_mode, copy.read_bytes()) == (stat.S_IFREG | 0o600, content)
+
+
+def include(role: str, file: str, **variables: Any) -> dict[str, Any]:
+    """Return a block that runs a task file of a role, and continues after its failure."""
+    options = {"name": f"custodes.security_dr.{role}", "tasks_from": file, "rolespec_validate": False}
+    return {"block": [{"include_role": options}], "rescue": [{"meta": "noop"}], "vars": variables}
+
+
+def render_unit(role: str, name: str) -> dict[str, Any]:
+    return {"debug": {"msg": f"{{{{ lookup('template', '{ROLES}/{role}/templates/{name}') }}}}"}}
+
+
+def test_roles_refuse_unsafe_input_without_showing_secrets(tmp_path: Path) -> None:
+    key, shared = tmp_path / "root.pem", tmp_path / "shared"
+    key.write_text("-----BEGIN PRIVATE KEY-----\nsesame\n-----END PRIVATE KEY-----\n")
+    shared.mkdir()
+    shared.chmod(0o777)
+    files = {"ca_rotation_provider": "files", "ca_rotation_old_file": str(key), "ca_rotation_new_file": str(key)}
+    server = {"vault_api_addr": "https://127.0.0.1:1", "vault_server_group": "all", "vault_server_checksum": "sha256:0"}
+    tasks = [
+        include("ca_rotation", "prepare", **files),
+        include("ca_rotation", "recover", **files, ca_rotation_new="new", ca_rotation_endpoints=["127.0.0.1:1"]),
+        include("ca_rotation", "check_roots", ca_rotation_directory=str(shared / "rotation")),
+        include("vault_server", "preflight", **server, vault_server_archive="ftp://user:sesame@127.0.0.1/bao.zip"),
+        include(
+            "vault_server",
+            "release_use",
+            vault_server_product="openbao",
+            vault_server_seal_type="awskms",
+            vault_server_archive="https://127.0.0.1/bao_2.7.0.zip?private_token=sesame",
+        ),
+        render_unit("vault_snapshot", "custodes-snapshot.service"),
+        render_unit("host_detection", "custodes-detection.service"),
+    ]
+    variables = [
+        f"{ROLES}/{role}/{kind}/main.yml"
+        for role in ("vault_snapshot", "host_detection")
+        for kind in ("defaults", "vars")
+    ]
+    play = {"hosts": "all", "gather_facts": False, "vars_files": variables, "tasks": tasks}
+    play["vars"] = {"vault_server_install_method": "archive"}
+    (tmp_path / "play.yml").write_text(json.dumps([play]))
+    program = Path(sys.executable).with_name("ansible-playbook")
+    options = ["-i", "localhost,", "-c", "local", "-e", f"ansible_python_interpreter={sys.executable}"]
+    result = subprocess.run(
+        [program, *options, "--check", "--diff", "-v", "play.yml"],
+        cwd=tmp_path,
+        env={**os.environ, "ANSIBLE_COLLECTIONS_PATH": str(ROOT / ".venv/collections")},
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert result.returncode == 0, result.stdout + result.stderr
+    output = " ".join(result.stdout.split())
+    assert "sesame" not in output + result.stderr
+    assert "the file contains a private key" in output
+    assert "another user can write to it" in output
+    assert "The URL of an archive must start with" in output
+    assert "Cannot use bao_2.7.0.zip: OpenBao 2.7" in output
+    assert output.count("ReadWritePaths=-/var/lib/prometheus") == 2
+    assert "node-exporter" not in output
