@@ -75,7 +75,7 @@ class VaultSite:
     def mount(self, root: str) -> None:
         """Mount a PKI secrets engine with a root and a role."""
         self.vault.request("POST", "sys/mounts/pki", json={"type": "pki", "config": {"max_lease_ttl": "87600h"}})
-        self.pki.prepare(NewRoot(root, root, "1000h"))
+        self.pki.prepare(NewRoot(root, root, "1000h", "ec"))
         self.pki.activate(root)
         role = {"allow_any_name": True, "max_ttl": "48h", "key_type": "ec", "key_bits": 256}
         self.vault.request("POST", "pki/roles/servers", json=role)
@@ -107,6 +107,8 @@ class VaultSite:
                 for server in self.servers.values()
             ],
             "ca_rotation_probes": [{"role": "servers", "name": "probe.example.com"}],
+            # On a busy machine, generating an RSA key can take longer than the timeout of a request.
+            "ca_rotation_key_type": "ec",
             "ca_rotation_reissue_tasks": str(HERE / "reissue.yml"),
             "ca_rotation_directory": str(self.directory / "rotation"),
             # Pass a string, as `-e` does.
@@ -302,7 +304,7 @@ def write_role_that_shows_the_scan(directory: Path) -> str:
 def check_retirement_and_other_mounts(vault_site: VaultSite) -> None:
     """Test the steps after verification: removing the old root needs confirmation, and roles may use other mounts."""
     vault_site.vault.request("POST", "sys/mounts/other", json={"type": "pki"})
-    VaultPki(vault_site.vault.request, "other").prepare(NewRoot("other", "other", "1h"))
+    VaultPki(vault_site.vault.request, "other").prepare(NewRoot("other", "other", "1h", "ec"))
     vault_site.vault.request("POST", "other/roles/web", json={"allow_any_name": True})
     activate = vault_site.directory / "activate.yml"
     copy_args = {"content": "{{ ca_rotation_new }}", "dest": f"{vault_site.directory}/activated"}

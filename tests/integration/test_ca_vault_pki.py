@@ -20,7 +20,8 @@ def test_a_root_is_rotated(lab: Lab) -> None:
     cluster.initialize()
     client = cluster.client()
     client.sys.enable_secrets_engine("pki", config={"max_lease_ttl": "1000h"})
-    vault_client = VaultClient(Connection(cluster.addresses[0], ca_cert=str(cluster.ca_file)))
+    # On a busy machine, generating an RSA key can take longer than the default timeout.
+    vault_client = VaultClient(Connection(cluster.addresses[0], ca_cert=str(cluster.ca_file), timeout=300))
     vault_client.token = cluster.root_token
     pki = VaultPki(vault_client.request)
     assert pki.issuers() == []

@@ -280,7 +280,8 @@ def test_cronjob_has_the_same_agent_and_configuration(site: Site, tmp_path: Path
     pod = job["spec"]["jobTemplate"]["spec"]["template"]["spec"]
     (container,) = pod["containers"]
     assert {mount["name"] for mount in container["volumeMounts"]} == {volume["name"] for volume in pod["volumes"]}
-    assert len(config["binaryData"]["custodes"]) < 1_000_000, "larger than the limit of a ConfigMap"
+    # Kubernetes applies the limit to the decoded bytes.
+    assert len(agent) + len(config["data"]["snapshot.json"]) < 2**20, "larger than the limit of a ConfigMap"
 
 
 def test_timer_takes_the_next_snapshot(site: Site) -> None:

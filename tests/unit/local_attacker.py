@@ -61,11 +61,14 @@ def start_attacker() -> Iterator[Attacker]:
         yield Attacker(Path(directory))
 
 
-def allow_by_acl(path: Path) -> None:
-    """Give the attacker write access as `setfacl -m u:UID:rwx` does. The mode then appears as 0775."""
+def allow_by_acl(path: Path, kind: str = "access") -> None:
+    """Give the attacker write access as `setfacl -m u:UID:rwx` does. The mode then appears as 0775.
+
+    If `kind` is "default", new entries of the directory inherit the ACL instead.
+    """
     entries = [(0x01, 7, -1), (0x02, 7, UID), (0x04, 5, -1), (0x10, 7, -1), (0x20, 5, -1)]
     value = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
     try:
-        os.setxattr(path, "system.posix_acl_access", value)
+        os.setxattr(path, f"system.posix_acl_{kind}", value)
     except OSError as error:
         pytest.skip(f"the file system has no ACLs: {error}")

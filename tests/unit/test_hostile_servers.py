@@ -29,12 +29,13 @@ MIB = 2**20
 
 
 @contextmanager
-def serve(respond: Callable[[socket.socket], object]) -> Iterator[str]:
+def serve(respond: Callable[[socket.socket], object], read_request: bool = True) -> Iterator[str]:
     """Answer one request, and yield the URL."""
 
     def accept() -> None:
         with suppress(OSError), listener.accept()[0] as connection:
-            connection.recv(65536)
+            if read_request:
+                connection.recv(65536)
             respond(connection)
 
     with socket.create_server(("127.0.0.1", 0)) as listener:

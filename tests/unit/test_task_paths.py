@@ -40,7 +40,7 @@ REVIEWED_PATHS = {
         "__vault_snapshot_home",
     ),
     "release_check.yml fails if another user can write to the directory.": ("__vault_server_release_file",),
-    "The copy is private until its checksum is verified.": ("__vault_server_source",),
+    "The source is in a private directory. Any other source on the host is copied with dd.": ("__vault_server_source",),
     "tempfile or safe_directory created a private directory.": (
         "__ca_rotation_directory",
         "__ca_rotation_state_file",
@@ -53,6 +53,7 @@ REVIEWED_PATHS = {
     "The file goes to a private directory on the controller, and is never shown.": ("ca_rotation_bundle",),
     "The operator chose the path on the controller.": (
         "__dr_drill_state_file",
+        "__vault_recovery_directory",
         "monitoring_rules_kubernetes_manifest",
         "vault_snapshot_kubernetes_manifest",
     ),

@@ -102,6 +102,17 @@ class TestCluster:
         assert len(run(token="hvs.t", wait_for="redundant")["peers"]) == 1
         assert vault.tokens_at(URL) == vault.tokens_at(OTHER) == {"hvs.t"}
 
+    def test_uses_the_ambient_token_only_to_wait_for_redundant(
+        self, run: Runner, vault: FakeVault, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        monkeypatch.setenv("VAULT_TOKEN", "hvs.operator")
+        vault.on("GET", "sys/storage/raft/configuration", {"config": {"servers": []}})
+        vault.on("GET", "sys/storage/raft/autopilot/state", {"data": AUTOPILOT})
+        assert run(wait_for="serving")["autopilot"] is None
+        assert "hvs.operator" not in vault.tokens_at(URL) | vault.tokens_at(OTHER)
+        assert run(wait_for="redundant")["autopilot"]["healthy"]
+        assert run(token="hvs.t")["autopilot"]["healthy"]
+
     def test_fails_without_nodes(self, run: Runner) -> None:
         option_sets: list[dict[str, Any]] = [{}, {"wait_for": "redundant", **LOGIN}]
         for options in option_sets:

@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 from ansible_collections.custodes.security_dr.plugins.module_utils.host import service_paths
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.files import FileError
 from ansible_collections.custodes.security_dr.plugins.module_utils.host.owned_files import Content
@@ -184,3 +185,18 @@ def test_link_that_appears_during_the_validation_is_refused(attacker: Attacker, 
     swap = ["sh", "-c", f"rmdir {rules}; ln -s ../private {rules}"]
     assert "link that another user" in file.fails(path=str(rules / "file"), uid=UID, validate=swap)["msg"]
     attacker.assert_no_harm(file.output)
+
+
+def test_file_gets_no_setuid_bit(attacker: Attacker, file: Runner) -> None:
+    path = attacker.home / "file"
+    file.check_and_apply_twice(path=str(path), mode="06755")
+    assert read_permissions(path) == (0, 0o755)
+
+
+def test_monitoring_rules_applies_a_saved_mode_only_with_the_saved_owner() -> None:
+    directory = Path(__file__).parents[3] / "roles/monitoring_rules/tasks"
+    tasks = [
+        task for name in ("configure", "rollback") for task in yaml.safe_load((directory / f"{name}.yml").read_text())
+    ]
+    calls = [task.get("custodes.security_dr.safe_file", {}) for task in tasks]
+    assert {"uid" in call and "gid" in call for call in calls if "{{" in call.get("mode", "")} == {True}

@@ -199,7 +199,7 @@ class TestRestore:
 
     def test_sends_nothing_if_the_file_is_missing(self, run: Runner, cluster: FakeVault, tmp_path: Path) -> None:
         (tmp_path / "x.snap").unlink()
-        assert "Nothing was sent" in run.fails()["msg"]
+        assert "No snapshot was sent" in run.fails()["msg"]
         assert cluster.seen == []
 
     def test_does_not_restore_before_all_nodes_are_raft_peers(self, run: Runner, cluster: FakeVault) -> None:

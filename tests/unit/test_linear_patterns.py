@@ -1,0 +1,32 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test that the patterns for outside data take linear time. A quadratic pattern needs hours for these inputs."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.reload import read_alert_names
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls import chain, roots
+from ansible_collections.custodes.security_dr.plugins.module_utils.vault import config_changes, server_files
+
+
+def test_bundle_without_end_lines() -> None:
+    pem = b"-----BEGIN CERTIFICATE-----\n" * 200_000
+    assert roots.split_bundle(pem, "bundle") == {}
+    assert chain.parse_certificates(pem, "bundle") == []
+
+
+def test_rules_with_blank_lines(tmp_path: Path) -> None:
+    (tmp_path / "rules.yml").write_text("\n" * 500_000 + "rules:\n  - alert: A\n  -\n    alert: B\n")
+    assert read_alert_names(str(tmp_path / "rules.yml")) == ["A", "B"]
+
+
+def test_vault_configuration_and_output() -> None:
+    for part in ("a", "/* ", '\\"', 'seal "a" {', 'audit "', 'token="', "failure ] "):
+        text = part * (300_000 // len(part))
+        assert config_changes.read_settings(f'name = "value"\n{text}')["name"] == "value"
+        assert config_changes.read_stanzas(text) == {}
+        assert config_changes.hide_secrets(text)
+        assert server_files.parse_problems(text) == []
