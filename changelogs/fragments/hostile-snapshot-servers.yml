@@ -1,0 +1,15 @@
+---
+security_fixes:
+  - A backup no longer writes a manifest that a recovery would reject. It replaces the unprintable characters that a server reports.
+  - The last timestamp in the name of a snapshot is its time, so retention cannot delete a new snapshot because of its cluster name.
+  - An S3 listing fails after 10 minutes, or after ten times the timeout if that is longer. A backup waits at most 5 minutes to list an optional destination.
+  - A malformed S3 response no longer blocks a recovery or the other stores. A download stops if it exceeds the listed size by more than 1 MiB.
+  - A server can no longer make a journal or a drill record too large to read.
+  - vault_secret_info - ``fields`` has at most 256 names of at most 512 characters.
+  - A field named ``diff`` in a manifest or an alert no longer makes a module hang.
+  - A snapshot name may contain only letters, digits, spaces and ``._-+:,@()``, because Ansible and shells expand others. Stores ignore other files, so rename them.
+  - After a restore fails before the upload, the next run takes a new safety snapshot. A fetch replaces a local manifest that differs from the store.
+  - A snapshot can be requested by name if the listing of its bucket exceeds a limit. Invalid headers of an object affect only that object.
+  - A forged flag no longer removes the protection of ``keep_key_generations`` from a snapshot that the host took itself.
+  - The manifest of a fetched snapshot is no longer mistaken for the record of a recovery. Locks with special characters in their ID are ignored.
+  - vault_escrow_snapshot - an existing escrow snapshot with a lower Raft index than the source snapshot is an error.

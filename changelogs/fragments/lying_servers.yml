@@ -1,0 +1,13 @@
+---
+security_fixes:
+  - vault_recovery_login - refuse a token, role ID or secret ID that Ansible could evaluate as a template.
+  - vault_cluster_info - use a token from the environment or from ``~/.vault-token`` only for ``wait_for=redundant``.
+  - dr_drill - do not send the operator's own token to the DR nodes when reading their health.
+  - Vault modules - refuse a leader address with a path or a query, and limit status responses to 1 MiB.
+  - vault_recovery - do not replace a cluster in which several nodes keep reporting that they are the leader.
+  - vault_quorum - unseal the survivors with key shares only if they agree that the seal is Shamir.
+  - tls_endpoint_info - report a server that does not prove that it has the private key, and enforce the timeout during a flood.
+  - HTTP clients - report a crafted header as the error of that server, and continue with the other servers.
+  - watchdog, host_detection - enforce the timeout during a flood of TLS messages, and limit response headers to 32 KiB.
+  - host_detection - a failing webhook can no longer fill the queue with events that another webhook has accepted.
+  - modules - escape result keys that start with ``__ansible``, because Ansible rejects such a result.
