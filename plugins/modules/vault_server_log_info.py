@@ -64,7 +64,7 @@ def main() -> None:
         module.fail_json(msg=f"Cannot parse the command: {error}. Correct its quotes.")
     # If a program cannot be started, Ansible returns the complete command, and older versions also log it.
     failure = f"Cannot run {describe_command(argv[:1])}"
-    if not shutil.which(os.path.expanduser(os.path.expandvars(argv[0]))):  # noqa: PTH111 - as run_command does
+    if not shutil.which(os.path.expandvars(argv[0])):
         module.fail_json(msg=f"{failure}: the program was not found. The command does not run in a shell.")
     try:
         code, output, errors = module.run_command(argv, handle_exceptions=False)
