@@ -19,6 +19,7 @@ from datetime import datetime, timezone
 from typing import Any, Optional
 
 from .errors import TlsError
+from .roots import trim_after_last_certificate
 
 try:
     from cryptography import x509
@@ -33,7 +34,6 @@ else:
     IMPORT_ERROR = None
 
 _PEM = re.compile(rb"-----BEGIN CERTIFICATE-----.+?-----END CERTIFICATE-----", re.DOTALL)
-_END = b"-----END CERTIFICATE-----"
 
 # X509_V_ERR_… error codes from OpenSSL's x509_vfy.h.
 _UNABLE_TO_GET_ISSUER = (2, 20)
@@ -115,8 +115,7 @@ def parse_certificates(pem: bytes, source: str) -> list[x509.Certificate]:
     Raises TlsError if a certificate is damaged.
     """
     certificates = []
-    # Stop at the last END line. Otherwise, each BEGIN line after it would cause a search of the remaining text.
-    for number, block in enumerate(_PEM.findall(pem, 0, pem.rfind(_END) + len(_END)), 1):
+    for number, block in enumerate(_PEM.findall(trim_after_last_certificate(pem)), 1):
         try:
             certificates.append(x509.load_pem_x509_certificate(block))
         except (ValueError, x509.InvalidVersion) as error:

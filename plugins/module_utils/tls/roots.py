@@ -57,14 +57,18 @@ class Root(NamedTuple):
         }
 
 
+def trim_after_last_certificate(pem: bytes) -> bytes:
+    """Return the text up to its last END line. Each BEGIN line after it would cause a search of the remaining text."""
+    return pem[: pem.rfind(_END) + len(_END)]
+
+
 def split_bundle(pem: bytes, source: str) -> dict[str, bytes]:
     """Return the certificates of a PEM file by fingerprint, in their order.
 
     Raises TlsError if a certificate is damaged.
     """
     pems = {}
-    # Stop at the last END line. Otherwise, each BEGIN line after it would cause a search of the remaining text.
-    for number, block in enumerate(_PEM.findall(pem, 0, pem.rfind(_END) + len(_END)), 1):
+    for number, block in enumerate(_PEM.findall(trim_after_last_certificate(pem)), 1):
         try:
             der = base64.b64decode(b"".join(block.split()), validate=True)
         except ValueError as error:

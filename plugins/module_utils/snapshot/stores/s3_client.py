@@ -155,14 +155,14 @@ def make_client(options: Mapping[str, Any], timeout: int, retries: int) -> Any:
             config=config,
         )
     except (BotoCoreError, ValueError) as error:
-        reason = _quote(options, error)
+        reason = quote_safely(options, error)
         raise StoreError(f"Cannot use {label}: {reason}. Correct the options of this destination.") from None
     limit_responses(client, label, timeout)
     client.meta.events.register_first("needs-retry.s3", partial(_get_rate_limit_delay, retries))
     return client
 
 
-def _quote(options: Mapping[str, Any], text: object) -> str:
+def quote_safely(options: Mapping[str, Any], text: object) -> str:
     """Return a text of botocore or of the service, shortened and without the secrets of the destination.
 
     The agent and action plugins report errors without a module's redaction. A traceback would show the original
@@ -258,7 +258,7 @@ class Bucket:
             raise self._explain(error, action, operation) from None
         except (ResponseParserError, *_PARSER_ERRORS) as error:
             kind = InvalidObjectError if operation == "get_object" else StoreError
-            raise kind(str(self.invalid_response(action, operation, _quote(self.options, error)))) from None
+            raise kind(str(self.invalid_response(action, operation, quote_safely(self.options, error)))) from None
         except StoreError:
             raise
         except Exception as error:  # noqa: BLE001 - it becomes a StoreError
@@ -290,12 +290,12 @@ class Bucket:
         proxy = (self.options.get("proxies") or {}).get(endpoint.partition(":")[0], "")
         proxy_note = f" through the proxy {proxy.rpartition('@')[2]}" if proxy else ""
         request = self._client.meta.method_to_api_mapping[operation]
-        return f"Cannot {action} in {self.label} at {_quote(self.options, endpoint)}{proxy_note}: {request}"
+        return f"Cannot {action} in {self.label} at {quote_safely(self.options, endpoint)}{proxy_note}: {request}"
 
     def _explain(self, error: Any, action: str, operation: str) -> StoreError:
         start = self._describe(action, operation)
         if not isinstance(getattr(error, "response", None), dict):
-            reason = _quote(self.options, error).rstrip(".")
+            reason = quote_safely(self.options, error).rstrip(".")
             if operation == "get_object" and (cause := _find_header_error(error)):
                 return InvalidObjectError(
                     f"{start} returned headers that cannot be parsed ({cause}). Remove the object's metadata."
@@ -305,10 +305,10 @@ class Bucket:
         code, status = str(response.get("Code") or "?"), int(meta.get("HTTPStatusCode") or 0)
         code = "NoSuchBucket" if (operation, code) == ("head_bucket", "404") else _HEAD_CODES.get(code, code)
         tries = f" (tried {meta['RetryAttempts'] + 1} times)" if meta.get("RetryAttempts") else ""
-        reason = _quote(self.options, response.get("Message") or "no reason given").rstrip(".")
+        reason = quote_safely(self.options, response.get("Message") or "no reason given").rstrip(".")
         advice = _get_advice(operation, code, status, reason)
         kind = S3RefusedError if code in ("AccessDenied", "InvalidObjectState") else S3Error
-        message = f"{start} failed with {status} {_quote(self.options, code)}: {reason}{tries}. {advice}"
+        message = f"{start} failed with {status} {quote_safely(self.options, code)}: {reason}{tries}. {advice}"
         return kind(message.rstrip(), code, status, recognized=bool(advice))
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from .s3_client import Bucket, S3Error, _quote
+from .s3_client import Bucket, S3Error, quote_safely
 
 Response = Mapping[str, Any]
 
@@ -88,7 +88,7 @@ def check_bucket(bucket: Bucket) -> list[str]:
             if error.code == "NoSuchBucket" or (error.status >= 500 and error.status != 501):
                 raise
             if error.code != missing_code:
-                code = _quote(bucket.options, error.code)
+                code = quote_safely(bucket.options, error.code)
                 warnings.append(f"{bucket.label}: cannot check {setting}: {error.status} {code}.")
                 continue
             response = {}
