@@ -117,7 +117,8 @@ def main() -> None:
             return {"changed": False}
         status = _send(module.params)
         if status not in module.params["status_codes"]:
-            module.fail_json(msg=f"{hide_url(module.params['url'])} returned HTTP {status}.", status=status)
+            advice = "Check the url and headers options, and the log of that server."
+            module.fail_json(msg=f"{hide_url(module.params['url'])} returned HTTP {status}. {advice}", status=status)
         return {"changed": False, "status": status}
 
     module.run(action)
@@ -153,7 +154,9 @@ def _send(options: Mapping[str, Any]) -> int:
         # Omit the full text of the error, because it may contain the URL or data from the server.
         cause = error.args[0] if error.args and isinstance(error.args[0], OSError) else error
         reason = getattr(cause, "strerror", None) or type(cause).__name__
-        raise CustodesError(f"Cannot send the request to {hide_url(url)}: {reason}.") from None
+        raise CustodesError(
+            f"Cannot send the request to {hide_url(url)}: {reason}. Check the url option and the server."
+        ) from None
 
 
 if __name__ == "__main__":
