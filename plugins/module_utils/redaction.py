@@ -320,7 +320,8 @@ def find_secrets(path: tuple[str, ...], text: str) -> list[str]:
 
 
 def _find_literal_secrets(path: tuple[str, ...], text: str) -> list[str]:
-    if not text or text.startswith(_REFERENCE):
+    is_target = any(name.endswith("targets") for name in path) and re.fullmatch(r"[\w.-]+:\d{1,5}", text)
+    if not text or is_target or text.startswith(_REFERENCE):
         return []
     if re.fullmatch(patterns.CONFIDENTIAL_NAME, path[-1]) or "PRIVATE KEY-----" in text:
         return [text]
@@ -334,8 +335,8 @@ def _find_literal_secrets(path: tuple[str, ...], text: str) -> list[str]:
         if is_token or re.fullmatch(patterns.CONFIDENTIAL_NAME, header):
             return [] if path[-1] == "files" else [text]
     secrets = [secret for _span, secret in _find_assignments(text)] + re.findall(patterns.VAULT_TOKEN, text)
-    if _COMMAND_OPTIONS.intersection(path):
-        secrets += _find_in_argument(text)
+    secrets += re.findall(patterns.DSN_PASSWORD, text)
+    secrets += _find_in_argument(text) if _COMMAND_OPTIONS.intersection(path) else []
     for url in _find_urls("proxy" if "proxies" in path else path[-1], text):
         user, colon, password = url.user_info[:-1].partition(":")
         # Over HTTP, a user name without a password is usually a token.

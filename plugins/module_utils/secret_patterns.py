@@ -14,7 +14,7 @@ import re
 CONFIDENTIAL_NAME = (
     r"(?i)(?!cert_auth_private_key\Z)"  # This option holds a path.
     r"(?:.*[_.-])?(?:[^\W_]*password|passwd|pass|passphrase|pwd|secret[_-]id|[^\W_]*token|jwt|pin|"
-    r"credentials|authorization|cookie|cloud_auth|clientsecret|"
+    r"credentials|authorization|cookie|cloud_auth|clientsecret|client_assertion|"
     # These are the credential headers of vendors.
     r"x-[\w-]{0,60}(?:key|auth)|x-honeycomb-team|uptrace-dsn|(?:app|application|license|subscription)-key|"
     # In an Alertmanager receiver, options such as url_secret hold the name of a secret.
@@ -29,6 +29,8 @@ SECTION_NAME = r"auth=[A-Za-z][\w.-]{0,63}|key=[a-z]+(?:[:._-][a-z]+\d{0,2})+"
 ID_HEADER = r"(?i)(?:id|tenant|host)\Z"
 URL = r"""\b[A-Za-z][A-Za-z0-9+.-]{0,20}://[^\s"'<>]+"""
 HOST = r"(?:[\w.-]*|\[[\w:.%]+\])(?::\d+)?"
+# Go's MySQL driver writes an address without a scheme: user:password@tcp(host).
+DSN_PASSWORD = r"(?<![\w.-])[\w.-]{1,80}:(\S{1,256})@(?:tcp|unix)\("  # noqa: S105 - a pattern
 URL_OPTION = r"(?:.*_)?(?:urls?|uri|proxy|proxies|nodes|address|endpoint)"
 ORDINARY_SEGMENT = r"(?=.{0,15}\Z)[a-z._-]*\d{0,2}|\{\w+\}"
 TOKEN = (
