@@ -13,8 +13,8 @@ version_added: 1.0.0
 description:
   - Reads certificates from TLS endpoints (in parallel) and from files. Verifies each chain with OpenSSL.
   - Succeeds even if a certificate is invalid or an endpoint is unreachable, unless O(required=true).
-  - Returns the root of each chain as C(anchor). A scan of all endpoints therefore shows which servers still depend on
-    which root.
+  - Returns the root of each chain as C(anchor). C(anchors) lists the fingerprints of that root and of the roots that
+    clients use if it is removed. A scan of all endpoints therefore shows which servers still depend on which root.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -115,9 +115,11 @@ certificates:
       serial: 4f1c
       fingerprint_sha256: 9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
       anchor: null
+      anchors: []
+      self_signed: false
       checked_at: "2026-11-27T09:00:00+00:00"
 problems:
-  description: Name and error message for each endpoint or file that failed a check.
+  description: Name and error message for each endpoint or file that failed a check, and for each damaged root.
   returned: always
   type: list
   elements: str
@@ -174,11 +176,13 @@ def _verify(module: SecurityDrModule) -> dict[str, Any]:
     results = tls.verify_endpoints(endpoints, options["files"], bundle, options["timeout"], options["parallel"])
     certificates = [entry.to_dict(options["min_days"]) for entry in results]
     problems = [f"{entry['name']}: {entry['reason']}" for entry in certificates if not entry["valid"]]
+    summary = f"{len(problems)} of {len(certificates)} certificates have problems."
+    problems += bundle.problems
     for entry in certificates:
         entry["checked_at"] = checked_at
     if problems and options["required"]:
         module.fail_json(
-            msg=f"{len(problems)} of {len(certificates)} certificates have problems. {' '.join(problems)}",
+            msg=f"{summary} {' '.join(problems)}",
             error_type="TlsError",
             certificates=certificates,
             problems=problems,

@@ -3,30 +3,27 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Verify a certificate chain like a TLS client, and explain the problem if a client would reject it.
 
-OpenSSL verifies the chain, through pyOpenSSL. Clients also check the purpose and the security level of a
-certificate. pyOpenSSL cannot do that, so this module has its own checks for them.
-Sources: RFC 5280 and RFC 6125; OpenSSL's X509_verify_cert(3) and its error codes; security level 2 in
-SSL_CTX_set_security_level(3), which is the default in Linux distributions.
+OpenSSL builds and verifies the path, through pyOpenSSL. `client_checks` has the checks that clients add.
+Sources: RFC 5280; OpenSSL's X509_verify_cert(3) and its error codes.
 """
 
 from __future__ import annotations
 
-import ipaddress
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import asdict, dataclass, field
-from datetime import datetime, timezone
+from datetime import datetime, timedelta, timezone
 from typing import Any, Optional
 
+from .client_checks import describe_position, find_weakness, find_wrong_purpose, get_alt_names, matches_host
 from .errors import TlsError
 from .roots import trim_after_last_certificate
 
 try:
     from cryptography import x509
-    from cryptography.exceptions import UnsupportedAlgorithm
+    from cryptography.exceptions import InvalidSignature, UnsupportedAlgorithm
     from cryptography.hazmat.primitives import hashes
-    from cryptography.hazmat.primitives.asymmetric import dsa, ec, rsa
-    from cryptography.x509.oid import ExtendedKeyUsageOID
     from OpenSSL import crypto
 except ImportError as error:
     IMPORT_ERROR: Optional[ImportError] = error
@@ -40,10 +37,6 @@ _UNABLE_TO_GET_ISSUER = (2, 20)
 _NOT_YET_VALID, _EXPIRED = 9, 10
 _SELF_SIGNED_LEAF, _SELF_SIGNED_IN_CHAIN, _NO_ISSUER_CERT = 18, 19, 21
 _NOT_A_CA = (24, 79)
-
-_WEAK_HASHES = ("md5", "sha1")
-_MIN_RSA_BITS, _MIN_EC_BITS = 2048, 224
-_NOT_FOR_SERVERS = "The certificate is not valid for servers (extended key usage). Reissue it with serverAuth."
 
 
 @dataclass(frozen=True)
@@ -62,6 +55,9 @@ class ChainVerdict:
         days_left: days until the earliest expiry in the chain; negative if a certificate has expired.
         names: the subject alternative names.
         anchor: subject and fingerprint of the root that the chain ends at; None if the chain does not verify.
+        anchors: fingerprints of the anchor, and of each root that clients fall back to if the roots before it are
+            removed. A root that was renewed with the same key, or a cross-certificate, gives a chain several anchors.
+        self_signed: whether the first certificate is signed by its own key, as a root is.
         chain: subject, issuer and expiry of each given certificate, in the given order.
     """
 
@@ -77,6 +73,8 @@ class ChainVerdict:
     days_left: float
     names: list[str]
     anchor: Optional[dict[str, str]]
+    anchors: list[str]
+    self_signed: bool
     chain: list[dict[str, str]] = field(default_factory=list)
 
     def to_dict(self) -> dict[str, Any]:
@@ -91,22 +89,29 @@ class Bundle:
         pem: concatenated certificates in PEM.
         source: name for messages, such as the path of the file.
 
-    Raises TlsError if `pem` contains no certificate.
+    Attributes:
+        roots: the certificates by fingerprint, in their order.
+        problems: one message for each damaged certificate. Such a certificate does not hide the other roots.
+
+    Raises TlsError if `pem` contains no valid certificate.
     """
 
     def __init__(self, pem: bytes, source: str) -> None:
         self.source = source
-        self.certificates = parse_certificates(pem, source)
-        if not self.certificates:
+        self.roots: dict[str, crypto.X509] = {}
+        self.problems: list[str] = []
+        # OpenSSL parses the roots, because distributions ship roots that cryptography rejects.
+        for number, block in enumerate(_PEM.findall(trim_after_last_certificate(pem)), 1):
+            try:
+                root = crypto.load_certificate(crypto.FILETYPE_PEM, block)
+            except crypto.Error:
+                self.problems.append(
+                    f"{source}: Certificate {number} is damaged, so OpenSSL clients reject the whole file. Remove it."
+                )
+            else:
+                self.roots[root.digest("sha256").decode().replace(":", "").lower()] = root
+        if not self.roots:
             raise TlsError(f"{source} contains no PEM certificate. Provide the bundle of root CAs that clients trust.")
-
-    def store(self, at: datetime) -> crypto.X509Store:
-        """Return an OpenSSL store that verifies chains at the given time."""
-        store = crypto.X509Store()
-        for certificate in self.certificates:
-            store.add_cert(crypto.X509.from_cryptography(certificate))
-        store.set_time(at)
-        return store
 
 
 def parse_certificates(pem: bytes, source: str) -> list[x509.Certificate]:
@@ -136,15 +141,19 @@ def verify_chain(
     """
     check_time = at or datetime.now(timezone.utc)
     leaf = chain[0]
-    problem, path = _verify(chain, bundle, check_time)
-    if problem is None:
-        # Skip the strength check if the chain is only a root and no host is given, so that a weak root can be replaced.
-        problem = _find_weakness(path if host is not None or len(path) > 1 else []) or (
-            None if host is None or _allows_servers(leaf) else _NOT_FOR_SERVERS
-        )
-        path = [] if problem else path
-    names = _get_alt_names(leaf)
-    matches = None if host is None else _matches_host(host, leaf)
+    roots, self_signed = dict(bundle.roots), _is_self_signed(leaf)
+    if host is None and fingerprint(leaf) in roots:
+        # OpenSSL compares a root only with the first root of that name, and never checks the signature of a root.
+        itself = {fingerprint(leaf): roots.pop(fingerprint(leaf))}
+        roots = itself if self_signed else roots
+    problem, path = _find_path(chain, roots, bundle.source, host, check_time)
+    anchors, next_path = [], path
+    while next_path:
+        anchors.append(fingerprint(next_path[-1]))
+        del roots[anchors[-1]]
+        next_path = _find_path(chain, roots, bundle.source, host, check_time)[1]
+    names = get_alt_names(leaf)
+    matches = None if host is None else matches_host(host, leaf)
     sentences = [problem] if problem else []
     if matches is False:
         sentences.append(f"The certificate is valid for {', '.join(names) or 'no name'}, not for {host}.")
@@ -162,6 +171,8 @@ def verify_chain(
         days_left=round((expiry - check_time).total_seconds() / 86400, 2),
         names=names,
         anchor=_describe(path[-1]) if path else None,
+        anchors=anchors,
+        self_signed=self_signed,
         chain=[
             {**_describe(certificate), "not_after": certificate.not_valid_after_utc.isoformat()}
             for certificate in chain
@@ -182,31 +193,55 @@ def _describe(certificate: x509.Certificate) -> dict[str, str]:
     }
 
 
-def _verify(
-    chain: Sequence[x509.Certificate], bundle: Bundle, check_time: datetime
-) -> tuple[Optional[str], list[x509.Certificate]]:
-    """Return the problem that OpenSSL reports, or None and the path from the certificate to the root."""
-    openssl_chain = [crypto.X509.from_cryptography(certificate) for certificate in chain]
-    context = crypto.X509StoreContext(bundle.store(check_time), openssl_chain[0], openssl_chain[1:])
+def _create_store(roots: Iterable[crypto.X509], check_time: datetime) -> crypto.X509Store:
+    store = crypto.X509Store()
+    for root in roots:
+        store.add_cert(root)
+    store.set_time(check_time)
+    return store
+
+
+def _is_self_signed(certificate: x509.Certificate) -> bool:
+    """Check the signature, because a cross-certificate can have the same subject and issuer."""
+    native = crypto.X509.from_cryptography(certificate)
+    store = _create_store([native], certificate.not_valid_before_utc + timedelta(seconds=1))
+    store.set_flags(crypto.X509StoreFlags.CHECK_SS_SIGNATURE | crypto.X509StoreFlags.IGNORE_CRITICAL)
     try:
-        return None, [certificate.to_cryptography() for certificate in context.get_verified_chain()]
+        crypto.X509StoreContext(store, native).verify_certificate()
+    except crypto.X509StoreContextError:
+        return False
+    return True
+
+
+def _find_path(
+    chain: Sequence[x509.Certificate],
+    roots: Mapping[str, crypto.X509],
+    source: str,
+    host: Optional[str],
+    check_time: datetime,
+) -> tuple[Optional[str], list[x509.Certificate]]:
+    """Return the problem that a client would report, or None and the path from the certificate to the root."""
+    native = [crypto.X509.from_cryptography(certificate) for certificate in chain]
+    context = crypto.X509StoreContext(_create_store(roots.values(), check_time), native[0], native[1:])
+    try:
+        path = [certificate.to_cryptography() for certificate in context.get_verified_chain()]
     except crypto.X509StoreContextError as error:
-        code, depth, message = error.errors[0], error.errors[1], str(error.errors[2])
-        return _explain_openssl_error(
-            int(code), int(depth), message, error.certificate.to_cryptography(), chain, bundle
-        ), []
+        return _explain_openssl_error(error, chain, roots.values(), source), []
+    if host is not None:
+        problem = find_weakness(path) or find_wrong_purpose(path)
+    else:
+        # Do not check the strength of a root by itself, so that a weak root can be replaced.
+        problem = find_weakness(path) if len(path) > 1 else None
+    return problem, [] if problem else path
 
 
 def _explain_openssl_error(
-    code: int,
-    depth: int,
-    message: str,
-    certificate: x509.Certificate,
-    chain: Sequence[x509.Certificate],
-    bundle: Bundle,
+    error: crypto.X509StoreContextError, chain: Sequence[x509.Certificate], roots: Iterable[crypto.X509], source: str
 ) -> str:
+    code, depth, message = int(error.errors[0]), int(error.errors[1]), str(error.errors[2])
+    certificate = error.certificate.to_cryptography()
     subject, issuer = certificate.subject.rfc4514_string(), certificate.issuer.rfc4514_string()
-    label = _describe_position(depth, certificate)
+    label = describe_position(depth, certificate)
     if code == _EXPIRED:
         return f"{label} expired on {certificate.not_valid_after_utc:%Y-%m-%d %H:%M} UTC. Renew it."
     if code == _NOT_YET_VALID:
@@ -215,105 +250,45 @@ def _explain_openssl_error(
             "of this host and of the CA."
         )
     if code == _SELF_SIGNED_LEAF:
-        return f"The certificate is self-signed and not in {bundle.source}."
+        return f"The certificate is self-signed and not in {source}."
     if code == _SELF_SIGNED_IN_CHAIN:
         return (
-            f"The certificate chains to the root {subject}, which is not in {bundle.source}. Distribute that root, or "
+            f"The certificate chains to the root {subject}, which is not in {source}. Distribute that root, or "
             "reissue the certificate."
         )
     if code in _UNABLE_TO_GET_ISSUER or code == _NO_ISSUER_CERT:
-        if any(candidate.subject == certificate.issuer for candidate in bundle.certificates):
+        namesakes = list(_find_by_subject(roots, certificate.issuer))
+        if any(_is_signed_by(certificate, root) for root in namesakes):
             return (
-                f"{issuer} is in {bundle.source} with a different key, so the CA was rebuilt. Distribute its "
+                f"{issuer} is in {source} with the same key, but the certificate names the serial number or the key "
+                "identifier of another root. Reissue the certificate."
+            )
+        if namesakes:
+            return (
+                f"{issuer} is in {source} with a different key, so the CA was rebuilt. Distribute its "
                 "new root, or reissue the certificate."
             )
         if len(chain) == 1 or any(candidate.subject == certificate.issuer for candidate in chain):
             return (
-                f"The issuer {issuer} is missing from the chain and from {bundle.source}. Add the intermediate to the "
+                f"The issuer {issuer} is missing from the chain and from {source}. Add the intermediate to the "
                 "server's certificate file, or distribute the root."
             )
-        return f"The chain ends at {issuer}, which is not in {bundle.source}."
+        return f"The chain ends at {issuer}, which is not in {source}."
     if code in _NOT_A_CA:
         return f"{label} signed another certificate, but is not a CA certificate. Reissue the chain from a CA."
     return f"{label} was rejected: {message} (OpenSSL error {code})."
 
 
-def _describe_position(depth: int, certificate: x509.Certificate) -> str:
-    if depth == 0:
-        return "The certificate"
-    return f"The certificate at depth {depth}, {certificate.subject.rfc4514_string()},"
+def _find_by_subject(roots: Iterable[crypto.X509], subject: x509.Name) -> Iterator[x509.Certificate]:
+    for root in roots:
+        with suppress(TypeError, ValueError, x509.InvalidVersion):
+            if (certificate := root.to_cryptography()).subject == subject:
+                yield certificate
 
 
-def _find_weakness(path: Sequence[x509.Certificate]) -> Optional[str]:
-    """Return the first weakness that clients reject, from leaf to root. The signature of the root is not checked."""
-    for depth, certificate in enumerate(path):
-        weakness = _check_key_strength(certificate) or (
-            "" if certificate is path[-1] else _check_signature_strength(certificate)
-        )
-        if weakness:
-            return (
-                f"{_describe_position(depth, certificate)} has a key or signature that is too weak ({weakness}). "
-                "Reissue it."
-            )
-    return None
-
-
-def _check_key_strength(certificate: x509.Certificate) -> str:
+def _is_signed_by(certificate: x509.Certificate, root: x509.Certificate) -> bool:
     try:
-        key = certificate.public_key()
-    except (UnsupportedAlgorithm, ValueError):
-        # cryptography cannot parse this key, but OpenSSL has already accepted it.
-        return ""
-    if isinstance(key, (rsa.RSAPublicKey, dsa.DSAPublicKey)) and key.key_size < _MIN_RSA_BITS:
-        return f"a key of {key.key_size} bits, the minimum is {_MIN_RSA_BITS}"
-    if isinstance(key, ec.EllipticCurvePublicKey) and key.key_size < _MIN_EC_BITS:
-        return f"a key of {key.key_size} bits, the minimum is {_MIN_EC_BITS} for EC keys"
-    return ""
-
-
-def _check_signature_strength(certificate: x509.Certificate) -> str:
-    try:
-        algorithm = certificate.signature_hash_algorithm
-    except UnsupportedAlgorithm:
-        return ""
-    return f"signed with {algorithm.name.upper()}" if algorithm and algorithm.name in _WEAK_HASHES else ""
-
-
-def _allows_servers(leaf: x509.Certificate) -> bool:
-    try:
-        allowed = leaf.extensions.get_extension_for_class(x509.ExtendedKeyUsage).value
-    except x509.ExtensionNotFound:
-        return True
-    return any(
-        usage in allowed for usage in (ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.ANY_EXTENDED_KEY_USAGE)
-    )
-
-
-def _get_alt_names(certificate: x509.Certificate) -> list[str]:
-    try:
-        alt_names = certificate.extensions.get_extension_for_class(x509.SubjectAlternativeName).value
-    except x509.ExtensionNotFound:
-        return []
-    addresses = [str(address) for address in alt_names.get_values_for_type(x509.IPAddress)]
-    return [*alt_names.get_values_for_type(x509.DNSName), *addresses]
-
-
-def _matches_host(host: str, certificate: x509.Certificate) -> bool:
-    """Match a host against the subject alternative names, as in RFC 6125.
-
-    Addresses must match exactly. Names are case-insensitive, and a wildcard matches only the first label.
-    """
-    names = _get_alt_names(certificate)
-    try:
-        address = ipaddress.ip_address(host)
-    except ValueError:
-        hostname = host.rstrip(".").lower()
-        return any(_name_matches(hostname, name.rstrip(".").lower()) for name in names)
-    return str(address) in names
-
-
-def _name_matches(hostname: str, name: str) -> bool:
-    if not name.startswith("*."):
-        return hostname == name
-    first, dot, rest = hostname.partition(".")
-    return bool(first) and bool(dot) and rest == name[2:] and "." in rest
+        certificate.verify_directly_issued_by(root)
+    except (InvalidSignature, UnsupportedAlgorithm, TypeError, ValueError):
+        return False
+    return True

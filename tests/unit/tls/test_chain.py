@@ -210,6 +210,7 @@ def test_host_name_matching(names: list[str], host: str, matches: bool) -> None:
     [
         ((), True),
         ((ExtendedKeyUsageOID.CLIENT_AUTH,), False),
+        ((ExtendedKeyUsageOID.ANY_EXTENDED_KEY_USAGE,), False),
         ((ExtendedKeyUsageOID.CODE_SIGNING, ExtendedKeyUsageOID.CLIENT_AUTH), False),
         ((ExtendedKeyUsageOID.CLIENT_AUTH, ExtendedKeyUsageOID.SERVER_AUTH), True),
     ],
@@ -224,9 +225,28 @@ def test_extended_key_usage_of_servers(usage: Sequence[x509.ObjectIdentifier], a
     assert verify_chain([cert.certificate], bundle).reason == ""
 
 
-def test_any_extended_key_usage_is_accepted() -> None:
-    cert = make_cert("x", ROOT, usage=[ExtendedKeyUsageOID.ANY_EXTENDED_KEY_USAGE])
-    assert verify_chain([cert.certificate], Bundle(ROOT.pem, "the bundle"), "www.example.com").chain_valid
+def test_each_root_with_the_same_key_verifies_against_a_bundle_of_both() -> None:
+    renewed = make_cert("Root", ca=True, key=ROOT.key)
+    for root in (ROOT, renewed):
+        verdict = verify_chain([root.certificate], Bundle(ROOT.pem + renewed.pem, "the bundle"))
+        assert (verdict.reason, verdict.self_signed, verdict.anchors) == ("", True, [verdict.fingerprint_sha256])
+
+
+def test_cross_certificate_with_the_name_of_its_issuer_is_not_a_root() -> None:
+    for cross in make_namesake_cross_certificates():
+        verdict = verify_chain([cross.certificate], Bundle(cross.pem, "the bundle"))
+        assert (verdict.self_signed, verdict.chain_valid) == (False, False)
+
+
+def make_namesake_cross_certificates() -> list[CertPair]:
+    """Return certificates that ROOT signed for another key of its name. In the second, even the key IDs are equal."""
+    return [make_cert("Root", ROOT, ca=True), sign_with_hash(REBUILT_ROOT, ROOT, "sha256")]
+
+
+def test_damaged_root_does_not_hide_the_other_roots() -> None:
+    bundle = Bundle(b"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n" + ROOT.pem, "x.pem")
+    assert verify_chain([VALID_LEAF.certificate, INTERMEDIATE.certificate], bundle).chain_valid
+    assert [problem.partition(" is damaged")[0] for problem in bundle.problems] == ["x.pem: Certificate 1"]
 
 
 def rsa_key(bits: int) -> rsa.RSAPrivateKey:

@@ -13,9 +13,10 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.endpoints import Endpoint, verify_endpoints
 from cryptography import x509
+from cryptography.hazmat.primitives import hashes
 from OpenSSL import SSL
 
-from .test_chain import INTERMEDIATE, ROOT, VALID_LEAF
+from .test_chain import DAY, INTERMEDIATE, NOW, ROOT, VALID_LEAF
 
 BUNDLE = Bundle(ROOT.pem, "the bundle")
 CHAIN = [VALID_LEAF.certificate, INTERMEDIATE.certificate]
@@ -99,3 +100,23 @@ def test_files(tmp_path: Path) -> None:
     assert "contains no PEM certificate" in fields[1]["reason"]
     assert "contains no PEM certificate" in fields[2]["reason"]
     assert "cannot be read: No such file" in fields[3]["reason"]
+
+
+ALT_NAMES, POLICIES = "2.5.29.17", "2.5.29.32"
+
+
+@pytest.mark.parametrize(
+    "extensions",
+    [[(ALT_NAMES, "300787050a00000101")], [(POLICIES, "ffff")], [(ALT_NAMES, "3003820161")] * 2],
+    ids=["address of five octets", "invalid policies", "two lists of names"],
+)
+def test_unreadable_certificate_does_not_hide_other_endpoints(extensions: list[tuple[str, str]]) -> None:
+    values = [x509.UnrecognizedExtension(x509.ObjectIdentifier(oid), bytes.fromhex(der)) for oid, der in extensions]
+    unchecked = [x509.Extension(value.oid, False, value) for value in values]
+    name, key = ROOT.certificate.subject, VALID_LEAF.key.public_key()
+    builder = x509.CertificateBuilder(name, VALID_LEAF.certificate.subject, key, 1, NOW - DAY, NOW + DAY, unchecked)
+    chains = {1: [builder.sign(ROOT.key, hashes.SHA256())], 2: CHAIN}
+    endpoints = [Endpoint("www.example.com", port) for port in chains]
+    bad, good = verify_endpoints(endpoints, [], BUNDLE, fetch_chain=lambda endpoint, _timeout: chains[endpoint.port])
+    assert "A certificate of www.example.com:1 cannot be parsed" in bad.to_dict(0)["reason"]
+    assert good.to_dict(0)["valid"]
