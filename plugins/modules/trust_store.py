@@ -15,6 +15,8 @@ description:
     application CA bundles. Verifies each change, and rolls back all changes if one fails.
   - Removes a trusted root only if O(endpoint_scan) proves that no server needs it.
   - Fails if a certificate is not a root or a new root has expired. Refuses to remove a certificate not in O(roots).
+requirements:
+  - openssl
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
@@ -185,7 +187,11 @@ from typing import Any
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import trust_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore import Keystore
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import check_endpoint_scan, parse_roots
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import (
+    check_endpoint_scan,
+    check_signatures,
+    parse_roots,
+)
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.store_files import BundleFile
 
 # File system root. Tests override this value.
@@ -229,11 +235,12 @@ def _update_trust_stores(module: SecurityDrModule) -> dict[str, Any]:
     options, now = module.params, datetime.now(timezone.utc)
     run, marker = module.run_program, options["reload_marker"]
     roots = parse_roots(options["roots"], now)
+    check_signatures(roots, run)
     system = trust_store.find_system_store(ROOT)
     store = trust_store.TrustStore(roots, system, run, options["system"], options["external_bundle"])
     keystores = [Keystore(run=run, keytool=options["keytool"], **entry) for entry in options["java_keystores"]]
     plan = store.plan([BundleFile.from_options(entry) for entry in options["bundles"]], keystores)
-    check_endpoint_scan(plan.roots_to_remove, options["endpoint_scan"], options["endpoint_scan_max_age"], now)
+    check_endpoint_scan(plan.roots_to_remove, options["endpoint_scan"], options["endpoint_scan_max_age"], now, roots)
     if plan.changed and not module.check_mode:
         store.apply(plan, marker or "")
     return {

@@ -13,7 +13,8 @@ import base64
 import hashlib
 import re
 import ssl
-from collections.abc import Iterable, Mapping, Sequence
+import tempfile
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime, timezone
 from typing import Any, NamedTuple
 
@@ -119,7 +120,8 @@ def _parse_root(name: str, content: str, present: bool, now: datetime) -> Root:
         )
     details: Mapping[str, Any] = authorities[0]
     subject, issuer = _format_name(details["subject"]), _format_name(details["issuer"])
-    if details["subject"] != details["issuer"]:
+    # A host may trust a certificate that is not a root, and it must be possible to remove that certificate.
+    if present and subject.casefold().split() != issuer.casefold().split():
         raise TlsError(
             f"{name}, {subject}, is not a root: {issuer} signed it. Provide the self-signed root of that chain."
         )
@@ -132,16 +134,45 @@ def _parse_root(name: str, content: str, present: bool, now: datetime) -> Root:
     return Root(name, root_pem, fingerprint, subject, not_after, present, not_after <= now)
 
 
+def check_signatures(roots: Iterable[Root], run: Callable[[Sequence[str]], tuple[int, str]]) -> None:
+    """Check that each root that must be present is signed by its own key. Raises TlsError.
+
+    A cross-certificate can have the same subject and issuer. The standard library cannot verify a signature, so `run`
+    runs openssl. It returns the exit code (127 if the program does not exist) and the output.
+    """
+    for root in (root for root in roots if root.present):
+        # Not through host/: the file is created exclusively with a random name, and contains only a public certificate.
+        with tempfile.NamedTemporaryFile(suffix=".pem") as file:
+            file.write(root.pem)
+            file.flush()
+            options = ["-check_ss_sig", "-no_check_time", "-ignore_critical", "-trusted", file.name]
+            code, output = run(["openssl", "verify", *options, file.name])
+        if code == 127:
+            raise TlsError(f"Cannot verify the signature of {root.name}: openssl is not on PATH. Install it.")
+        if code != 0:
+            answer = next((line for line in output.splitlines() if line.startswith("error")), output.strip())
+            raise TlsError(
+                f"{root.name}, {root.subject}, does not verify with its own key. openssl verify returned: {answer}. "
+                "Nothing was changed. If this is a cross-certificate, provide the self-signed root instead."
+            )
+
+
 def check_endpoint_scan(
-    roots_to_remove: Iterable[Root], endpoint_scan: Sequence[Mapping[str, Any]], max_age: float, now: datetime
+    roots_to_remove: Iterable[Root],
+    endpoint_scan: Sequence[Mapping[str, Any]],
+    max_age: float,
+    now: datetime,
+    listed_roots: Iterable[Root] = (),
 ) -> None:
-    """Check that no certificate in a recent endpoint scan chains to a root that is being removed.
+    """Check that no certificate in a recent endpoint scan needs a root that is being removed.
 
     Args:
         roots_to_remove: roots that are trusted and will be removed.
         endpoint_scan: scan results, which are the `certificates` returned by tls_endpoint_info.
         max_age: maximum age of the scan in seconds.
         now: the current time.
+        listed_roots: all roots in the options. A certificate does not need a root if it also verifies with one of these
+            that stays.
 
     Raises TlsError if a certificate needs one of the roots, or if the scan cannot rule that out.
     """
@@ -149,6 +180,7 @@ def check_endpoint_scan(
     if not names:
         return
     root_names = ", ".join(names.values())
+    remaining = {root.fingerprint for root in listed_roots if root.present}
     advice = (
         "Run tls_endpoint_info for all endpoints with a bundle of all roots, and pass its 'certificates' as "
         "endpoint_scan."
@@ -166,7 +198,7 @@ def check_endpoint_scan(
                 datetime.fromisoformat(result["checked_at"]),
             )
             age = abs((now - checked_at).total_seconds())
-            root_fingerprint = anchor["fingerprint_sha256"] if anchor else None
+            anchors = {anchor["fingerprint_sha256"], *result.get("anchors", ())} if anchor else set()
         except (KeyError, TypeError, ValueError) as error:
             raise TlsError(
                 f"The endpoint_scan option is not a tls_endpoint_info result: {type(error).__name__}, {error}. {advice}"
@@ -176,14 +208,15 @@ def check_endpoint_scan(
                 f"{name} was scanned at {checked_at:%Y-%m-%d %H:%M} UTC, which differs from this host's clock by "
                 f"{age:.0f} s. This exceeds endpoint_scan_max_age ({max_age:.0f} s). {advice}"
             )
-        if root_fingerprint is None:
+        if not anchors:
             raise TlsError(
                 f"The scan does not show which root {name} chains to: {result.get('reason') or 'no reason was given.'} "
                 f"{root_names} stays trusted. Fix this endpoint, or remove it from the scan if no client uses it."
             )
-        if root_fingerprint in names:
+        needed = [] if anchors & remaining else [names[key] for key in names if key in anchors]
+        if needed:
             raise TlsError(
-                f"{name} still chains to {names[root_fingerprint]}, so that root was not removed. Reissue the server's "
+                f"{name} still chains to {needed[0]}, so that root was not removed. Reissue the server's "
                 "certificate from the new root first."
             )
 

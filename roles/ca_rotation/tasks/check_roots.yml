@@ -45,6 +45,14 @@
   vars:
     __ca_rotation_first_root: "{{ __ca_rotation_root_check.certificates[0] }}"
 
+- name: Fail if the new root is not self-signed
+  ansible.builtin.assert:
+    that: __ca_rotation_root_check.certificates[-1].self_signed | default(true)
+    fail_msg: >-
+      {{ ca_rotation_new }} is not a root, because it is not signed by its own key. No host was changed. Provide the self-signed root instead of an
+      intermediate or a cross-certificate.
+    quiet: true
+
 - name: Fail if a root is invalid, except for an expired old root
   ansible.builtin.assert:
     that:

@@ -6,7 +6,7 @@
     # Pass only the fields that the module reads, so that the chains of all servers are not copied to each host.
     trust_store_endpoint_scan: >-
       {{ hostvars['localhost'].__ca_rotation_endpoint_scan.results | map(attribute='certificates') | flatten | map('dict2items')
-      | map('selectattr', 'key', 'in', ['name', 'anchor', 'checked_at', 'reason']) | map('items2dict') | list }}
+      | map('selectattr', 'key', 'in', ['name', 'anchor', 'anchors', 'checked_at', 'reason']) | map('items2dict') | list }}
     trust_store_roots: "{{ __ca_rotation_other_roots + __ca_rotation_final_roots }}"
     __ca_rotation_final_roots:
       - {name: "{{ ca_rotation_old }}", content: "{{ hostvars['localhost'].__ca_rotation_pem.old }}", state: absent}

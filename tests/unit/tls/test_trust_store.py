@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import keystore as java
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import trust_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle, verify_chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.errors import TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore import Keystore
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import (
@@ -27,7 +28,7 @@ from cryptography.hazmat.primitives import hashes
 from hypothesis import given
 from hypothesis import strategies as st
 from unit.modules.runner import Runner
-from unit.tls.test_chain import DAY, NOW, CertPair, make_cert
+from unit.tls.test_chain import DAY, NOW, CertPair, make_cert, make_namesake_cross_certificates
 
 OLD, NEW, DISTRIBUTION = (make_cert(name, ca=True) for name in ("Old", "New", "Distribution"))
 REBUILT = make_cert("Old", ca=True)
@@ -172,6 +173,16 @@ class TestEndpointScan:
 
     def test_endpoint_scan_without_the_old_root_passes(self) -> None:
         self.check(self.make_scan_result(NEW), self.make_scan_result(DISTRIBUTION))
+
+    def test_root_is_removed_if_a_listed_root_has_the_same_key(self) -> None:
+        renewed = make_cert("Old", ca=True, key=OLD.key)
+        for bundle in (OLD.pem + renewed.pem, renewed.pem + OLD.pem):
+            verdict = verify_chain([make_cert("www", OLD).certificate], Bundle(bundle, "the bundle"))
+            scan = [self.make_scan_result(None, **verdict.to_dict())]
+            check_endpoint_scan(self.roots_to_remove, scan, 3600, NOW, parse_roots([make_root("new", renewed)], NOW))
+            # The scan's bundle has the renewed root, but this host does not.
+            with pytest.raises(TlsError, match="still chains to old"):
+                check_endpoint_scan(self.roots_to_remove, scan, 3600, NOW, parse_roots([make_root("new", NEW)], NOW))
 
     def test_endpoint_scan_is_not_needed_without_a_removal(self) -> None:
         check_endpoint_scan([], [], 3600, NOW)
@@ -607,6 +618,12 @@ class TestModule:
         assert applied["changed_files"] == [str(host.anchors / "old.crt"), str(tmp_path / "app.pem")]
         assert applied["roots"][0]["fingerprint_sha256"] == fingerprint(OLD)
         assert (applied["diff"][0]["before"], applied["diff"][0]["after"]) == ("", OLD.pem.decode())
+
+    def test_cross_certificate_cannot_be_added_but_can_be_removed(self, module: Runner, host: Host) -> None:
+        for cross in make_namesake_cross_certificates():
+            assert "does not verify with its own key" in module.fails(roots=[make_root("cross", cross)])["msg"]
+            assert not list(host.anchors.iterdir())
+            assert not module(roots=[make_root("cross", cross, "absent")]).get("failed")
 
     def test_reload_marker_stays_until_it_is_removed(self, module: Runner, tmp_path: Path) -> None:
         marker = tmp_path / "reload"
