@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from ansible.errors import AnsibleConnectionFailure
 from ansible.plugins.action import ActionBase
 from ansible_collections.custodes.security_dr.plugins.filter.hide_secrets import hide_secrets
 from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import HIDDEN
@@ -37,14 +38,21 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         display.verbosity = display.log_verbosity = 0
         try:
             result = self._low_level_execute_command(command)
+        except AnsibleConnectionFailure as error:
+            # SSH reports the status 255 of a command as its own failure. A trace is recognized at the start of a line.
+            output = str(error).replace("via ssh: +", "via ssh:\n+", 1)
+            raise AnsibleConnectionFailure(_hide(output, command)) from None
         finally:
             display.verbosity, display.log_verbosity = levels
         if result["rc"] == 0:
             return {"changed": True, "rc": 0}
         # If SSH allocates a terminal, the errors of the command are in stdout.
         output = f"{result['stdout'].strip()}\n{result['stderr'].strip()}".strip()
-        # A shell repeats the command if it has a syntax error. A single word is only the name of a program.
-        output = hide_secrets(output.replace(command, HIDDEN) if " " in command else output, options)
-        reason = output[-_MAX_OUTPUT_LENGTH:] or "it printed no message."
+        reason = _hide(output, command)[-_MAX_OUTPUT_LENGTH:] or "it printed no message."
         message = f"The command failed with status {result['rc']}: {reason}"
         return {"changed": True, "failed": True, "rc": result["rc"], "msg": message}
+
+
+def _hide(output: str, command: str) -> str:
+    # A shell repeats the command if it has a syntax error. A single word is only the name of a program.
+    return hide_secrets(output.replace(command, HIDDEN) if " " in command else output, {"command": command})

@@ -8,6 +8,7 @@ A recovery records about eight steps. If this were a module, each step would add
 
 from __future__ import annotations
 
+import re
 from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
@@ -20,7 +21,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.host.files im
 from ansible_collections.custodes.security_dr.plugins.module_utils.options import empty_options
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery import cluster_lock, process, report
 from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.errors import RecoveryError
-from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import Redactor
+from ansible_collections.custodes.security_dr.plugins.module_utils.redaction import Redactor, hide_url
 from ansible_collections.custodes.security_dr.plugins.module_utils.vault import client as _client  # noqa: F401
 
 STATES = ["started", "locked", "step", "finished", "failed", "discarded", "unlocked"]
@@ -70,6 +71,7 @@ class ActionModule(ActionBase):  # type: ignore[misc]
         recovery = process.Recovery(Path(options["directory"]).absolute(), writes)
         try:
             if options["state"] == "started":
+                _refuse_credentials(options["nodes"])
                 return recovery.start(options["nodes"], now, options["lock_id"] or "")
             if options["state"] == "locked":
                 lock_args = [options[name] for name in ("holder", "nodes", "locks", "store", "force_unlock")]
@@ -84,8 +86,18 @@ class ActionModule(ActionBase):  # type: ignore[misc]
             if options["state"] == "discarded":
                 return recovery.discard(now)
             status = report.RECOVERED if options["state"] == "finished" else report.FAILED
+            options["problem"] = Redactor(None).text(options["problem"] or "")
             names = ("objective", "rpo_objective", "problem", "failed_task", "versions")
             details: dict[str, Any] = {name: options[name] if options[name] != "" else None for name in names}
             return recovery.end(report.RunResult(status, **details), now, options["logs"])
         except (RecoveryError, FileError) as error:
             return {"failed": True, "msg": Redactor(options).text(str(error)), "error_type": type(error).__name__}
+
+
+def _refuse_credentials(nodes: list[str]) -> None:
+    # The Vault modules also refuse these addresses, but only after the journal and the locks have stored them.
+    if invalid := [hide_url(node) for node in nodes if re.search(r"@|[?#].", node)]:
+        raise RecoveryError(
+            f"Cannot start the recovery: these addresses have a user name, a password or a query string: "
+            f"{', '.join(invalid)}. Nothing was changed. Set the address of each node to https://HOST:PORT."
+        )

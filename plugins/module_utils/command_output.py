@@ -14,6 +14,7 @@ from .redaction import HIDDEN, Redactor, hide_in_file
 def hide_in_output(output: str, options: object = None) -> str:
     """Return the output of a command without recognized secrets, and without the secrets that are inside `options`."""
     output = hide_arguments(Redactor(options).text(re.sub(patterns.COLOR, "", output)))
+    output = re.sub(patterns.TABLE_ROW, _hide_table_value, output)
     return hide_in_file(re.sub(patterns.REQUEST_PATH, rf"\1{HIDDEN}", output), is_message=True)
 
 
@@ -25,6 +26,10 @@ def hide_arguments(output: str) -> str:
         # Any argument of a traced command can be a secret, so only the name of the program stays.
         output = re.sub(patterns.SHELL_TRACE, rf"\1{HIDDEN}", output)
     return re.sub(patterns.PASSWORD_OPTION, _hide_password, output)
+
+
+def _hide_table_value(row: re.Match[str]) -> str:
+    return row[1] + HIDDEN if re.fullmatch(patterns.CONFIDENTIAL_NAME, row[2]) else row[0]
 
 
 def _hide_password(match: re.Match[str]) -> str:

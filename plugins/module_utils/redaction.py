@@ -265,7 +265,7 @@ def _hide_user_info(url: _Url) -> str:
 
 
 def _may_hold_secret(url: _Url) -> bool:
-    return bool(url.user_info or url.query.startswith("?") or looks_like_token(url.path))
+    return bool(url.user_info or url.query.startswith("?") or re.search(patterns.PATH_TOKEN, url.path))
 
 
 def _replace(text: str, replacements: Mapping[str, str]) -> str:
@@ -328,14 +328,14 @@ def _find_literal_secrets(path: tuple[str, ...], text: str) -> list[str]:
     if path[-2:-1] == ("params",) and _is_secret_parameter(path[-1], has_user=True):
         is_name = re.fullmatch(patterns.SECTION_NAME, f"{path[-1]}={text}") and not looks_like_token(text)
         return [] if is_name else [text]
-    if path[-1].endswith("_credential") and looks_like_token(text):
+    if path[-1].endswith("_credential") and (looks_like_token(text) or re.search(r"[^\w.-]", text)):
         return [text]  # The option holds the secret instead of its name.
     for header in (key for name, key in zip(path, path[1:]) if "header" in name.lower()):
         is_token = looks_like_token(text) and not re.search(patterns.ID_HEADER, header)
         if is_token or re.fullmatch(patterns.CONFIDENTIAL_NAME, header):
             return [] if path[-1] == "files" else [text]
     secrets = [secret for _span, secret in _find_assignments(text)] + re.findall(patterns.VAULT_TOKEN, text)
-    secrets += re.findall(patterns.DSN_PASSWORD, text)
+    secrets += re.findall(patterns.DSN_PASSWORD, text) + re.findall(patterns.PROXY_PASSWORD, text)
     secrets += _find_in_argument(text) if _COMMAND_OPTIONS.intersection(path) else []
     for url in _find_urls("proxy" if "proxies" in path else path[-1], text):
         user, colon, password = url.user_info[:-1].partition(":")
@@ -358,7 +358,7 @@ def _find_in_argument(text: str) -> Iterator[str]:
     passwords = map("".join, re.findall(patterns.PASSWORD_OPTION, text))
     yield from (password for password in passwords if not re.fullmatch(patterns.INDIRECT_VALUE, password))
     for url in _find_urls("", text):
-        yield from re.findall(patterns.TOKEN, url.path)
+        yield from re.findall(patterns.PATH_TOKEN, url.path)
     # No shell splits an argument, so characters such as & and ; belong to the value.
     match = re.fullmatch(r"""([\w.-]{1,80})=([^\s"']\S*)""", text)
     if (

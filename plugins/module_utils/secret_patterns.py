@@ -14,7 +14,7 @@ import re
 CONFIDENTIAL_NAME = (
     r"(?i)(?!cert_auth_private_key\Z)"  # This option holds a path.
     r"(?:.*[_.-])?(?:[^\W_]*password|passwd|pass|passphrase|pwd|secret[_-]id|[^\W_]*token|jwt|pin|"
-    r"credentials|authorization|cookie|cloud_auth|clientsecret|client_assertion|"
+    r"credentials|authorization|cookie|cloud_auth|clientsecret|client_assertion|oauth2-bearer|"
     # These are the credential headers of vendors.
     r"x-[\w-]{0,60}(?:key|auth)|x-honeycomb-team|uptrace-dsn|(?:app|application|license|subscription)-key|"
     # In an Alertmanager receiver, options such as url_secret hold the name of a secret.
@@ -31,11 +31,18 @@ URL = r"""\b[A-Za-z][A-Za-z0-9+.-]{0,20}://[^\s"'<>]+"""
 HOST = r"(?:[\w.-]*|\[[\w:.%]+\])(?::\d+)?"
 # Go's MySQL driver writes an address without a scheme: user:password@tcp(host).
 DSN_PASSWORD = r"(?<![\w.-])[\w.-]{1,80}:(\S{1,256})@(?:tcp|unix)\("  # noqa: S105 - a pattern
+# The address of a proxy needs no scheme either.
+PROXY_PASSWORD = r"""(?i)proxy[= ]["']?[\w.%-]{1,80}:(?!//|\$)(\S{1,256})@"""  # noqa: S105 - a pattern
 URL_OPTION = r"(?:.*_)?(?:urls?|uri|proxy|proxies|nodes|address|endpoint)"
 ORDINARY_SEGMENT = r"(?=.{0,15}\Z)[a-z._-]*\d{0,2}|\{\w+\}"
 TOKEN = (
     r"\bhv[sbr]\.[\w-]+|\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b"  # noqa: S105 - a pattern
     r"|(?<![A-Za-z0-9])(?=[A-Za-z]*\d)(?=\d*[A-Za-z])[A-Za-z0-9]{20,}"
+)
+# In the path of a URL, a token may contain - and _. The capital letters distinguish it from a name.
+PATH_TOKEN = (
+    r"(?<![\w-])(?=(?:[a-z\d_-]{0,40}[A-Z]){5})(?=[\w-]{0,64}[a-z][A-Z])(?=[\w-]{0,64}\d)[\w-]{32,}"
+    rf"|{TOKEN}"
 )
 # The tokens of OpenBao and of Vault before 1.10 have no hv. Their pattern is stricter, so that it matches no file name.
 # A token can also follow an escaped line break or an encoded equals sign.
@@ -80,7 +87,13 @@ LIST = r"\[(?!\])[^\]]*(?:.*\])?"
 BLOCK_START = r"[|>][\d+-]{0,2}[ \t]*\r?\n|\r?\n(?![ \t]*[\w.-]+:\s)"
 QUOTED_OR_INDIRECT = r"""["'{]|\\+"|\$(?:[{(]|[A-Z_]+\b)|%d/|(?:env|file)://|(?:null|true|false|\[\]),?(?!\S)"""
 # A value that matches is not a secret: it names a file or a variable, or begins a nested structure.
-INDIRECT_VALUE = r"""(?:[\\"']*\$|[%@{\[]).*|(~|\.\.?)?(/[\w.-]+)+|null|true|false"""
+# Base64 can also begin with a slash. It has many capital letters, and does not begin with a directory such as /run.
+INDIRECT_VALUE = (
+    r"""(?:[\\"']*\$|[%@{\[]).*|null|true|false"""
+    r"|(?!(?!/[a-z]{3,}/)(?=(?:[a-z\d/]{0,40}[A-Z]){5})[A-Za-z\d/]{20,}\Z)(~|\.\.?)?(/[\w.-]+)+"
+)
+# The vault and bao commands print a table of keys and values by default.
+TABLE_ROW = r"(?m)^([ \t]*([\w.-]{1,80})[ \t]{2,})\S[^\r\n]*"
 # The match ends before the value, so that the search also finds the inner assignment of Environment=TOKEN=value.
 ASSIGNMENT = r"""(?<![\w.-])([\w.-]{1,80})(?:(?:\\*["'])?[ \t]*[=:][ \t]*|(?<=\w)[ \t]+)"""
 # The meaning of a short option depends on the program: -p is also a port, or the beginning of -print.
@@ -88,6 +101,7 @@ ARGUMENTS = r"(?: +[^\s;|&]+){0,40}?"
 PASSWORD_OPTION = (
     rf"(?<![\w.-])(?:(?:mysql\w*|mariadb[\w-]*|7z[ar]?){ARGUMENTS} +(?:-p|(?='-p))|sshpass +-p *"
     rf"|(?:mongo\w*|(?:docker|podman|helm registry|oc|az) login){ARGUMENTS} +-p *"
+    rf"|aws{ARGUMENTS} +set +[\w.-]{{0,80}}(?:secret_access_key|session_token) +"
     rf"|(?:redis|valkey)-cli{ARGUMENTS} +-a +|ldap[a-z]+{ARGUMENTS} +-w *|(?:ipmitool|sqlcmd){ARGUMENTS} +-P *"
     rf"""|curl{ARGUMENTS} +-[fiksLSv]*[uU] *(?=\w)[^\s:]+:)(?:'(?:-p)?([^']*)'|"([^"]*)"|([^\s"']+))"""
 )

@@ -27,12 +27,16 @@ def extract_lines(rule: str, text: str) -> list[str]:
     """Return at most MAX_LINES lines that show the purpose of the content, or [] if it may contain secrets."""
     excerpt = _EXTRACTORS.get(rule, _extract_nothing)(commands.mask_private_keys(text))
     if rule in _COMMAND_RULES:
-        masked = [line if line.endswith("=…") else _mask_line(rule, line) for line in excerpt[:MAX_LINES]]
-        excerpt = masked + excerpt[MAX_LINES:]
+        if excerpt and _EXTRACTORS[rule] is not _extract_unit:  # The excerpt of a unit has no continuation lines.
+            # Join the lines after the selection, so that a comment or a variable cannot hide the next line.
+            excerpt = "\n".join(excerpt).replace(" \\\n", " ").replace("\\\n", " ").split("\n")
+        excerpt[:MAX_LINES] = [_mask_line(rule, line) for line in excerpt[:MAX_LINES]]
     return excerpt if len(excerpt) <= MAX_LINES else [*excerpt[:MAX_LINES], f"… {len(excerpt) - MAX_LINES} more lines"]
 
 
 def _mask_line(rule: str, line: str) -> str:
+    if (variable := _ASSIGNMENT.match(line)) and line == f"{variable[1]}…":
+        return line
     if len(line) > MAX_COMMAND_LENGTH:
         line = f"{line[:MAX_COMMAND_LENGTH].rpartition(' ')[0]} …"
     if rule != "persistence.sudoers":

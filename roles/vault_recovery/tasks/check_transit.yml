@@ -9,7 +9,8 @@
 - name: Fail if the transit cluster is unavailable
   ansible.builtin.fail:
     msg: >-
-      Cannot recover this cluster yet: its seal needs the transit cluster at {{ vault_recovery_transit_url }}
+      Cannot recover this cluster yet: its seal needs the transit cluster at
+      {{ vault_recovery_transit_url | custodes.security_dr.hide_secrets(options={'url': vault_recovery_transit_url}) }}
       ({{ __vault_recovery_transit.responses[0].problem | default('it is sealed or not initialized', true) }}). Nothing was changed.
       Recover or unseal the transit cluster first. Then start these nodes, and run the playbook again. If the nodes can reach
       the transit cluster but this controller cannot, set vault_recovery_transit_url to an empty string.

@@ -2,7 +2,7 @@
 - name: Unpack the archive and copy the program
   vars:
     __vault_server_has_credentials: "{{ {'url': __vault_server_archive} | custodes.security_dr.inline_secrets | length > 0 }}"
-    __vault_server_shown_archive: "{{ __vault_server_archive | custodes.security_dr.hide_secrets }}"
+    __vault_server_shown_archive: "{{ __vault_server_archive | custodes.security_dr.hide_secrets(options={'url': __vault_server_archive}) }}"
   block:
     - name: Create a temporary directory for the archive
       ansible.builtin.tempfile:
@@ -19,7 +19,7 @@
         # Ansible may fill this header with credentials from ~/.netrc. Do not send them to the target of a redirect.
         unredirected_headers: [Authorization]
       # The path or the query string of the URL may contain a token.
-      no_log: "{{ __vault_server_shown_archive != __vault_server_archive }}"
+      no_log: true
       register: __vault_server_download
       failed_when: false
       when: __vault_server_archive is match('https?://') and not __vault_server_has_credentials

@@ -53,6 +53,20 @@ def test_records_a_recovery_that_fails_and_continues(directory: str) -> None:
     assert not (Path(directory) / journals.JOURNAL_FILE).exists()
 
 
+@pytest.mark.parametrize("node", ["https://bob:Sesame@vault-1:8200", "https://vault-1:8200/?token=Sesame"])
+def test_refuses_a_node_with_credentials_before_it_writes(directory: str, node: str) -> None:
+    result = run_task(directory=directory, state="started", nodes=[*NODES, node])
+    assert "Sesame" not in str(result)
+    assert "vault-1:8200" in result["msg"]
+    assert not Path(directory).exists()
+
+
+def test_problem_has_no_password_of_a_url(directory: str) -> None:
+    run_task(directory=directory, state="started", nodes=NODES)
+    record = run_task(directory=directory, state="failed", problem="https://bob:Sesame@transit is sealed.")["record"]
+    assert record["problem"] == "https://(hidden)@transit is sealed."
+
+
 def test_check_mode_writes_nothing(directory: str) -> None:
     assert run_task(True, directory=directory, state="started", nodes=NODES)["changed"] is False
     run_task(True, directory=directory, state="step", step="Restore")
