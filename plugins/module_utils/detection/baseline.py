@@ -21,7 +21,7 @@ from .changes import Change, diff_items
 from .errors import DetectionError
 from .findings import Finding, create_finding
 from .inventory import Inventory, Item, Reader
-from .routes import is_permitted
+from .routes import ANY_UID, is_permitted
 from .rules import RULES
 from .scanners import accounts
 
@@ -196,7 +196,13 @@ def _find_payer(change: Change, reader: Reader) -> int:
     if item.rule == "schedule.at" and item.kind == "file":
         # On Debian, the spool belongs to the user daemon, but it holds the jobs of all users.
         return item.uid
-    return reader.find_payer(change.path.rpartition("/")[0]) or (0 if item.kind in ("link", "folder") else item.uid)
+    if user := reader.find_payer(change.path.rpartition("/")[0]):
+        return user
+    if item.rule != "persistence.setuid" and reader.is_public(change.path):
+        # Any user may have created a link here, or deleted the directory that showed who controlled the item.
+        return ANY_UID
+    is_new_owner = change.before is not None and change.before.uid != item.uid
+    return 0 if item.kind == "link" or (item.kind == "folder" and is_new_owner) else item.uid
 
 
 def _is_always_reported(path: str, item: Item) -> bool:

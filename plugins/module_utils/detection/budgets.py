@@ -61,6 +61,7 @@ class TextBudget:
         self._budget = Budget(MAX_TEXT_BYTES, 0)
 
     def spend(self, uid: int, text: str = "", extra: int = 0) -> None:
-        """Charge the escaped length of the text, plus `extra` bytes. Raises LimitExceededError."""
-        if uid and not self._budget.take(uid, len(ascii(text)) + extra):
+        """Charge the size of the text, escaped or in memory, plus `extra` bytes. Raises LimitExceededError."""
+        # One wide character makes Python store each character of the text in up to four bytes.
+        if uid and not self._budget.take(uid, max(len(ascii(text)), 0 if text.isascii() else 4 * len(text)) + extra):
             raise LimitExceededError("A user has too many or too long paths and links; the rest were not scanned.")

@@ -160,6 +160,15 @@ class Reader:
         """Return the first user who controls a path, or 0 for root."""
         return next(iter(self.find_users(path)), 0)
 
+    def is_public(self, path: str) -> bool:
+        """Return whether a path is below a directory such as /tmp. Call `find_payer` for its directory first."""
+        return path.startswith(tuple(self._resolver.public_directories))
+
+    def resolve_trusted_path(self, path: str) -> str:
+        """Return the resolved path, or the path itself if it contains a user's link. Raises OSError."""
+        real_path, route = self._resolver.resolve(path)
+        return path if route.linkers else real_path
+
     def _name_directory(self, path: str, real_path: str, route: Route) -> str:
         is_foreign = route.linkers and not route.linkers.issubset(self.find_users(real_path))
         return path if is_foreign else real_path

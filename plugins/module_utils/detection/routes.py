@@ -74,6 +74,8 @@ class Resolver:
         network_mounts = {path: kind for path, kind in mounts.items() if kind not in _KERNEL_FILE_SYSTEMS}
         self.skipped_directories = {**network_mounts, **{path.rstrip("/"): "" for path in skip}}
         self.kernel_directories = ("/proc/", "/sys/", *(f"{path}/" for path in mounts.keys() - network_mounts.keys()))
+        self.public_directories: set[str] = set()
+        """Root's directories in which every user can create entries, such as "/tmp/", among the resolved paths."""
         self._components: dict[str, tuple[str, Route]] = {}
         self._results: dict[str, tuple[str, Route]] = {}
         self._last_route = Route()
@@ -135,6 +137,8 @@ class Resolver:
         if route.users:
             self._budget.spend(route.payer, path + target)
         is_shared = stat.S_ISDIR(status.st_mode) and status.st_mode & 0o022 and not status.st_mode & stat.S_ISVTX
+        if stat.S_ISDIR(status.st_mode) and status.st_mode & stat.S_IWOTH and not status.st_uid:
+            self.public_directories.add(f"{path}/")
         uid = status.st_uid or (ANY_UID if is_shared else 0)
         self._components[path] = target, Route((uid,) if uid else ())
         return self._components[path]

@@ -28,8 +28,8 @@ MAX_PAUSE_SECONDS, MAX_PAUSES = 5.0, 3
 MAX_REFUSALS = 60
 """Maximum refused requests per destination in one delivery. This is enough to retry a refused batch event by event."""
 
-_SPLIT_BATCH_STATUSES = (400, 413, 422)
-"""Status codes that a single bad event in a batch can cause. Any other 4xx means that the URL or the token is wrong."""
+_WRONG_DESTINATION_STATUSES = (401, 404, 405, 407, 410)
+"""Status codes for a wrong URL or token. A single event can cause any other 4xx, such as 403 from a firewall."""
 
 
 class Options(NamedTuple):
@@ -201,7 +201,7 @@ class _Sender:
                 self._spool.acknowledge(destination.name, sent_entries)
             else:
                 refusals += 1
-                if status in _SPLIT_BATCH_STATUSES and len(batch) > 1:
+                if status not in _WRONG_DESTINATION_STATUSES and len(batch) > 1:
                     batches[:0] = [[event] for event in batch]
                 else:
                     self._spool.record_refusal(destination.name, sent_entries, status)

@@ -9,6 +9,7 @@ import json
 import os
 import signal
 import time
+import tracemalloc
 from pathlib import Path
 
 import pytest
@@ -49,6 +50,22 @@ def test_listeners_of_a_user_are_limited(tree: Tree) -> None:
         tree.socket("tcp", ("127.0.0.1", 10000 + inode), inode, uid=1000)
     tree.socket("tcp", ("127.0.0.1", 4444), 100)
     assert_limited(listeners.scan(tree.proc(), listeners.Options.from_config({}, "2026-01-01")))
+
+
+def test_processes_that_share_a_port_need_little_memory(tree: Tree, monkeypatch: pytest.MonkeyPatch) -> None:
+    owners = procfs.Owners({inode: str(inode) for inode in range(100, 600)}, False, False)
+    for inode in owners.pid_by_inode:
+        tree.socket("tcp", ("127.0.0.1", 4444), inode, uid=1000)
+    monkeypatch.setattr(procfs.Proc, "find_socket_owners", lambda *_arguments: owners)
+    monkeypatch.setattr(procfs.Proc, "read_link", lambda *_arguments: "/\U0001f600".ljust(4000, "a"))
+    monkeypatch.setattr(procfs.Proc, "read_uid", lambda *_arguments: 1000)
+    monkeypatch.setattr(procfs.Proc, "get_path_scope", lambda *_arguments: "")
+    tracemalloc.start()
+    try:
+        assert len(listeners.scan(tree.proc(), listeners.Options.from_config({}, "2026-01-01")).findings) == 1
+        assert tracemalloc.get_traced_memory()[1] < 6 * 2**20
+    finally:
+        tracemalloc.stop()
 
 
 def test_processes_of_a_user_are_limited(tree: Tree) -> None:

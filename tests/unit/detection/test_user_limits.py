@@ -235,3 +235,51 @@ def test_setuid_file_that_became_a_fifo_is_not_charged_to_root(tree: Tree) -> No
     found = inventory.Inventory({"/tmp/x": inventory.Item(persistence.SETUID, "fifo", "", 1000, 1000, 0)}, [], set())
     (finding,) = baseline.compare(baseline.Baseline({}, "", ""), found, tree.reader())
     assert finding.user == 1000
+
+
+@pytest.mark.parametrize("directory", ["/run/systemd/transient", "/run/user/1001/systemd/transient"])
+def test_timer_of_a_user_does_not_select_the_units_of_others(tree: Tree, directory: str) -> None:
+    os.chown(tree.directory("/run/user/1001"), 1001, 1001)
+    tree.file(f"{directory}/session-1.scope")
+    tree.file(f"{UNITS}/x.timer", "Unit=session-1.scope\nUnit=own.service")
+    tree.file(f"{UNITS}/own.service")
+    assert tree.paths("schedule.timer") == {f"{UNITS}/x.timer", f"{UNITS}/own.service"}
+
+
+def test_deleted_directory_of_a_user_is_not_charged_to_root(tree: Tree) -> None:
+    tree.directory("/tmp").chmod(0o1777)
+    tree.file("/opt/units/b.service")
+    tree.link("/tmp/x/a.service", "/etc/passwd")
+    tree.link("/tmp/x/a.wants", "/opt/units")
+    os.chown(tree.real_path("/tmp/x"), 1000, 1000)
+    tree.link(UNITS, "/tmp/x")
+    old = tree.scan_all().items
+    tree.real_path("/tmp/x").rename(tree.real_path("/tmp/y"))
+    tree.file("/tmp/shell", "x", 0o4755)
+    is_root = {finding.subject: not finding.user for finding in compare(tree, old).findings}
+    assert is_root == {"/tmp/x/a.service": False, "/tmp/x/a.wants/b.service": False, "/tmp/shell": True}
+
+
+def test_mode_of_a_home_is_not_charged_to_root(tree: Tree) -> None:
+    tree.link(UNITS, "/home/ada")
+    cron = tree.directory("/etc/cron.d")
+    old = tree.scan_all().items
+    tree.real_path("/home/ada").chmod(0o711)
+    os.chown(cron, 1000, 1000)
+    users = {finding.subject: finding.user for finding in compare(tree, old).findings}
+    assert users == {"/home/ada": 1000, "/etc/cron.d": 0}
+
+
+def test_home_that_is_a_link_of_a_user_discloses_no_file(tree: Tree) -> None:
+    tree.file("/etc/passwd", "app:x:1000:1000::/srv/app/current:/bin/sh\n")
+    tree.file("/backup/.config/systemd/user/a.service", "ExecStart=/private", 0o600)
+    os.chown(tree.link("/srv/app/current", "/backup").parent, 1000, 1000)
+    (finding,) = compare(tree, {}).findings
+    assert (finding.user, "lines" in finding.evidence) == (1000, False)
+
+
+def test_text_with_one_wide_character_is_charged_by_its_memory() -> None:
+    text = "a" * (budgets.MAX_TEXT_BYTES // 3)
+    budgets.TextBudget().spend(1000, text)
+    with pytest.raises(budgets.LimitExceededError):
+        budgets.TextBudget().spend(1000, f"{text}\U0001f600")

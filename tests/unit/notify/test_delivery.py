@@ -254,8 +254,9 @@ def test_event_that_all_destinations_refuse_is_dropped_and_reported(world: World
     assert world.calls == []
 
 
-def test_one_invalid_event_does_not_block_the_others(world: World) -> None:
-    world.replies["a"] = lambda ids: 400 if "e3" in ids else 200
+@pytest.mark.parametrize("status", [400, 403, 406])
+def test_one_invalid_event_does_not_block_the_others(world: World, status: int) -> None:
+    world.replies["a"] = lambda ids: status if "e3" in ids else 200
     assert get_counts(world.run(*[world.event() for _number in range(5)])) == (5, 0, 1, 0)
     assert sorted(world.accepted_ids["a"]) == ["e1", "e2", "e4", "e5"]
     assert world.accepted_ids["b"] == ["e3"]

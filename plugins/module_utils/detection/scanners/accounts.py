@@ -35,7 +35,7 @@ class Accounts(NamedTuple):
 
     Attributes:
         accounts: the accounts in the order of the passwd file.
-        homes: resolved paths of the existing home directories.
+        homes: paths of the existing home directories. A path is resolved unless it contains a user's link.
         read_errors: an inventory that contains only the unreadable locations.
     """
 
@@ -64,7 +64,7 @@ def read(reader: Reader) -> Accounts:
             )
             break
         try:
-            homes[reader.resolve_path(path)] = None
+            homes[reader.resolve_trusted_path(path)] = None
         except OSError as error:
             reader.record_error(inventory, path, error)
     return Accounts(accounts, list(homes), inventory)

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import fnmatch
 from collections.abc import Iterable, Mapping, Sequence
+from functools import lru_cache
 from typing import Any, NamedTuple, Optional, Union
 
 from ...errors import ConfigError
@@ -182,7 +183,8 @@ class _OwnerChecker:
         self._entries = [entry for entry in options.entries if entry.user is not None or entry.program is not None]
         self._blind_spots = blind_spots
         self._quota = Quota(blind_spots)
-        self._programs: dict[str, tuple[str, set[str]]] = {}
+        # The cache is small, because a user can start thousands of processes whose paths take 16 kB each.
+        self._get_program = lru_cache(maxsize=64)(self._inspect_process)
         self._evidence: dict[str, dict[str, Any]] = {}
         self._seen: set[tuple[str, ...]] = set()
 
@@ -239,15 +241,10 @@ class _OwnerChecker:
             key,
         )._replace(user=socket.uid)
 
-    def _get_program(self, pid: Optional[str]) -> tuple[str, set[str]]:
+    def _inspect_process(self, pid: Optional[str]) -> tuple[str, set[str]]:
         """Return the program (prefixed with its path scope), and the user's name and ID."""
         if pid is None:
             return "an unknown program", set()
-        if pid not in self._programs:
-            self._programs[pid] = self._inspect_process(pid)
-        return self._programs[pid]
-
-    def _inspect_process(self, pid: str) -> tuple[str, set[str]]:
         try:
             program, uid = self._proc.read_link(f"{pid}/exe"), self._proc.read_uid(pid)
         except (OSError, KeyError, IndexError):

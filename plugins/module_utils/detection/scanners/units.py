@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections import defaultdict
 from typing import NamedTuple
 
 from ..inventory import Inventory, Reader, empty_inventory
@@ -82,8 +83,10 @@ def scan(reader: Reader) -> Inventory:
                 unit_files.extend(_scan_subdirectory(reader, inventory, directory, entry, match["unit"], match["kind"]))
     timer_targets = _find_timer_targets(reader, inventory, unit_files)
     for file in unit_files:
-        belongs_to_timer = (
-            file.unit.endswith("timer") or file.unit in timer_targets or _get_template_name(file.unit) in timer_targets
+        # A user's timer must not select the units of others. Root, for example, has a transient unit for each login.
+        names = file.unit, _get_template_name(file.unit)
+        belongs_to_timer = file.unit.endswith("timer") or not (
+            timer_targets[0].isdisjoint(names) and timer_targets[reader.find_payer(file.directory)].isdisjoint(names)
         )
         if belongs_to_timer or not _TRANSIENT.match(file.directory):
             _add(reader, inventory, file, TIMER if belongs_to_timer else UNIT, visited)
@@ -117,17 +120,18 @@ def _scan_subdirectory(
     return [_UnitFile(entry, directory, entry.name, follow=False) for entry in entries]
 
 
-def _find_timer_targets(reader: Reader, inventory: Inventory, unit_files: list[_UnitFile]) -> set[str]:
-    """Return the names of the units that timers start: each Unit= value, and the service with the timer's name."""
-    timer_targets = set()
+def _find_timer_targets(reader: Reader, inventory: Inventory, unit_files: list[_UnitFile]) -> dict[int, set[str]]:
+    """Return the units that the timers of each user start: each Unit= value, and the service with the timer's name."""
+    timer_targets: dict[int, set[str]] = defaultdict(set)
     for file in unit_files:
         if not file.unit.endswith(".timer"):
             continue
-        timer_targets.add(f"{file.unit[: -len('.timer')]}.service")
+        names = [f"{file.unit[: -len('.timer')]}.service"]
         if file.follow:
             text = reader.read_text(inventory, f"{file.directory}/{file.entry.name}", _MAX_TIMER_BYTES, file.entry)
-            timer_targets.update(_UNIT.findall(text)[:_MAX_TIMER_TARGETS])
-    return timer_targets | {_get_template_name(name) for name in timer_targets}
+            names += _UNIT.findall(text)[:_MAX_TIMER_TARGETS]
+        timer_targets[reader.find_payer(file.directory)].update(names, map(_get_template_name, names))
+    return timer_targets
 
 
 def _get_template_name(name: str) -> str:
