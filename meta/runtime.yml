@@ -16,6 +16,7 @@ action_groups:
     - vault_raft_restore
     - vault_raft_snapshot
     - vault_recovery_login
+    - vault_recovery_marker
     - vault_recovery_postcheck
     - vault_recovery_preflight
     - vault_recovery_risk_info
@@ -38,6 +39,8 @@ plugin_routing:
     vault_raft_restore:
       action_plugin: custodes.security_dr.vault_cluster_info
     vault_raft_snapshot_find:
+      action_plugin: custodes.security_dr.vault_cluster_info
+    vault_recovery_marker:
       action_plugin: custodes.security_dr.vault_cluster_info
     vault_recovery_postcheck:
       action_plugin: custodes.security_dr.vault_cluster_info

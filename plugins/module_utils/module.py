@@ -67,6 +67,19 @@ CA_SPEC: dict[str, dict[str, Any]] = {
 }
 """Options of the modules that connect to a certificate authority, documented in doc_fragments/ca.py."""
 
+KUBERNETES_SPEC: dict[str, dict[str, Any]] = {
+    "kubeconfig": {"type": "path", "fallback": (env_fallback, ["K8S_AUTH_KUBECONFIG"])},
+    "context": {"type": "str", "fallback": (env_fallback, ["K8S_AUTH_CONTEXT"])},
+    "host": {"type": "str", "fallback": (env_fallback, ["K8S_AUTH_HOST"])},
+    "api_key": {"type": "str", "no_log": True, "fallback": (env_fallback, ["K8S_AUTH_API_KEY"])},
+    "ca_cert": {"type": "path", "fallback": (env_fallback, ["K8S_AUTH_SSL_CA_CERT"])},
+    "client_cert": {"type": "path", "fallback": (env_fallback, ["K8S_AUTH_CERT_FILE"])},
+    "client_key": {"type": "path", "no_log": False, "fallback": (env_fallback, ["K8S_AUTH_KEY_FILE"])},
+    "validate_certs": {"type": "bool", "fallback": (env_fallback, ["K8S_AUTH_VERIFY_SSL"])},
+    "proxy": {"type": "str", "no_log": True, "fallback": (env_fallback, ["K8S_AUTH_PROXY"])},
+}
+"""Options of the modules that connect to Kubernetes, documented in doc_fragments/kubernetes.py."""
+
 HTTP_SPEC: dict[str, dict[str, Any]] = {
     "ca_cert": {"type": "path"},
     "url_username": {"type": "str"},
@@ -120,7 +133,8 @@ class SecurityDrModule(AnsibleModule):  # type: ignore[misc]
         invocation = {"module_args": describe_options(self.argument_spec, params)}
         result = {**Redactor(params).result(kwargs), "invocation": invocation}
         # Do not escape the secrets that vault_secret_info returns to a task with no_log: they must stay unchanged.
-        super()._return_formatted(escape_result(result, keep="values" if self.hides_output else None))
+        keep = "values" if self.hides_output and params.get("values") else None
+        super()._return_formatted(escape_result(result, keep))
 
     def warn(self, warning: str, **kwargs: Any) -> None:
         """Report a warning, without control characters and without the secrets that are inside the options."""

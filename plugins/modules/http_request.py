@@ -146,6 +146,8 @@ def _send(options: Mapping[str, Any]) -> int:
             # A redirect would send the headers to another server.
             follow_redirects="none",
             decompress=False,
+            # An entry in ~/.netrc would replace the Authorization header.
+            use_netrc=False,
         ) as response:
             return int(response.status)
     except HTTPError as error:

@@ -108,8 +108,8 @@ leader:
   sample: https://vault-2:8200
 sealed:
   description:
-    - Whether the leader sealed itself because the snapshot has different Shamir keys. If so, unseal every node with
-      the key shares of the source cluster.
+    - Whether the leader sealed itself, because the snapshot has different Shamir keys or because the restore failed. If
+      so, unseal every node with the source cluster's key shares. See M(custodes.security_dr.vault_recovery_marker).
   returned: changed, not in check mode
   type: bool
   sample: false

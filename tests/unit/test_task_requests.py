@@ -15,7 +15,8 @@ from unit.test_skeleton import COLLECTION, MODULES, ROOT, fragments, tasks
 NEEDS_LOGIN = {
     "playbooks/snapshot_vault.yml": {"vault_raft_snapshot"},
     "playbooks/verify_drill_records.yml": {"drill_signature"},
-    "roles/ca_rotation/tasks/activate.yml": {"ca_issuer", "ca_issue_probe"},
+    "roles/ca_rotation/tasks/activate.yml": {"ca_issuer"},
+    "roles/ca_rotation/tasks/probe.yml": {"ca_issue_probe"},
     "roles/ca_rotation/tasks/prepare_vault_pki.yml": {"ca_issuer", "ca_issuer_info"},
     "roles/ca_rotation/tasks/recover.yml": {"ca_issuer_info"},
     "roles/ca_rotation/tasks/retire.yml": {"ca_issuer"},

@@ -83,8 +83,9 @@ def test_module_escapes_its_message_and_still_hides_secrets(capsys: pytest.Captu
 @pytest.mark.parametrize("no_log", [False, True])
 def test_module_escapes_its_whole_result_except_secret_values(no_log: bool, capsys: pytest.CaptureFixture[str]) -> None:
     kept = {"path": "/a\u00a0b\u3000ä", "content": "a\r\n\tb\n"}
-    with patch_module_args({"password": "hid\x1b\u00a0den", "_ansible_no_log": no_log}), pytest.raises(SystemExit):
-        SecurityDrModule({"password": {"no_log": True}}, vault=False).exit_json(
+    options = {"password": "hid\x1b\u00a0den", "values": True, "_ansible_no_log": no_log}
+    with patch_module_args(options), pytest.raises(SystemExit):
+        SecurityDrModule({"password": {"no_log": True}, "values": {"type": "bool"}}, vault=False).exit_json(
             nodes=[{"\x9b": ("\x1b[2J\r\u202e\ud800",)}], echo="hid\x1b\u00a0den", secrets=[{"values": "\x1b"}], **kept
         )
     result = json.loads(capsys.readouterr().out)

@@ -18,13 +18,15 @@ from typing import Any
 from ..host.ca_file import create_tls_context
 from ..host.deadline import finish_in_time
 from ..host.untrusted import DataError, load_json, parse_timestamp, read_response
-from ..redaction import hide_url
+from ..redaction import HIDDEN, hide_url
 from .errors import AlertingError
 
 Response = tuple[int, str]
 """An HTTP status and a body."""
 
 _MAX_RESPONSE_BYTES = 64 * 1024 * 1024
+_MIN_TOKEN_LENGTH = 12
+"""A shorter token is not replaced in a response, because it could match ordinary data."""
 _DATA = {
     "groups": [{"file": str, "rules": [{"name": str}]}],
     "activeTargets": [{"labels": {str: str}, "scrapeInterval": str}],
@@ -88,7 +90,7 @@ class Http:
         headers = self._headers if body is None else {**self._headers, "Content-Type": "application/json"}
         request = urllib.request.Request(self.url + path, content, method=method, headers=headers)  # noqa: S310
         try:
-            return finish_in_time(lambda: self._send(request), self._timeout)
+            status, text = finish_in_time(lambda: self._send(request), self._timeout)
         except (OSError, ValueError, HTTPException) as error:
             reason = getattr(error, "reason", None) or error
             # Hide the path and the query, because they may contain a secret.
@@ -97,6 +99,9 @@ class Http:
                 f"{self._server_name} is not responding at {safe_url}: {reason}. "
                 "Is it running, and is this its address?"
             ) from error
+        # Messages quote only the beginning of a response. A module cannot recognize a token that is cut off there.
+        token = self._headers.get("Authorization", "").partition(" ")[2].removeprefix("token=")
+        return status, text.replace(token, HIDDEN) if len(token) >= _MIN_TOKEN_LENGTH else text
 
     def _send(self, request: urllib.request.Request) -> Response:
         try:

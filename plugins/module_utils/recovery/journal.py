@@ -20,6 +20,9 @@ INIT_FILE = "init.json"
 The restore invalidates these credentials, and the file is removed when the recovery ends.
 """
 
+MARKER_FILE = "marker.json"
+"""Marker of the last restore. See marker.py."""
+
 ABANDONED_AFTER = timedelta(hours=24)
 """A journal older than this belongs to a previous incident and is not resumed."""
 
@@ -105,9 +108,9 @@ class Journal:
         self._write()
 
     def close(self) -> None:
-        """Remove the journal and the temporary cluster's keys. Raises FileError."""
+        """Remove the journal, the marker and the temporary cluster's keys. Raises FileError."""
         # Delete the key file only if this recovery created it.
-        for name in (JOURNAL_FILE, INIT_FILE) if self.data.get("initializing") else (JOURNAL_FILE,):
+        for name in (JOURNAL_FILE, MARKER_FILE, *([INIT_FILE] if self.data.get("initializing") else [])):
             path = self.directory / name
             try:
                 remove_file(path)

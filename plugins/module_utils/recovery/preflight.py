@@ -167,7 +167,7 @@ def plan(inputs: PlanInputs) -> Plan:
     check("every node responds", unreachable + removed, None, f"{len(nodes)} nodes")
     reachable = [node for node in nodes if node["reachable"]]
 
-    check(*check_version(reachable, manifest, inputs.allow_other_product))
+    check(*check_version(reachable, manifest, inputs.allow_other_product, newest_version))
     seals = [node["seal"] or {} for node in reachable]
     seal_types = {str(seal["type"]) for seal in seals if seal.get("type")}
     check(*check_seal(reachable, snapshot_seal))

@@ -41,8 +41,12 @@ class Check(NamedTuple):
     detail: str = ""
 
 
-def check_version(nodes: Nodes, manifest: Mapping[str, Any], allow_other_product: bool) -> Check:
-    """Check the product and its version. `allow_other_product` accepts a snapshot of the other product."""
+def check_version(nodes: Nodes, manifest: Mapping[str, Any], allow_other_product: bool, newest: Optional[str]) -> Check:
+    """Check the product and its version. `allow_other_product` accepts a snapshot of the other product.
+
+    `newest` is the highest version in the snapshot's passport. A node with a lower version is reported but not refused,
+    because the source cluster may have been downgraded.
+    """
     name = "every node runs the snapshot's product, at the same or a newer version"
     product, version = known_product(manifest), manifest.get("vault_version")
     source = f"{product or 'version'} {version or ''}".strip()
@@ -68,6 +72,8 @@ def check_version(nodes: Nodes, manifest: Mapping[str, Any], allow_other_product
         if node["version"] and parse_version(node["version"]) < parse_version(version)
     ]
     skip_reason = None if product else f"the snapshot is from version {version}, but its product is unknown"
+    if any(node["version"] and parse_version(node["version"]) < parse_version(newest) for node in nodes):
+        skip_reason = f"the manifest has version {version}, but the source cluster has also run version {newest}"
     return Check(name, problems, skip_reason if nodes else NO_ANSWER, source)
 
 

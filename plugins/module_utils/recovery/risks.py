@@ -223,14 +223,16 @@ def _check_leases(passport: Mapping[str, Any], expiry: Mapping[str, Any], taken_
     if leases:
         # A lease also ends when the token that created it expires, and the manifest does not record token expiry times.
         # So a snapshot older than LEASE_MARGIN stops the recovery even if no lease is known to be expired.
+        # A date in the future also stops the recovery, because the age is then unknown.
+        age = f"is {duration(max(0, now - taken_at))} old" if taken_at - now <= LEASE_MARGIN else "has an unknown age"
         yield Risk(
             "leases",
-            f"The snapshot is {duration(max(0, now - taken_at))} old and lacks all later lease renewals. The restored "
+            f"The snapshot {age} and lacks all later lease renewals. The restored "
             "cluster immediately revokes each expired lease and each lease of an expired token, even if an application "
             f"still uses the credentials. Leases that are expired or about to expire: {'; '.join(estimates)}. To keep "
             "the credentials valid, block the nodes' access to the databases and other target systems first "
             "(on every node: ip rule add to ADDRESS dport PORT prohibit).",
-            any_expired or now - taken_at > LEASE_MARGIN,
+            any_expired or abs(now - taken_at) > LEASE_MARGIN,
         )
 
 

@@ -221,14 +221,20 @@ class Upload:
             self.prune_problem = reason
             self.warnings.append(f"Cannot check the old snapshots in {self.label}: {reason}.")
 
-    def prune(self, now: datetime, own_names: Collection[str], forget: Callable[..., None] | None = None) -> None:
+    def prune(
+        self,
+        now: datetime,
+        own_names: Collection[str],
+        forget: Callable[..., None] | None = None,
+        newest: Collection[str] = (),
+    ) -> None:
         """Pass the names from `select_expired` to `forget`, then delete these snapshots. A failure is a warning."""
         try:
             with isolate_store(self.store):
                 self.entries = self.store.list_snapshots()
                 self.kept = len(self.entries)
                 if rule := self.destination.retention:
-                    expired = select_expired(self.store, self.entries, now, rule, own_names, self._warn_skipped)
+                    expired = select_expired(self.store, self.entries, now, rule, own_names, self._warn_skipped, newest)
                     if forget:
                         forget({entry.name for entry in expired})
                     for name in delete_snapshots(self.store, expired):

@@ -324,6 +324,15 @@ def _check_index(manifest: dict[str, Any] | None, info: SnapshotInfo) -> None:
         raise _RejectedError(f"its Raft index is {info.index}, but its manifest has {manifest['index']}")
 
 
+def _check_manifest(manifest: dict[str, Any] | None, info: SnapshotInfo) -> None:
+    if manifest is not None and manifest.get("sha256") != info.sha256:
+        raise _RejectedError(
+            f"it is a valid snapshot, but its manifest describes a different snapshot (sha256 {info.sha256}, "
+            f"expected {manifest.get('sha256')})"
+        )
+    _check_index(manifest, info)
+
+
 def _download_if_needed(fetched: FetchResult, check: bool) -> None:
     """Download the chosen copy unless the file already has the same content."""
     path, manifest = fetched.path, fetched.manifest
@@ -340,6 +349,7 @@ def _download_if_needed(fetched: FetchResult, check: bool) -> None:
         # Not through host/: this opens the null device.
         with Path(os.devnull).open("wb") as sink:
             fetched.info = _receive(fetched.copy, path, sink)
+        _check_manifest(manifest, fetched.info)
     if check or not fetched.changed:
         return
     if fetched.info is None:
@@ -357,12 +367,7 @@ def _download(copy: Copy, path: Path, manifest: dict[str, Any] | None) -> Snapsh
     try:
         with new_file(path) as file:
             info = _receive(copy, path, file)
-            if manifest is not None and manifest.get("sha256") != info.sha256:
-                raise _RejectedError(
-                    f"it is a valid snapshot, but its manifest describes a different snapshot (sha256 {info.sha256}, "
-                    f"expected {manifest.get('sha256')})"
-                )
-            _check_index(manifest, info)
+            _check_manifest(manifest, info)
             remove_stale_manifest(path, file)
     except FileError as error:
         raise _CannotWriteError(str(error)) from error

@@ -35,7 +35,7 @@ from .download import read_origin
 from .errors import SnapshotError, StoreError
 from .manifest import Origin, build_manifest
 from .settings import Settings
-from .state import MAX_OWN_SNAPSHOTS, State, load, save
+from .state import State, load, save
 
 
 @dataclass
@@ -203,7 +203,9 @@ class _Run:
             if upload.verified:
                 if self.report.ok:
                     own_names = set(self.state.own_snapshots[upload.label])
-                    upload.maintain(partial(upload.prune, self.started, own_names, partial(self._forget, upload.label)))
+                    newest = set(self.state.own_generations[upload.label].values())
+                    forget = partial(self._forget, upload.label)
+                    upload.maintain(partial(upload.prune, self.started, own_names, forget, newest))
                 upload.maintain(upload.report_generations)
 
     def _remember(self) -> None:
@@ -213,9 +215,7 @@ class _Run:
             return
         self.state.last_good = self.healthy_manifest
         for upload in verified:
-            stored = {entry.name for entry in upload.entries}
-            names = [earlier for earlier in self.state.own_snapshots.get(upload.label, ()) if earlier in stored]
-            self.state.own_snapshots[upload.label] = [*names, self.healthy_manifest["name"]][-MAX_OWN_SNAPSHOTS:]
+            self.state.remember(upload.label, self.healthy_manifest, {entry.name for entry in upload.entries})
         # A store can stall the pruning until the process is killed. If this fails, `record` reports it.
         with suppress(FileError):
             save(self.settings.state_directory, self.state)

@@ -25,6 +25,7 @@ def select_expired(
     rule: Retention,
     own_names: Collection[str],
     on_skip: Callable[[Copy, str], None],
+    newest: Collection[str] = (),
 ) -> list[StoredSnapshot]:
     """Return the snapshots to delete, oldest first. Keep a snapshot if its manifest cannot be read.
 
@@ -36,12 +37,14 @@ def select_expired(
         entries: all snapshots in the store, newest first.
         own_names: names of the valid snapshots that this host took, including the new one.
         on_skip: function that receives each copy with an unreadable manifest, and the reason.
+        newest: name of this host's newest snapshot of each key generation, from its state. Manifests may be forged.
 
     Raises:
         FileError: the store cannot be read.
     """
     generations = read_generations(Copy(store, entry) for entry in entries if rule.keep_key_generations)
     protected = set(generations.pop(None, ()))
+    protected.update(entry for entry in entries if rule.keep_key_generations and entry.name in newest)
     for snapshots in generations.values():
         protected.update([snapshots[0], *[entry for entry in snapshots if entry.name in own_names][:1]])
     # A forged manifest can cause a healthy snapshot of this host to be flagged.

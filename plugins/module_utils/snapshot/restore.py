@@ -16,6 +16,7 @@ from ..host.files import FileError
 from ..host.playbook_lock import is_alive
 from ..vault.audit import SERVER_CONFIG, read_declared_devices
 from ..vault.client import VaultClient
+from ..vault.cluster import read_settled_cluster
 from ..vault.errors import (
     VaultApiError,
     VaultAuthError,
@@ -43,8 +44,8 @@ class RestoreResult:
         leader: address of the node that received the snapshot.
         info: metadata of the snapshot.
         cluster_id: ID of the restored cluster, or None if the leader sealed itself.
-        sealed: whether the leader sealed itself, because the snapshot uses different Shamir keys. If so, unseal every
-            node with the key shares of the source cluster.
+        sealed: whether the leader sealed itself, because the snapshot uses different Shamir keys or because the restore
+            failed. Unseal every node with the key shares of the source cluster. See recovery/marker.py for the proof.
         seconds: duration of each step: verify, upload, reload.
     """
 
@@ -74,7 +75,12 @@ def verify_expected(path: Path, sha256: str | None) -> SnapshotInfo:
     return info
 
 
-def inspect_target(client: VaultClient, cluster_id: str | None = None, nodes: Sequence[VaultClient] = ()) -> NodeHealth:
+def inspect_target(
+    client: VaultClient,
+    cluster_id: str | None = None,
+    nodes: Sequence[VaultClient] = (),
+    sleep: Callable[[float], None] = time.sleep,
+) -> NodeHealth:
     """Check that a snapshot may be restored to the cluster, and return the state of its leader.
 
     Args:
@@ -83,10 +89,10 @@ def inspect_target(client: VaultClient, cluster_id: str | None = None, nodes: Se
             reports is used. On a cloned node, that address may still point to the source cluster.
 
     Raises:
-        VaultConfigError: it is another cluster, it does not use Raft storage, or none of the nodes is the leader.
+        VaultConfigError: it is another cluster, it does not use Raft storage, or not exactly one node is the leader.
         VaultError: there is no leader, or a request failed.
     """
-    leader = _find_leader(client, nodes) if nodes else client.for_leader()
+    leader = _find_leader(client, nodes, sleep) if nodes else client.for_leader()
     health = read_health(leader)
     if health.replication_problem:
         raise VaultConfigError(f"Cannot restore: {health.replication_problem}")
@@ -164,16 +170,39 @@ def _describe_read_timeout(leader: VaultClient) -> str:
     return ""
 
 
-def _find_leader(client: VaultClient, nodes: Sequence[VaultClient]) -> VaultClient:
-    for node in nodes:
-        if read_health(node).http_status == 200:
-            return client.for_node(node.connection.url)
+def _find_leader(client: VaultClient, nodes: Sequence[VaultClient], sleep: Callable[[float], None]) -> VaultClient:
+    distinct = {node.connection.url.rstrip("/"): node for node in reversed(nodes)}
+    state = read_settled_cluster(list(distinct.values())[::-1], sleep)
+    active = [node for node in state.nodes if node.http_status == 200]
+    leaders = [node.url for node in active if node.cluster_id == active[0].cluster_id]
+    if len(leaders) > 1:
+        raise VaultConfigError(
+            f"Cannot restore: several nodes report that they are the leader ({', '.join(leaders)}). No snapshot was "
+            "sent. List each node only once, and no load balancer. Find the leader with 'vault operator raft "
+            "list-peers', and stop any other node that reports that it is active."
+        )
+    if leaders:
+        return client.for_node(leaders[0])
+    state.check_config()
     raise VaultConfigError(
         f"Cannot restore: none of {', '.join(node.connection.url for node in nodes)} is the leader of its cluster. "
         f"{client.connection.url} reports the leader {client.leader_address()}. No snapshot was sent. List all nodes "
         "of the cluster in the nodes option. If the reported leader address belongs to another cluster, correct "
         "api_addr in the configuration of the leader."
     )
+
+
+def _check_same_cluster(leader: VaultClient, cluster_id: str | None) -> None:
+    # Read only sys/health, which has no rate limit by default. Other requests would use up the quota of the upload.
+    reported = None
+    with suppress(VaultError):
+        reported = VaultClient(leader.connection).status("sys/health")[1].get("cluster_id")
+    if cluster_id and reported and reported != cluster_id:
+        raise VaultConfigError(
+            f"Cannot restore: while the upload waited for a retry, {leader.connection.url} changed from the cluster "
+            f"{cluster_id} to {reported}. No snapshot was sent to that cluster, and no data was changed. Find out how "
+            "the node joined that cluster before the next run."
+        )
 
 
 def restore(
@@ -192,9 +221,9 @@ def restore(
     """Replace all data of the cluster with a snapshot. The upload is retried only if it was rate limited.
 
     Args:
-        cluster_id: expected ID of the target cluster. It is checked immediately before the upload.
+        cluster_id: expected ID of the target cluster. It is checked immediately before each upload.
         nodes: see `inspect_target`.
-        check: function that is called immediately before the upload. If it raises an error, the snapshot is not sent.
+        check: function that is called immediately before each upload. If it raises an error, the snapshot is not sent.
         sha256: expected checksum of the snapshot. If None, any valid snapshot is accepted.
         force: accept a snapshot with a different seal, such as one from another cluster.
         upload_timeout: seconds to wait for the response after the upload.
@@ -204,6 +233,13 @@ def restore(
         SnapshotError: the snapshot is invalid or was changed. No other data than the verified data was sent.
         VaultError: the restore failed before, during or after the upload. The message says when.
     """
+
+    def wait_for_retry(seconds: float) -> None:
+        sleep(seconds)
+        with before_upload():
+            _check_same_cluster(leader, cluster_id)
+            check()
+
     timestamps = [monotonic()]
     with before_upload():
         info = verify_expected(path, sha256)
@@ -212,11 +248,12 @@ def restore(
         with before_upload():
             file.hash_blocks()
             timestamps.append(monotonic())
-            before = inspect_target(client, cluster_id, nodes)
+            before = inspect_target(client, cluster_id, nodes, sleep)
             leader = client.for_node(before.url)
             check()
+        uploader = VaultClient(leader.connection, leader.token, wait_for_retry)
         try:
-            leader.upload(SNAPSHOT_API + ("-force" if force else ""), file, upload_timeout)
+            uploader.upload(SNAPSHOT_API + ("-force" if force else ""), file, upload_timeout)
         except VaultApiError as error:
             hint = _explain_seal_mismatch(before) if "snapshot-force" in " ".join(error.errors) else ""
             message = f"The leader refused the snapshot: {error}{hint}"
@@ -242,7 +279,7 @@ def restore(
     sleep(0.2)
     # Allow 30 seconds for an election, plus the time to load the data at 8 MB/s.
     standby_timeout = 30 + info.state_size / 8e6
-    sealed = _wait_reloaded(anonymous_client, before, reload_timeout, standby_timeout, sleep, monotonic)
+    sealed = _wait_reloaded(anonymous_client, before, info.index, reload_timeout, standby_timeout, sleep, monotonic)
     timestamps.append(monotonic())
     seconds = {
         step: round(end - start, 3)
@@ -255,6 +292,7 @@ def restore(
 def _wait_reloaded(
     leader: VaultClient,
     before: NodeHealth,
+    snapshot_index: int,
     timeout: float,
     standby_timeout: float,
     sleep: Callable[[float], None],
@@ -290,7 +328,7 @@ def _wait_reloaded(
             return True
         if not health.reachable:
             problem = (health.problem or problem).rstrip(".")
-        elif _has_reloaded(health, before):
+        elif _has_reloaded(health, max(before.raft_applied_index or 0, snapshot_index - 1)):
             return False
         else:
             problem = f"it is {health.state}, raft index {health.raft_applied_index}"
@@ -318,9 +356,9 @@ def _wait_reloaded(
     )
 
 
-def _has_reloaded(health: NodeHealth, before: NodeHealth) -> bool:
+def _has_reloaded(health: NodeHealth, old_index: int) -> bool:
     # Also require a response from sys/leader (is_leader). OpenBao 2.7.2 returns 200 for sys/health during the restore.
     # If it then seals itself, only sys/leader fails.
     if health.http_status != 200 or health.is_leader is None:
         return False
-    return health.raft_applied_index is None or health.raft_applied_index > (before.raft_applied_index or 0)
+    return health.raft_applied_index is None or health.raft_applied_index > old_index

@@ -29,6 +29,7 @@ class State:
         last_good: manifest of the last snapshot that was valid, or was flagged only because of a manifest in a store.
         last_snapshot: manifest of the last complete snapshot.
         own_snapshots: names of the valid snapshots that this host stored, oldest first, by destination label.
+        own_generations: name of the newest of these snapshots, by destination label and key generation.
     """
 
     last_success: float | None = None
@@ -37,6 +38,15 @@ class State:
     last_good: dict[str, Any] | None = None
     last_snapshot: dict[str, Any] | None = None
     own_snapshots: dict[str, list[str]] = field(default_factory=dict)
+    own_generations: dict[str, dict[str, str]] = field(default_factory=dict)
+
+    def remember(self, label: str, manifest: dict[str, Any], stored: set[str]) -> None:
+        """Add a snapshot that this host stored in a destination. Forget earlier snapshots that are not in `stored`."""
+        names = [earlier for earlier in self.own_snapshots.get(label, ()) if earlier in stored]
+        self.own_snapshots[label] = [*names, manifest["name"]][-MAX_OWN_SNAPSHOTS:]
+        own_names = set(self.own_snapshots[label])
+        newest = {**self.own_generations.get(label, {}), manifest["passport"]["key_generation"]: manifest["name"]}
+        self.own_generations[label] = {key: name for key, name in newest.items() if key and name in own_names}
 
     def read_back_is_due(self, every: int) -> bool:
         """Return whether this run downloads all copies for verification. Always False if `every` is 0."""
@@ -52,6 +62,7 @@ def load(directory: Path) -> State:
         state = State(**fields)
         check_types(state.runs_since_read_back, int, "runs_since_read_back")
         check_types(state.own_snapshots, {str: [str]}, "own_snapshots")
+        check_types(state.own_generations, {str: {str: str}}, "own_generations")
         for manifest in (state.last_good, state.last_snapshot):
             check_fields(manifest or {}, path)
         return state

@@ -384,7 +384,7 @@ class VaultClient:
             body: open binary file. Its size is the Content-Length.
             timeout: seconds to wait for the response after the upload.
         """
-        self._transport.send("POST", f"/v1/{path}", data=body, timeout=(UPLOAD_STALL_TIMEOUT, timeout))
+        self.request("POST", path, data=body, timeout=(UPLOAD_STALL_TIMEOUT, timeout))
 
     def logout(self) -> None:
         """Revoke the token if this client created it with a login. Errors are ignored: the token expires anyway."""

@@ -24,13 +24,20 @@
   delay: 1
   failed_when: false
 
-- name: Check whether the DR cluster accepts the drill's temporary root token
-  custodes.security_dr.vault_cluster_info:
-    nodes: "{{ __dr_drill_vault_nodes[:1] }}"
-    token: "{{ (__dr_drill_init | default('{}', true) | from_json).root_token | default('none') }}"
+# A node returns the autopilot state only for a valid token. One node cannot answer for the others, because it may be compromised.
+- name: Check whether each DR node accepts the drill's temporary root token
+  custodes.security_dr.vault_health_info:
+    url: "{{ item }}"
+    token: "{{ __dr_drill_temporary_token }}"
+  loop: "{{ __dr_drill_other_nodes if __dr_drill_temporary_token | length > 0 else [] }}"
   vars:
+    __dr_drill_temporary_token: "{{ (__dr_drill_init | default('{}', true) | from_json).root_token | default('', true) }}"
     __dr_drill_init: "{{ lookup('ansible.builtin.file', __dr_drill_directory ~ '/' ~ __dr_drill_saved_state.recovery ~ '/init.json', errors='ignore') }}"
   register: __dr_drill_temporary_cluster
+  # Nodes that were just started have to elect a leader first.
+  until: __dr_drill_temporary_cluster.autopilot | default(none) is not none
+  retries: 10
+  delay: 1
   no_log: true
   failed_when: false
 

@@ -3,12 +3,12 @@
 - name: Record that the snapshot was not restored
   custodes.security_dr.vault_recovery_record:
     state: step
-    step: The restore did not start
+    step: "The restore {{ 'did not start' if __vault_recovery_restored.cluster_unchanged | default(false) else 'did not replace the data' }}"
     directory: "{{ __vault_recovery_directory }}"
     facts:
       restore: null
       snapshot: null
-  when: __vault_recovery_restored.cluster_unchanged | default(false)
+  when: __vault_recovery_restored.cluster_unchanged | default(false) or __vault_recovery_marker.error_type | default('') == 'RecoveryError'
 
 # If a task fails after the restore, its error may be only a symptom. The state of each node shows the cause.
 # Messages can quote a store or a server, so the searches in this file may only select diagnostics.

@@ -18,6 +18,13 @@
     - __vault_recovery_plan.product == 'OpenBao' and not vault_recovery_allow_audit_removal | bool
     - "'audit' in __vault_recovery_chosen_snapshot.key_counts"
 
+- name: Create a marker that only a successful restore removes
+  custodes.security_dr.vault_recovery_marker:
+    state: created
+    directory: "{{ __vault_recovery_directory }}"
+    nodes: "{{ __vault_recovery_restore_nodes }}"
+    token: "{{ __vault_recovery_restore_token }}"
+
 # This journal entry is written before the restore starts, because a later run must know that the restore may have
 # happened.
 - name: Record the start of the restore

@@ -49,6 +49,10 @@
       register: __vault_recovery_canaries
       failed_when: false
 
+    # The previous task has waited for the cluster. If the restore failed, that task's result describes the previous data.
+    - name: Check the marker of the restore
+      ansible.builtin.import_tasks: check_marker.yml
+
     - name: Fail if the login was refused
       ansible.builtin.fail:
         msg: >-
@@ -70,6 +74,10 @@
         wait_timeout: "{{ vault_recovery_wait_timeout }}"
       register: __vault_recovery_canaries_retry
       when: __vault_recovery_read_failed
+
+    - name: Check the marker again if the first check had no result
+      ansible.builtin.include_tasks: check_marker.yml
+      when: __vault_recovery_marker.problem | default('') | length > 0
 
     - name: Fail if a node serves outdated data
       ansible.builtin.fail:
@@ -128,7 +136,9 @@
           postcheck:
             problems: "{{ __vault_recovery_postcheck.problems | default([]) }}"
             leases: "{{ __vault_recovery_postcheck.leases | default([]) }}"
-            unchecked: "{{ __vault_recovery_postcheck.unchecked | default(['all dependencies: ' ~ __vault_recovery_postcheck.msg | default('')]) }}"
+            unchecked: >-
+              {{ (['whether the restore replaced the data (' ~ __vault_recovery_marker.problem ~ ')'] if __vault_recovery_marker.problem | default('') else [])
+              + __vault_recovery_postcheck.unchecked | default(['all dependencies: ' ~ __vault_recovery_postcheck.msg | default('')]) }}
 
     - name: Wait until the cluster tolerates the loss of a node
       custodes.security_dr.vault_cluster_info:

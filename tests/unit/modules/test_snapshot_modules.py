@@ -155,7 +155,7 @@ class TestRestore:
 
         def reload(_request: RecordedRequest) -> Answer:
             cluster.clear("GET", "sys/leader", URL)
-            cluster.on("GET", "sys/leader", {"is_self": True, "leader_address": URL, "raft_applied_index": 90})
+            cluster.on("GET", "sys/leader", {"is_self": True, "leader_address": URL, "raft_applied_index": 4712})
             return Answer(204)
 
         for api in (API, f"{API}-force"):

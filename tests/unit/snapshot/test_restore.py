@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -69,7 +70,7 @@ def cluster(vault: FakeVault) -> FakeVault:
 
 
 def simulate_reload(vault: FakeVault) -> Answer:
-    set_leader_index(vault, 90)
+    set_leader_index(vault, 4712)
     return Answer(204)
 
 
@@ -153,6 +154,19 @@ class TestPreconditions:
         assert inspect_target(vault.client(), HEALTH["cluster_id"], [vault.client()]).url == URL
         assert {request.node for request in vault.seen} == {URL}
 
+    def test_does_not_send_while_two_nodes_are_active(self, cluster: FakeVault, path: Path, clock: Clock) -> None:
+        node(cluster, URL, 200)
+        nodes = [cluster.client(URL), cluster.client(OTHER)]
+        with pytest.raises(VaultConfigError, match="several nodes report that they are the leader") as caught:
+            restore(cluster.client(OTHER, TOKEN), path, True, 600.0, 5.0, clock.sleep, clock.monotonic, nodes=nodes)
+        assert caught.value.fields == {"cluster_unchanged": True}
+        assert not cluster.sent("POST", FORCE_API)
+
+    def test_waits_for_the_previous_leader_to_step_down(self, cluster: FakeVault) -> None:
+        node(cluster, URL, 200)
+        nodes = [cluster.client(URL), cluster.client(OTHER), cluster.client(OTHER + "/")]
+        assert inspect_target(nodes[0], None, nodes, lambda _seconds: node(cluster, URL, 429)).url == OTHER
+
     def test_refuses_other_storage_backends(self, vault: FakeVault) -> None:
         node(vault, URL, 200, storage_type="consul")
         with pytest.raises(VaultConfigError, match="uses the storage 'consul', not Raft"):
@@ -206,6 +220,32 @@ class TestUpload:
             send(cluster, path, clock)
         assert "set force" not in str(caught.value)
 
+    def test_page_of_a_proxy_is_not_a_restore(self, cluster: FakeVault, path: Path, clock: Clock) -> None:
+        def reject(_request: RecordedRequest) -> Answer:
+            simulate_reload(cluster)  # Other clients' writes also raise the index.
+            return Answer(200, b"<html>Request rejected</html>")
+
+        cluster.clear("POST", FORCE_API, OTHER).on("POST", FORCE_API, call=reject, at=OTHER)
+        with pytest.raises(VaultUnreachableError, match="without a Vault JSON body"):
+            send(cluster, path, clock)
+
+    @pytest.mark.parametrize("change", ["nothing", "cluster", "lock"])
+    def test_checks_again_after_a_rate_limit(self, cluster: FakeVault, path: Path, clock: Clock, change: str) -> None:
+        def limit(_request: RecordedRequest) -> Answer:
+            node(cluster, OTHER, 200, cluster_id="another" if change == "cluster" else HEALTH["cluster_id"])
+            return Answer(429, errors(), {"Retry-After": "1"})
+
+        def check() -> None:
+            if change == "lock" and cluster.sent("POST", FORCE_API):
+                raise FileError("the run has ended")
+
+        cluster.clear("POST", FORCE_API, OTHER).on("POST", FORCE_API, call=limit, at=OTHER)
+        cluster.on("POST", FORCE_API, call=lambda _request: simulate_reload(cluster), at=OTHER)
+        client = cluster.client(token=TOKEN, retries=2)
+        with nullcontext() if change == "nothing" else pytest.raises((VaultConfigError, FileError)):
+            restore(client, path, True, 600.0, 5.0, clock.sleep, clock.monotonic, HEALTH["cluster_id"], check=check)
+        assert len(cluster.sent("POST", FORCE_API)) == (2 if change == "nothing" else 1)
+
     def test_fails_without_permission(self, cluster: FakeVault, path: Path, clock: Clock) -> None:
         cluster.clear("POST", FORCE_API, OTHER).on("POST", FORCE_API, errors("permission denied"), 403, at=OTHER)
         with pytest.raises(VaultPermissionError):
@@ -242,7 +282,7 @@ class TestReload:
             self.health(cluster, 200, 50),
             refused(),
             self.health(cluster, 429, 50, is_self=False),
-            self.health(cluster, 200, 51),
+            self.health(cluster, 200, 4712),
         )
         result = send(cluster, path, clock)
         assert clock.slept == [0.2, *[0.1] * 3]
@@ -277,7 +317,7 @@ class TestReload:
 
     @pytest.mark.parametrize(
         ("last", "reported"),
-        [(50, "it is active, raft index 50"), (None, "connection refused")],
+        [(50, "it is active, raft index 50"), (51, "raft index 51"), (None, "connection refused")],
     )
     def test_fails_after_the_timeout(
         self, cluster: FakeVault, path: Path, clock: Clock, last: int | None, reported: str
@@ -290,7 +330,9 @@ class TestReload:
         assert sum(clock.slept[1:]) == pytest.approx(5.0, abs=0.11)
 
     def test_waits_for_a_leader_that_is_not_active_yet(self, cluster: FakeVault, path: Path, clock: Clock) -> None:
-        self.answers_after_upload(cluster, self.health(cluster, 429, 50, is_self=False), self.health(cluster, 200, 51))
+        self.answers_after_upload(
+            cluster, self.health(cluster, 429, 50, is_self=False), self.health(cluster, 200, 4712)
+        )
         assert send(cluster, path, clock).sealed is False
 
     def test_fails_if_another_node_becomes_the_leader(self, cluster: FakeVault, path: Path, clock: Clock) -> None:

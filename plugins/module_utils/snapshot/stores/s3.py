@@ -7,12 +7,13 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from datetime import datetime, timedelta, timezone
 from io import BytesIO
 from typing import Any
 from urllib.parse import quote, urlencode
 
+from ...host.deadline import SlowResponseError, finish_in_time
 from ...times import seconds_until
 from ..errors import ManifestError, StoreError
 from ..manifest import MAX_LENGTH, parse_manifest
@@ -188,15 +189,22 @@ class S3Store:
             if error.code == "InvalidObjectState":
                 raise ArchivedManifestError(str(error), error.code, error.status, recognized=True) from None
             raise
-        data = bytearray()
+
+        def read() -> bytes:
+            data = bytearray()
+            with closing(body):
+                for chunk in self._bucket.chunks(body, action, _CHUNK):
+                    data += chunk
+                    if len(data) > MAX_LENGTH:
+                        break
+            return bytes(data)
+
+        # The size limit does not end a response with endless chunk trailers, and they count as progress.
         try:
-            for chunk in self._bucket.chunks(body, action, _CHUNK):
-                data += chunk
-                if len(data) > MAX_LENGTH:
-                    break
-        finally:
-            body.close()
-        return parse_manifest(bytes(data), f"{self.label}/{name}{MANIFEST_SUFFIX}")
+            content = finish_in_time(read, self._bucket.timeout)
+        except SlowResponseError as error:
+            raise self._bucket.invalid_response(action, "get_object", str(error)) from None
+        return parse_manifest(content, f"{self.label}/{name}{MANIFEST_SUFFIX}")
 
     def list_locks(self) -> list[str]:
         prefix = self._bucket.prefix + LOCK.partition("{")[0]

@@ -54,6 +54,7 @@ _KMS_KEY_ERRORS = {"KMS.DisabledException", "KMS.NotFoundException", "KMS.KMSInv
 _THROTTLING_ERRORS = {"SlowDown", "Throttling", "RequestLimitExceeded", "TooManyRequests", "KMS.ThrottlingException"}
 _PARSER_ERRORS = (ValueError, ArithmeticError, TypeError, LookupError, AttributeError)
 _MAX_MESSAGE_LENGTH = 500
+_MAX_TIMESTAMP_LENGTH = 64
 _HEAD_CODES = {"403": "AccessDenied", "Forbidden": "AccessDenied", "404": "NoSuchKey", "301": "PermanentRedirect"}
 """Error codes for responses to HEAD requests, which have no body with a code."""
 
@@ -202,6 +203,9 @@ def timestamp(value: Any) -> datetime:
     """
     from botocore.utils import parse_timestamp  # noqa: PLC0415 - as above
 
+    # dateutil takes quadratic time for a long number, and blocks all threads meanwhile, so no deadline would apply.
+    if isinstance(value, str) and len(value) > _MAX_TIMESTAMP_LENGTH:
+        raise ValueError(f"a timestamp is longer than {_MAX_TIMESTAMP_LENGTH} characters")
     # S3's XML has ISO 8601 times with Z. Before Python 3.11, fromisoformat does not support Z.
     if isinstance(value, str) and value.endswith("Z"):
         with suppress(ValueError):
@@ -217,6 +221,7 @@ class Bucket:
         options: Options of the destination.
         label: ``s3://bucket/prefix``.
         prefix: Prefix of the keys. It ends with a slash unless it is empty.
+        timeout: Read timeout in seconds.
     """
 
     def __init__(self, options: Mapping[str, Any], client: Any = None) -> None:
@@ -226,9 +231,8 @@ class Bucket:
         prefix = str(options.get("prefix") or "").strip("/")
         self.prefix = f"{prefix}/" if prefix else ""
         timeout, retries = options.get("timeout"), options.get("retries")
-        self._client = client or make_client(
-            options, TIMEOUT if timeout is None else timeout, RETRIES if retries is None else retries
-        )
+        self.timeout: int = TIMEOUT if timeout is None else timeout
+        self._client = client or make_client(options, self.timeout, RETRIES if retries is None else retries)
 
     def without_retries(self) -> Bucket:
         """Return the same bucket with a short timeout and without retries."""

@@ -1,0 +1,73 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test that a recovery succeeds only if the restore replaced the data, or reports that this is not known."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+from ansible.parsing.dataloader import DataLoader
+from ansible.template import Templar
+from ansible_collections.custodes.security_dr.plugins.module_utils.recovery.marker import TTL, check_marker
+from unit.modules.runner import Runner, for_vault
+from unit.recovery.test_replaced_files import load
+from unit.vault.fake import OTHER, URL, Answer, FakeVault, errors, node
+
+LOOKUP, WRAP, PEERS = "sys/wrapping/lookup", "sys/wrapping/wrap", "sys/storage/raft/configuration"
+WRAPPED = {"wrap_info": {"token": "hvs.marker", "ttl": TTL}}
+REMOVED = Answer(400, errors("wrapping token is not valid or does not exist"))
+
+
+@pytest.fixture
+def run(vault: FakeVault, capsys: pytest.CaptureFixture[str], tmp_path: Path) -> Runner:
+    node(vault, URL, 200)
+    node(vault, OTHER, 429)
+    return for_vault(capsys, "vault_recovery_marker", directory=str(tmp_path), nodes=[OTHER, URL], token="hvs.t")
+
+
+def create(vault: FakeVault, run: Runner, afterwards: Answer) -> None:
+    """Create a marker with a token that lacks the default policy. The standby always finds the marker."""
+    vault.on("POST", WRAP, errors("permission denied"), 403).on("GET", PEERS, WRAPPED)
+    vault.on("POST", LOOKUP, {}, at=OTHER)
+    vault.on("POST", LOOKUP, {}, at=URL).on("POST", LOOKUP, afterwards.body, afterwards.status, at=URL)
+    assert run(state="created")["problem"] == ""
+    assert "hvs.marker" not in run.output
+
+
+def test_remaining_marker_fails_the_recovery_and_the_next_run_restores_again(vault: FakeVault, run: Runner) -> None:
+    create(vault, run, Answer(200, {}))
+    result = run.fails(state="checked")
+    assert f"The snapshot was not restored: {URL}" in result["msg"]
+    templar = Templar(DataLoader(), {"__vault_recovery_marker": result})
+    assert templar.evaluate_conditional(load("tasks/fail.yml")[0]["when"])
+
+
+def test_removed_marker_is_a_proof_until_it_may_have_expired(vault: FakeVault, run: Runner, tmp_path: Path) -> None:
+    create(vault, run, REMOVED)
+    assert run(state="checked")["problem"] == ""
+    assert "expired" in check_marker([vault.client()], tmp_path, float("inf"))
+
+
+@pytest.mark.parametrize("status", [400, 403, 500])
+def test_other_error_is_not_a_proof(vault: FakeVault, run: Runner, status: int) -> None:
+    create(vault, run, Answer(status, errors("blocked")))
+    assert "blocked" in run(state="checked")["problem"]
+
+
+@pytest.mark.parametrize(("body", "status"), [(errors("permission denied"), 403), ({}, 200), (WRAPPED, 200)])
+def test_missing_marker_is_reported_and_does_not_fail(vault: FakeVault, run: Runner, body: Any, status: int) -> None:
+    assert "does not exist" in run(state="checked")["problem"]
+    vault.on("POST", WRAP, body, status).on("GET", PEERS, body, status).on("POST", LOOKUP, REMOVED.body, 400)
+    assert run(state="created")["problem"] == run(state="checked")["problem"] != ""
+
+
+@pytest.mark.parametrize(("problem", "count"), [("", 0), ("denied", 1)])
+def test_record_lists_a_restore_without_proof(problem: str, count: int) -> None:
+    tasks = load("tasks/verify.yml")[-1]["block"]
+    task = next(task for task in tasks if task["name"] == "Record the parts of the cluster that do not work")
+    variables = {"__vault_recovery_marker": {"problem": problem}, "__vault_recovery_postcheck": {"unchecked": []}}
+    postcheck = task["custodes.security_dr.vault_recovery_record"]["facts"]["postcheck"]
+    assert len(Templar(DataLoader(), variables).template(postcheck)["unchecked"]) == count

@@ -1,0 +1,85 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Test that one server cannot cause a deletion on other nodes, block a backup, or expose credentials."""
+
+from __future__ import annotations
+
+import threading
+from http.client import HTTPConnection
+from pathlib import Path
+from typing import Any
+from unittest.mock import Mock, create_autospec
+
+import pytest
+from ansible.parsing.dataloader import DataLoader
+from ansible.template import Templar
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting import alerts
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
+from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.prometheus import Http
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import StoreError
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3 import S3Store
+from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.stores.s3_client import timestamp
+from unit.modules.runner import Runner
+from unit.test_hostile_responses import answer
+
+ROLES = Path(__file__).parents[2] / "roles"
+
+
+def evaluate(role: str, name: str, variables: dict[str, Any]) -> Any:
+    defined = DataLoader().load_from_file(str(ROLES / role / "vars/main.yml"), trusted_as_template=True)
+    return Templar(DataLoader(), {**defined, **variables}).template(defined[name])
+
+
+@pytest.mark.parametrize(("leader", "expected"), [("b", ["b"]), (None, ["a"])])
+def test_shamir_restore_goes_to_the_leader_of_the_plan(leader: str | None, expected: list[str]) -> None:
+    variables = {"vault_recovery_nodes": ["a", "b"], "__vault_recovery_plan": {"seal_type": "shamir", "leader": leader}}
+    assert evaluate("vault_recovery", "__vault_recovery_restore_nodes", variables) == expected
+
+
+@pytest.mark.parametrize(("accepted", "expected"), [((True, True), True), ((True, False), False), ((), False)])
+def test_drill_owns_a_cluster_only_if_each_node_accepts_its_token(accepted: tuple[bool, ...], expected: bool) -> None:
+    nodes = [{"item": name, "initialized": True, "cluster_id": "unknown"} for name in "ab"]
+    checks = [{**node, "autopilot": {"healthy": True} if ok else None} for node, ok in zip(nodes, accepted)]
+    variables: dict[str, Any] = {
+        "__dr_drill_saved_state": {"cluster_id": "restored"},
+        "__dr_drill_node_health": {"results": nodes},
+        "__dr_drill_temporary_cluster": {"results": checks},
+    }
+    assert evaluate("dr_drill", "__dr_drill_owns_data", variables) is expected
+
+
+def test_long_timestamp_does_not_reach_the_slow_parser(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert timestamp("Tue, 24 Nov 2026 05:30:00 GMT").year == 2026
+    monkeypatch.setattr("botocore.utils.parse_timestamp", Mock())
+    with pytest.raises(ValueError, match="longer than 64"):
+        timestamp("9" * 64 + "h")
+
+
+def test_manifest_download_has_a_deadline() -> None:
+    release = threading.Event()
+    client = Mock(get_object=lambda **_options: {"Body": Mock(iter_chunks=lambda _size: [b"{}"] * release.wait(10))})
+    client.meta.method_to_api_mapping = {"get_object": "GetObject"}
+    with pytest.raises(StoreError, match="not complete after"):
+        S3Store({"bucket": "b", "timeout": 0.001}, client).read_manifest("a.snap")
+    release.set()
+
+
+def test_webhook_does_not_get_netrc_credentials(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
+) -> None:
+    (netrc := tmp_path / "netrc").write_text("default login deploy password sesame\n")
+    monkeypatch.setenv("NETRC", str(netrc))
+    putheader = create_autospec(HTTPConnection.putheader, side_effect=HTTPConnection.putheader)
+    monkeypatch.setattr(HTTPConnection, "putheader", putheader)
+    with answer(200, b"") as url:
+        Runner(capsys, "http_request", url=url, use_proxy=False, headers={"Authorization": "Bearer hook"})()
+    assert ("Authorization", "Bearer hook") in [call.args[1:] for call in putheader.call_args_list]
+
+
+@pytest.mark.parametrize("status", [200, 401])
+@pytest.mark.parametrize("kind", ["pagerduty", "opsgenie", "jsm"])
+def test_echoed_token_is_hidden_before_the_response_is_shortened(kind: str, status: int) -> None:
+    token = "Zq8rT3mK9vX2pL7wN4bH"
+    with answer(status, b"x" * 185 + token.encode()) as url, pytest.raises(AlertingError, match=r"x\(hidden\)"):
+        alerts.Receiver(kind, Http(url, headers=alerts.build_auth_headers(kind, token)), url).find_alert("m", 0)
