@@ -11,6 +11,7 @@ short_description: Return the API port and the cluster port of Vault nodes
 version_added: 1.0.0
 description:
   - The cluster port is the API port plus one, as in Vault's default configuration.
+  - For an address without a port, returns the port of its scheme, which clients use, and Vault's default ports.
 author: the custodes.security_dr authors (@custodes)
 options:
   _input:
@@ -48,8 +49,8 @@ def vault_ports(addresses: Iterable[str]) -> list[dict[str, Any]]:
         parts = urlsplit(address)
         if not parts.hostname:
             raise AnsibleFilterError(f"{address!r} is not a valid address of a Vault node. Use https://HOST:PORT.")
-        port = parts.port or 8200
-        found += [{"host": parts.hostname, "port": number} for number in (port, port + 1)]
+        ports = (parts.port, parts.port + 1) if parts.port else (80 if parts.scheme == "http" else 443, 8200, 8201)
+        found += [{"host": parts.hostname, "port": port} for port in ports]
     return found
 
 

@@ -99,6 +99,7 @@ slow_scrapes:
   sample: {vault: 60.0}
 """
 
+import os
 import time
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.alerting.errors import AlertingError
@@ -150,7 +151,7 @@ def main() -> None:
             options["timeout"],
         )
         server = Prometheus(http, http.url)
-        expected = {path: read_alert_names(path) for path in options["rules"]}
+        expected = {os.path.normpath(path): read_alert_names(path) for path in options["rules"]}
         attempt = Reload(server, expected, get_latest_mtime([*options["rules"], *options["files"]]))
         if options["method"] == "http" and not server.is_lifecycle_enabled():
             raise AlertingError(format_lifecycle_error(http.url))

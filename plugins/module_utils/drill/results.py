@@ -65,23 +65,28 @@ def logs_result(markers: Sequence[Mapping[str, Any]], searches: Sequence[Mapping
 def certificates_result(
     before: Sequence[Mapping[str, Any]],
     failed_renewal: Mapping[str, Any],
-    after: Sequence[Mapping[str, Any]],
+    renewed: Sequence[Mapping[str, Any]],
     seconds: float,
 ) -> Result:
     """Return the result of the certificate renewal.
 
     Args:
-        before, after: certificates of the endpoints before and after the renewal.
+        before: certificates of the endpoints while the CA was unavailable.
         failed_renewal: result of the renewal command while the CA was unavailable.
+        renewed: the served certificates that the CA issued after its recovery.
         seconds: time from CA recovery until the new certificate is served.
     """
-    new_serials = {certificate["serial"] for certificate in after} - {certificate["serial"] for certificate in before}
+    new_certificates = {
+        f"new serial {entry['serial']} from {entry['issuer']}, valid from {entry['not_before']}, "
+        f"root SHA-256 {entry['anchor']['fingerprint_sha256']}"
+        for entry in renewed
+    }
     return {
         "measured": round(seconds, 3),
         "evidence": [
             f"{len(before)} endpoints valid while the CA was unavailable",
             f"renewal without the CA failed with status {failed_renewal['rc']}",
-            f"new serial {', '.join(sorted(new_serials))}",
+            *sorted(new_certificates),
         ],
     }
 

@@ -59,6 +59,7 @@ dr_drill_certificates_endpoints: []
 dr_drill_certificates_ca_cert: ""
 dr_drill_certificates_renew: {}
 dr_drill_certificates_objective: 120
+dr_drill_certificates_backdate: 900
 
 dr_drill_alerting_labels: {severity: critical}
 dr_drill_alerting_acknowledged: false

@@ -227,6 +227,12 @@ argument_specs:
           - Maximum number of seconds from CA recovery until an endpoint presents the new certificate.
         type: int
         default: 120
+      dr_drill_certificates_backdate:
+        description:
+          - Maximum number of seconds by which the validity of the renewed certificate may begin before the restart of the CA.
+            An older certificate does not count as renewed. Raise this value if your CA backdates certificates further.
+        type: int
+        default: 900
       dr_drill_alerting_labels:
         description:
           - Additional labels for the DR_DRILL_TEST alert, used to route it in Alertmanager.

@@ -14,10 +14,12 @@
 - name: Renew a certificate while the CA is down, and again after its restart
   when: not __dr_drill_rehearsal
   vars:
-    __dr_drill_old_serials: "{{ __dr_drill_before.certificates | map(attribute='serial') }}"
-    __dr_drill_served_serials: "{{ __dr_drill_after.certificates | default([]) | selectattr('serial', 'defined') | map(attribute='serial') | list }}"
-    __dr_drill_new_serials: >-
-      {{ __dr_drill_served_serials | difference(__dr_drill_old_serials) if __dr_drill_after.problems | default(['none']) | length == 0 else [] }}
+    __dr_drill_old_fingerprints: "{{ __dr_drill_before.certificates | map(attribute='fingerprint_sha256') }}"
+    # A certificate that was issued before the drill, and only installed now, proves nothing about the CA.
+    __dr_drill_earliest: "{{ '%Y-%m-%dT%H:%M:%S' | strftime(__dr_drill_start_time | float - dr_drill_certificates_backdate | int, utc=true) }}"
+    __dr_drill_new_certificates: >-
+      {{ __dr_drill_after.certificates | rejectattr('fingerprint_sha256', 'in', __dr_drill_old_fingerprints)
+      | selectattr('not_before', 'ge', __dr_drill_earliest) | list if __dr_drill_after.problems | default(['none']) | length == 0 else [] }}
   block:
     - name: Try to renew the certificate while the CA is down
       ansible.builtin.command:
@@ -36,6 +38,14 @@
           Either {{ dr_drill_certificates_renew.host }} is unreachable, or the renewal succeeded while the CA was stopped. If the renewal succeeded, the command
           in dr_drill_certificates_renew does not use this CA, and the drill cannot detect that the CA is unavailable. Correct the host or the command.
       when: __dr_drill_failed_renewal.rc | default(0) == 0
+
+    # Some renewal commands delete the certificate or its key before they contact the CA.
+    - name: Check that the failed renewal left every endpoint valid
+      custodes.security_dr.tls_endpoint_info:
+        endpoints: "{{ dr_drill_certificates_endpoints }}"
+        ca_cert: "{{ dr_drill_certificates_ca_cert | default(omit, true) }}"
+        required: true
+      register: __dr_drill_before
 
     - name: Start the CA again
       ansible.builtin.include_tasks: fault.yml
@@ -69,7 +79,7 @@
         endpoints: "{{ dr_drill_certificates_endpoints }}"
         ca_cert: "{{ dr_drill_certificates_ca_cert | default(omit, true) }}"
       register: __dr_drill_after
-      until: __dr_drill_new_serials | length > 0
+      until: __dr_drill_new_certificates | length > 0
       failed_when: false
       retries: "{{ (dr_drill_certificates_objective | int / 2) | int }}"
       delay: 2
@@ -78,10 +88,10 @@
       ansible.builtin.fail:
         msg: >-
           {{ dr_drill_certificates_renew.host }} renewed its certificate, but after {{ dr_drill_certificates_objective }} s either no endpoint has a new
-          certificate, or at least one endpoint has an invalid certificate.
+          certificate that is valid from {{ __dr_drill_earliest }}Z or later, or at least one endpoint has an invalid certificate.
           {{ (__dr_drill_after.problems | default([__dr_drill_after.msg | default('')])) | join(' ') }} Check that the
-          command in dr_drill_certificates_renew reloads the server.
-      when: __dr_drill_new_serials | length == 0
+          command in dr_drill_certificates_renew reloads the server. If the CA backdates certificates further, raise dr_drill_certificates_backdate.
+      when: __dr_drill_new_certificates | length == 0
 
     - name: Record the result of the certificate drill
       custodes.security_dr.drill_part:
@@ -90,5 +100,5 @@
         __dr_drill_values:
           before: "{{ __dr_drill_before.certificates }}"
           failed_renewal: "{{ __dr_drill_failed_renewal }}"
-          after: "{{ __dr_drill_after.certificates }}"
+          renewed: "{{ __dr_drill_new_certificates }}"
           seconds: "{{ now().timestamp() - (__dr_drill_start_time | float) }}"

@@ -38,7 +38,9 @@
       msg: >-
         dr_drill_vault_hosts contains hosts from the production cluster (inventory group vault). The drill would destroy their data. Remove these hosts.
     - setting: addresses of the DR cluster
-      valid: "{{ 'vault' not in __dr_drill_scope or __dr_drill_vault_nodes | intersect(__dr_drill_vault_addresses) | length == 0 }}"
+      valid: >-
+        {{ 'vault' not in __dr_drill_scope
+        or __dr_drill_vault_nodes | custodes.security_dr.spelled_as(__dr_drill_vault_addresses) | intersect(__dr_drill_vault_addresses) | length == 0 }}
       msg: >-
         Hosts in dr_drill_vault_hosts share addresses with the production cluster (inventory group vault). The drill would destroy production data. Correct
         vault_api_addr.

@@ -42,7 +42,7 @@
 # If vault_recovery_nodes were passed with -e, it would override the value that the blocks below set.
 - name: Check that vault_recovery_nodes is the DR cluster
   ansible.builtin.assert:
-    that: vault_recovery_nodes | sort == __dr_drill_vault_nodes | sort
+    that: vault_recovery_nodes | custodes.security_dr.spelled_as(__dr_drill_vault_nodes) | sort == __dr_drill_vault_nodes | sort
     fail_msg: >-
       vault_recovery_nodes is {{ vault_recovery_nodes | join(', ') }}, but the DR cluster is {{ __dr_drill_vault_nodes | join(', ') }}. Nothing was
       restored. Remove vault_recovery_nodes from the command line and from the files that you pass with -e.
@@ -97,7 +97,7 @@
       Nothing was restored or deleted. Run 'vault status' on the hosts that the killed drill used. If the cluster ID is
       {{ __dr_drill_saved_state.cluster_id or 'the ID of the production cluster' }}, the host has a copy of the production data.
       Delete that copy. When no host has a copy, remove the file {{ __dr_drill_state_file }}.
-  when: __dr_drill_state_file_stat.stat.exists and __dr_drill_saved_state.hosts != dr_drill_vault_hosts | join(' ')
+  when: __dr_drill_state_file_stat.stat.exists and __dr_drill_saved_state.hosts | split | symmetric_difference(dr_drill_vault_hosts) | length > 0
 
 - name: Restore the newest snapshot
   vars:

@@ -20,10 +20,16 @@ __dr_drill_initial_state:
   cluster_id: ""
   recovery: "recovery-{{ __dr_drill_start_result.drill.id }}"
 __dr_drill_snapshot: "{{ __vault_recovery_found if __vault_recovery_fetched is skipped else __vault_recovery_fetched }}"
-# IDs of the clusters that the drill has created: the temporary cluster and the restored copy.
+__dr_drill_restored_ids: "{{ [__dr_drill_saved_state.cluster_id, (__vault_recovery_restored | default({})).cluster_id | default('')] | select | list }}"
+# Nodes that report another cluster than the restored copy. They belong to the temporary cluster only if all of them accept its root token.
+__dr_drill_other_nodes: >-
+  {{ __dr_drill_nonempty_nodes | selectattr('cluster_id', 'defined') | selectattr('cluster_id')
+  | rejectattr('cluster_id', 'in', __dr_drill_restored_ids) | map(attribute='item') | list }}
+__dr_drill_token_checks: "{{ __dr_drill_temporary_cluster.results | default([]) }}"
+# IDs of the clusters that the drill has created: the restored copy and the temporary cluster.
 __dr_drill_drill_cluster_ids: >-
-  {{ [__dr_drill_saved_state.cluster_id, (__vault_recovery_restored | default({})).cluster_id | default(''),
-  __dr_drill_temporary_cluster.nodes[0].cluster_id if __dr_drill_temporary_cluster.peers | default(none, true) is not none else ''] | select | unique | list }}
+  {{ (__dr_drill_restored_ids + (__dr_drill_token_checks | map(attribute='cluster_id') | list
+  if __dr_drill_token_checks | map(attribute='autopilot', default='') is all else [])) | select | unique | list }}
 # A node may hold data unless it reports that it is not initialized.
 __dr_drill_nonempty_nodes: "{{ __dr_drill_node_health.results | rejectattr('item', 'in', __dr_drill_empty_nodes) | list }}"
 __dr_drill_empty_nodes: >-

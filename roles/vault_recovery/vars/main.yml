@@ -5,9 +5,10 @@ __vault_recovery_auth_options:
   [auth_method, mount_point, token, token_path, token_file, role_id, secret_id, username, password, jwt, cert_auth_public_key,
    cert_auth_private_key, aws_profile, aws_access_key, aws_secret_key, aws_security_token, aws_iam_server_id, region, namespace]
 __vault_recovery_hosts: "{{ groups['vault'] | default([]) }}"
-# The API address of each host in the group `vault`, or an empty string if the host has no address.
+# The API address of each host in the group `vault`, as vault_recovery_nodes spells it, or an empty string if the host has no address.
 __vault_recovery_addresses: >-
-  {{ __vault_recovery_hosts | map('extract', hostvars) | map(attribute='vault_api_addr', default='') | map('regex_replace', '/+$', '') | list }}
+  {{ __vault_recovery_hosts | map('extract', hostvars) | map(attribute='vault_api_addr', default='') | map('regex_replace', '/+$', '')
+  | custodes.security_dr.spelled_as(__vault_recovery_nodes) }}
 # The hosts that are nodes of this cluster. If vault_recovery_nodes is set, the group `vault` may belong to another
 # cluster.
 __vault_recovery_node_hosts: >-
@@ -42,14 +43,15 @@ __vault_recovery_address_pattern: '(?i)^https?://(\[[0-9a-f:.]+\]|[\w.-]+)(:[0-9
 __vault_recovery_origin_urls: >-
   {{ (__vault_recovery_manifest_urls
   + (groups['vault'] | default([]) | map('extract', hostvars) | map(attribute='vault_api_addr', default='') | list))
-  | map('regex_replace', '/+$', '') | select | unique | difference(__vault_recovery_nodes) }}
+  | map('regex_replace', '/+$', '') | select | unique | custodes.security_dr.spelled_as(__vault_recovery_nodes) | difference(__vault_recovery_nodes) }}
 # The leader, as listed in vault_recovery_nodes. The leader address that a node reports may belong to another cluster.
 __vault_recovery_leader: "{{ __vault_recovery_plan.leader or __vault_recovery_nodes | first }}"
 # Token for the cluster to replace. The operator provides it, or the playbook generates it from key shares.
 __vault_recovery_replace_token: "{{ vault_recovery_target_token | default(__vault_recovery_target_root.token, true) }}"
 __vault_recovery_restore_token: "{{ __vault_recovery_replace_token if __vault_recovery_plan.action == 'replace' else __vault_recovery_init.root_token }}"
 # If the seal type is Shamir, all nodes except the first join after the restore, when they are unsealed.
-__vault_recovery_restore_nodes: "{{ __vault_recovery_nodes[:1] if __vault_recovery_plan.seal_type == 'shamir' else __vault_recovery_nodes }}"
+# In a cluster that is replaced, the leader may be another node than the first.
+__vault_recovery_restore_nodes: "{{ [__vault_recovery_leader] if __vault_recovery_plan.seal_type == 'shamir' else __vault_recovery_nodes }}"
 # Keys of the temporary cluster.
 __vault_recovery_init: "{{ lookup('ansible.builtin.file', __vault_recovery_plan.init_file) | from_json }}"
 # Root token of the temporary cluster. Empty if this recovery did not initialize a cluster.

@@ -79,7 +79,7 @@
   ansible.builtin.stat:
     path: "{{ item }}/vault.db"
     get_checksum: false
-  loop: "{{ [vault_server_data_path, __vault_server_old_path] | select | unique }}"
+  loop: "{{ [vault_server_data_path, __vault_server_old_path] | select | unique(case_sensitive=true) }}"
   register: __vault_server_data
 
 - name: Fail if the data directory or node ID of an existing node would change
@@ -93,6 +93,9 @@
       data directory yourself.
   vars:
     __vault_server_holding: "{{ __vault_server_data.results | selectattr('stat.exists') | map(attribute='item') | list }}"
+    # Two paths can lead to the same database, for example with a trailing slash or through a link.
+    __vault_server_files: "{{ __vault_server_data.results | map(attribute='stat') }}"
+    __vault_server_identities: "{{ __vault_server_files | map(attribute='dev', default=0) | zip(__vault_server_files | map(attribute='inode', default=0)) }}"
   when:
     - __vault_server_holding | length > 0
-    - __vault_server_old_id != vault_server_node_id or __vault_server_old_path | default(vault_server_data_path, true) != vault_server_data_path
+    - __vault_server_old_id != vault_server_node_id or __vault_server_identities | unique | length > 1

@@ -47,11 +47,11 @@ def test_certificate_result() -> None:
     result = results.certificates_result(
         [{"serial": "1"}, {"serial": "2"}],
         {"rc": 1},
-        [{"serial": "1"}, {"serial": "3"}],
+        [{"serial": "3", "issuer": "CN=a", "not_before": "2027", "anchor": {"fingerprint_sha256": "ab"}}],
         2.5,
     )
     assert result["measured"] == 2.5
-    assert result["evidence"][2] == "new serial 3"
+    assert result["evidence"][2] == "new serial 3 from CN=a, valid from 2027, root SHA-256 ab"
 
 
 def test_alert_result() -> None:
@@ -69,6 +69,7 @@ def test_vault_ports() -> None:
         ("a", 8201),
         ("::1", 9),
         ("::1", 10),
+        ("b", 443),
         ("b", 8200),
         ("b", 8201),
     ]

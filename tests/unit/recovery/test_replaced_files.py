@@ -18,6 +18,7 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.redaction imp
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.errors import SnapshotMismatchError
 from ansible_collections.custodes.security_dr.plugins.module_utils.snapshot.restore import restore
 from lab import archives
+from unit.test_role_comparisons import make_templar
 from unit.vault.fake import URL, FakeVault, errors, node
 
 ROLE = Path(__file__).parents[3] / "roles/vault_recovery"
@@ -96,7 +97,7 @@ def test_uses_only_the_address_of_the_node_in_a_manifest(address: str | None, ex
         "vault_recovery_nodes": ["https://proxy/vault"],
         "__vault_recovery_chosen_snapshot": {"manifest": {"node": address}},
     }
-    assert Templar(DataLoader(), variables).template(variables["__vault_recovery_origin_urls"]) == expected
+    assert make_templar(variables).template(variables["__vault_recovery_origin_urls"]) == expected
 
 
 def test_the_response_of_a_foreign_server_cannot_hide_the_plan() -> None:

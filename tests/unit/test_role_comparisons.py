@@ -1,0 +1,138 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Evaluate the conditions in which roles compare addresses, paths and certificates."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+from ansible.parsing.dataloader import DataLoader
+from ansible.template import Templar
+from ansible_collections.custodes.security_dr.plugins.filter.spelled_as import spelled_as
+
+ROLES = Path(__file__).parents[2] / "roles"
+NODE = "https://vault-1.example.com:443"
+SPELLINGS = [f"{NODE}//", "HTTPS://Vault-1.Example.com:443", "https://vault-1.example.com.:443", NODE[:-4]]
+
+
+def load(file: str) -> Any:
+    return DataLoader().load_from_file(str(ROLES / file), trusted_as_template=True)
+
+
+def make_templar(variables: dict[str, Any]) -> Templar:
+    templar = Templar(DataLoader(), variables)
+    # Ansible's collection loader is not installed in this process.
+    templar._engine.environment.filters["custodes.security_dr.spelled_as"] = spelled_as
+    return templar
+
+
+def walk(tasks: list[Any], inherited: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    for task in tasks:
+        variables = {**inherited, **task.get("vars", {})}
+        yield {**task, "vars": variables}
+        yield from walk(task.get("block", []), variables)
+
+
+def find(role: str, file: str, name: str, **variables: Any) -> tuple[dict[str, Any], Templar]:
+    """Return a task, and a templar with the variables of its role."""
+    (task,) = (task for task in walk(load(f"{role}/tasks/{file}.yml"), {}) if name in task["name"])
+    role_variables = {**load(f"{role}/defaults/main.yml"), **load(f"{role}/vars/main.yml")}
+    return task, make_templar({**role_variables, **task["vars"], **variables})
+
+
+def holds(templar: Templar, conditions: Any) -> bool:
+    return all(map(templar.evaluate_conditional, conditions if isinstance(conditions, list) else [conditions]))
+
+
+@pytest.mark.parametrize(
+    ("address", "listed", "same"),
+    [
+        *((spelling, NODE, True) for spelling in SPELLINGS),
+        ("https://[2001:DB8:0::1]:8200", "https://[2001:db8::1]:8200", True),
+        ("https://vault-1.example.com:8200", NODE, False),
+        ("https://proxy/a", "https://proxy/A", False),
+        ("https://[broken", NODE, False),
+    ],
+)
+def test_recovery_recognizes_its_nodes(address: str, listed: str, same: bool) -> None:
+    variables = {
+        "groups": {"vault": ["one"]},
+        "hostvars": {"one": {"vault_api_addr": address}},
+        "vault_recovery_nodes": [listed],
+        "__vault_recovery_chosen_snapshot": {"manifest": {"node": address if same else ""}},
+    }
+    all_variables = {**load("vault_recovery/vars/main.yml"), **variables}
+    templar = make_templar(all_variables)
+    hosts, excluded, origins = (
+        templar.template(all_variables[f"__vault_recovery_{name}"])
+        for name in ("node_hosts", "excluded_nodes", "origin_urls")
+    )
+    assert (hosts, excluded, origins) == ((["one"], [], []) if same else ([], [address], [address]))
+
+
+@pytest.mark.parametrize("address", SPELLINGS)
+def test_drill_recognizes_production_and_its_own_nodes(address: str) -> None:
+    inventory = {
+        "groups": {"vault": ["production"]},
+        "hostvars": {"production": {"vault_api_addr": NODE}, "dr": {"vault_api_addr": address}},
+        "dr_drill_vault_hosts": ["dr"],
+    }
+    task, templar = find("dr_drill", "preflight", "Check the drill settings", **inventory, __dr_drill_scope=["vault"])
+    (rule,) = (rule for rule in task["loop"] if rule["setting"] == "addresses of the DR cluster")
+    assert templar.template(rule["valid"]) is False
+    task, templar = find("dr_drill", "vault", "is the DR cluster", **inventory, vault_recovery_nodes=[NODE])
+    assert holds(templar, task["ansible.builtin.assert"]["that"])
+
+
+@pytest.mark.parametrize(("hosts", "refused"), [(["b", "a"], False), (["a", "B"], True), (["a"], True)])
+def test_order_of_the_dr_hosts_does_not_matter(hosts: list[str], refused: bool) -> None:
+    state = {"__dr_drill_state_file_stat": {"stat": {"exists": True}}, "__dr_drill_saved_state": {"hosts": "a b"}}
+    task, templar = find("dr_drill", "vault", "used another DR cluster", **state, dr_drill_vault_hosts=hosts)
+    assert holds(templar, task["when"]) is refused
+
+
+@pytest.mark.parametrize(
+    ("path", "refused"), [("data", False), ("data/", False), (".//data", False), ("link", False), ("Data", True)]
+)
+def test_data_directory_is_compared_by_identity(tmp_path: Path, path: str, refused: bool) -> None:
+    (tmp_path / "data").mkdir()
+    (tmp_path / "data/vault.db").touch()
+    (tmp_path / "link").symlink_to("data")
+    variables: dict[str, Any] = {"vault_server_data_path": f"{tmp_path}/{path}", "vault_server_node_id": "a"}
+    variables |= {"__vault_server_old_path": f"{tmp_path}/data", "__vault_server_old_id": "a"}
+    task, templar = find("vault_server", "preflight", "has Raft data", **variables)
+    results = []
+    for item in templar.template(task["loop"]):
+        file = Path(item, "vault.db")
+        identity = {"dev": file.stat().st_dev, "inode": file.stat().st_ino} if file.exists() else {}
+        results.append({"item": item, "stat": {"exists": file.exists(), **identity}})
+    variables["__vault_server_data"] = {"results": results}
+    task, templar = find("vault_server", "preflight", "would change", **variables)
+    assert holds(templar, task["when"]) is refused
+
+
+@pytest.mark.parametrize(
+    ("serial", "fingerprint", "not_before", "renewed"),
+    [
+        ("2", "b", "2027-01-15T07:59:30+00:00", True),
+        ("1", "b", "2027-01-15T07:59:30+00:00", True),
+        ("1", "a", "2027-01-15T07:59:30+00:00", False),
+        ("2", "b", "2027-01-14T08:00:00+00:00", False),
+    ],
+    ids=["new", "serial is reused", "unchanged", "issued before the drill"],
+)
+def test_drill_counts_only_a_certificate_issued_now(
+    serial: str, fingerprint: str, not_before: str, renewed: bool
+) -> None:
+    served = {"serial": serial, "fingerprint_sha256": fingerprint, "not_before": not_before}
+    variables = {
+        "__dr_drill_before": {"certificates": [{"serial": "1", "fingerprint_sha256": "a"}]},
+        "__dr_drill_after": {"certificates": [served], "problems": []},
+        "__dr_drill_start_time": 1800000000.0,  # 2027-01-15T08:00:00Z
+    }
+    task, templar = find("dr_drill", "certificates", "Wait until an endpoint serves", **variables)
+    assert holds(templar, task["until"]) is renewed
