@@ -40,6 +40,9 @@ integration: setup ## real servers on loopback (the first run builds Loki, step-
 molecule: setup ## roles and playbooks on hosts with systemd: containers of this machine, which takes root or sudo
 	@$(LAYERS) loki molecule molecule-alerts vault molecule-vault
 
+pki: setup ## rotations with real SPIRE, ACME and Kubernetes, and trust stores with real clients (the first run builds SPIRE)
+	@$(LAYERS) pki
+
 compat: setup ## backup, recovery and upgrades on four versions of Vault and OpenBao, and on VAULT_BIN (ONLY="NAME ...": some rows)
 	@$(PYTHON) -m compat $(ONLY)
 
@@ -67,4 +70,4 @@ clean: ## remove .venv and every output in this directory (the cache of built se
 	rm -rf .venv .venv.lock .ansible .mypy_cache .pytest_cache .ruff_cache .hypothesis build tests/output
 	find . -name __pycache__ -type d -not -path './.git/*' -prune -exec rm -rf {} +
 
-.PHONY: help demo drill test unit unit-all lint sanity integration molecule compat bench docs format setup lock clean
+.PHONY: help demo drill test unit unit-all lint sanity integration molecule pki compat bench docs format setup lock clean

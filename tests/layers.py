@@ -108,6 +108,7 @@ LAYERS: dict[str, Callable[[], list[Command]]] = {
     "molecule": lambda: _molecule("molecule"),
     "molecule-alerts": lambda: _molecule("molecule-alerts"),
     "molecule-vault": lambda: _molecule("molecule-vault"),
+    "pki": lambda: [[*PYTEST, "--verbose", "--capture=no", "tests/pki"]],
     "bench": lambda: [[PYTHON, "-m", "benchmarks"]],
 }
 
@@ -124,6 +125,7 @@ SERVERS = {
     "integration-vault": "vault",
     "drills": "openbao",
     "molecule-vault": "vault",
+    "pki": "openbao",
     "bench": "vault",
 }
 """Server that each layer uses, see `lab.binaries.server`."""
@@ -156,7 +158,7 @@ LANES: list[list[str]] = [
 LOW_PRIORITY = {"lint", "sanity"}
 # Linux divides CPU time between sessions first ("autogroup"), so nice alone has no effect on the other layers.
 NICE = ["sh", "-c", '(echo 10 >/proc/self/autogroup) 2>/dev/null; exec nice -n 10 "$@"', "sh"]
-PYTEST_LAYERS = {"unit", "unit-all", "integration", "integration-vault", "drills"}
+PYTEST_LAYERS = {"unit", "unit-all", "integration", "integration-vault", "drills", "pki"}
 
 
 @dataclass
