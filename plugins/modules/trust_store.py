@@ -11,8 +11,9 @@ module: trust_store
 short_description: Add root certificates to the trust stores of a host, or remove them
 version_added: 1.0.0
 description:
-  - Manages root certificates in the system trust store (Debian, Ubuntu, RHEL, Fedora, SUSE), in Java keystores and in
-    application CA bundles. Verifies each change, and rolls back all changes if one fails.
+  - Manages root certificates in the system trust store (Debian, Ubuntu, RHEL, Fedora, SUSE), Java keystores,
+    application CA bundles, the environment of services, and the registry settings of Docker and containerd.
+  - Verifies each change, and rolls back all changes if one fails.
   - Removes a trusted root only if O(endpoint_scan) proves that no server needs it.
   - Fails if a certificate is not a root or a new root has expired. Refuses to remove a certificate not in O(roots).
 requirements:
@@ -20,6 +21,7 @@ requirements:
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.attributes
+  - custodes.security_dr.trust_stores
 attributes:
   check_mode:
     support: full
@@ -51,68 +53,6 @@ options:
         type: str
         choices: [present, absent]
         default: present
-  system:
-    description:
-      - Whether to manage the roots in the system trust store.
-    type: bool
-    default: true
-  java_keystores:
-    description:
-      - Java keystores to manage the roots in. A missing keystore is created.
-    type: list
-    elements: dict
-    default: []
-    suboptions:
-      path:
-        description:
-          - Path to the keystore. The module fails if another user controls a symbolic link in this path.
-        type: path
-        required: true
-      password_file:
-        description:
-          - File on the host that contains the keystore password on its first line.
-        type: path
-        required: true
-  keytool:
-    description:
-      - Name or path of C(keytool), from the Java runtime that reads the keystores.
-    type: str
-    default: keytool
-  bundles:
-    description:
-      - PEM files that contain exactly the listed roots. Each file is overwritten, or removed if it would be empty.
-    type: list
-    elements: dict
-    default: []
-    suboptions:
-      path:
-        description:
-          - Path to the file, in an existing directory. The module refuses a symbolic link that another user controls.
-        type: path
-        required: true
-      system:
-        description:
-          - Whether the file also contains the system roots.
-        type: bool
-        default: false
-      owner:
-        description:
-          - Owner of the file. Defaults to the existing owner.
-        type: str
-      group:
-        description:
-          - Group of the file. Defaults to the existing group.
-        type: str
-      mode:
-        description:
-          - File permissions in octal notation.
-        type: raw
-        default: "0644"
-  external_bundle:
-    description:
-      - Current content of the external bundle (such as a ConfigMap) that you will replace with RV(bundle).
-    type: str
-    default: ""
   endpoint_scan:
     description:
       - The C(certificates) that M(custodes.security_dr.tls_endpoint_info) returns for all endpoints and all roots.
@@ -173,6 +113,19 @@ reload_pending:
   returned: success
   type: bool
   sample: true
+restart_pending:
+  description:
+    - Units of O(environment_services) that need a restart.
+    - A unit stays in this list until you remove its marker, whose path is O(reload_marker), a dot and the unit.
+  returned: success
+  type: list
+  elements: str
+  sample: [app.service]
+system_bundle:
+  description: Path of the bundle that the distribution generates. Empty if the host has no system trust store.
+  returned: success
+  type: str
+  sample: /etc/ssl/certs/ca-certificates.crt
 bundle:
   description: Roots with state V(present), in PEM format.
   returned: success
@@ -185,14 +138,17 @@ from pathlib import Path
 from typing import Any
 
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import SecurityDrModule
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls import trust_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore import Keystore
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.registries import find_registry_bundle
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import (
     check_endpoint_scan,
     check_signatures,
     parse_roots,
 )
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.service_environment import find_service
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.store_files import BundleFile
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.system_store import find_system_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.trust_store import TrustStore
 
 # File system root. Tests override this value.
 ROOT = "/"
@@ -209,6 +165,11 @@ _FILE: dict[str, Any] = {
     "mode": {"type": "raw", "default": "0644"},
 }
 _KEYSTORE: dict[str, Any] = {"path": _PATH, "password_file": {**_PATH, "no_log": False}}
+_REGISTRY: dict[str, Any] = {
+    "name": _TEXT,
+    "runtime": {**_TEXT, "choices": ["docker", "containerd"]},
+    "directory": {"type": "path"},
+}
 
 
 def main() -> None:
@@ -221,6 +182,8 @@ def main() -> None:
             "java_keystores": {**_LIST, "options": _KEYSTORE, "no_log": False},
             "keytool": {"type": "str", "default": "keytool", "no_log": False},
             "bundles": {**_LIST, "options": _FILE},
+            "environment_services": {**_LIST, "elements": "str"},
+            "registries": {**_LIST, "options": _REGISTRY},
             "external_bundle": {"type": "str", "default": ""},
             "endpoint_scan": _LIST,
             "endpoint_scan_max_age": {"type": "float", "default": 3600.0},
@@ -233,24 +196,34 @@ def main() -> None:
 
 def _update_trust_stores(module: SecurityDrModule) -> dict[str, Any]:
     options, now = module.params, datetime.now(timezone.utc)
-    run, marker = module.run_program, options["reload_marker"]
+    run, marker = module.run_program, options["reload_marker"] or ""
     roots = parse_roots(options["roots"], now)
     check_signatures(roots, run)
-    system = trust_store.find_system_store(ROOT)
-    store = trust_store.TrustStore(roots, system, run, options["system"], options["external_bundle"])
+    system = find_system_store(module.get_bin_path, ROOT)
+    store = TrustStore(roots, system, run, options["system"], options["external_bundle"], module.warn)
+    bundles = [BundleFile.from_options(entry) for entry in options["bundles"]]
+    bundles += [find_registry_bundle(entry, bool(store.bundle()), run, ROOT) for entry in options["registries"]]
+    services = [find_service(name, run, ROOT) for name in options["environment_services"]]
     keystores = [Keystore(run=run, keytool=options["keytool"], **entry) for entry in options["java_keystores"]]
-    plan = store.plan([BundleFile.from_options(entry) for entry in options["bundles"]], keystores)
+    plan = store.plan(bundles, keystores, services)
     check_endpoint_scan(plan.roots_to_remove, options["endpoint_scan"], options["endpoint_scan_max_age"], now, roots)
     if plan.changed and not module.check_mode:
-        store.apply(plan, marker or "")
+        plan = store.apply(plan, marker)
+    restart = [one.name for one in services if plan.needs_restart(one) or _exists(one.marker(marker))]
     return {
         "changed": plan.changed,
         "changed_files": plan.paths,
         "roots": [entry.to_dict() for entry in roots],
-        "reload_pending": bool(marker) and (plan.changed or Path(marker).exists()),
+        "reload_pending": bool(marker) and (plan.changed or _exists(marker)),
+        "restart_pending": list(dict.fromkeys(restart)),
+        "system_bundle": system.bundle if system else "",
         "bundle": store.bundle().decode(),
         "diff": plan.diff(),
     }
+
+
+def _exists(marker: str) -> bool:
+    return bool(marker) and Path(marker).exists()
 
 
 if __name__ == "__main__":

@@ -17,7 +17,8 @@ import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.errors import TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore import Keystore
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots import parse_roots, split_bundle
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.trust_store import SystemStore, TrustStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.system_store import SystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.trust_store import TrustStore
 from lab.pki import Authority
 from lab.receiver import Receiver
 
@@ -57,13 +58,16 @@ class Debian:
         conf = directory / "ca-certificates.conf"
         conf.write_text("theirs.crt\n")
         self.links = directory / "etc"
+        self.warnings: list[str] = []
         command = (
             *(str(UPDATE), "--certsconf", str(conf), "--certsdir", str(directory / "share")),
             *("--localcertsdir", str(directory / "local"), "--etccertsdir", str(self.links)),
             *("--hooksdir", str(directory / "hooks")),
         )
         self.bundle = self.links / "ca-certificates.crt"
-        self.system = SystemStore(str(directory / "local"), str(self.bundle), command, str(self.links))
+        self.system = SystemStore(
+            str(directory / "local"), str(self.bundle), command, str(self.links), str(directory / "hooks")
+        )
         assert run(command)[0] == 0
 
     def apply(self, *specs: RootSpec) -> bool:
@@ -75,7 +79,7 @@ class Debian:
             ],
             datetime.now(timezone.utc),
         )
-        store = TrustStore(roots, self.system, run)
+        store = TrustStore(roots, self.system, run, warn=self.warnings.append)
         plan = store.plan()
         if plan.changed:
             store.apply(plan)
@@ -193,6 +197,21 @@ def test_failed_update_is_rolled_back(
     assert (check_clients(debian, old_port), check_clients(debian, new_port)) == (ALL_ACCEPT, ALL_ACCEPT)
 
 
+@needs_update
+def test_hooks_learn_of_a_removal(debian: Debian, pki: Callable[[str], Authority], tmp_path: Path) -> None:
+    hook, log, old = tmp_path / "hooks/java", tmp_path / "log", pki("Old")
+    hook.write_text(f"#!/bin/sh\ncat >> {log}\n")
+    hook.chmod(0o755)
+    debian.apply(("old", old, "present"))
+    debian.apply(("old", old, "absent"))
+    assert log.read_text().split() == [f"+{debian.links}/old.pem", f"-{debian.links}/old.pem"]
+    hook.write_text("#!/bin/sh\ncat > /dev/null; exit 3\n")
+    debian.apply(("old", old, "present"))
+    assert "hooks/java exited with code 3" in debian.warnings[0]
+    with pytest.raises(TlsError, match=r"hooks/java exited with 3.*rolled back"):
+        debian.apply(("old", old, "absent"))
+
+
 @needs_keytool
 @pytest.mark.parametrize("kind", ["PKCS12", "JKS"])
 def test_manages_roots_in_a_java_keystore(tmp_path: Path, pki: Callable[[str], Authority], kind: str) -> None:
@@ -236,10 +255,19 @@ def test_manages_roots_in_a_java_keystore(tmp_path: Path, pki: Callable[[str], A
         name: next(iter(split_bundle(authority.ca_file.read_bytes(), name))) for name, authority in expected.items()
     }
     before = path.read_bytes()
-    with pytest.raises(TlsError, match="alias theirs also contains it"):
-        apply(("mine", third_party, "absent"))
-    assert path.read_bytes() == before
     password.write_text("another\n")
     with pytest.raises(TlsError, match="password was incorrect"):
         apply(("Old", old, "present"))
     assert path.read_bytes() == before
+
+
+@needs_keytool
+def test_certificates_that_keytool_does_not_list_are_kept(tmp_path: Path, pki: Callable[[str], Authority]) -> None:
+    password, path = tmp_path / "password", tmp_path / "trust.p12"
+    password.write_text("changeit\n")
+    export = ["openssl", "pkcs12", "-export", "-nokeys", "-passout", f"file:{password}", "-out", str(path)]
+    assert run([*export, "-in", str(pki("Theirs").ca_file)])[0] == 0
+    options = {"name": "new", "content": pki("New").ca_file.read_text(), "state": "present"}
+    store = TrustStore(parse_roots([options], datetime.now(timezone.utc)), None, run, manage_system=False)
+    with pytest.raises(TlsError, match="does not list and would drop"):
+        store.plan((), [Keystore(str(path), str(password), run)])

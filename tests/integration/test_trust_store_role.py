@@ -126,6 +126,12 @@ def test_configmap_follows_the_same_rules_as_hosts(site: Site, tmp_path: Path) -
     assert "external_bundle has a certificate that would be removed" in errors["unnamed"]
     assert old.ca_file.read_text() in site.configmap["ca.crt"]
 
+    resources = site.cluster.read_text()
+    binary = {"metadata": json.loads(resources)[0]["metadata"], "binaryData": {"ca.crt": "MIIBAA=="}}
+    site.cluster.write_text(json.dumps([binary]))
+    assert "Cannot replace or remove external_bundle" in site.converge(trust_store_roots=both).output
+    site.cluster.write_text(resources)
+
     result = site.converge(trust_store_roots=without_old_root, trust_store_endpoint_scan=make_scan(new))
     assert result.rc == 0, result.output
     assert site.configmap == {"ca.crt": f"# new\n{new.ca_file.read_text()}"}

@@ -106,7 +106,7 @@ def _name_matches(hostname: str, name: str) -> bool:
     return bool(first) and bool(dot) and rest == name[2:] and "." in rest
 
 
-def _get_alt_names(certificate: x509.Certificate, kind: type) -> list[Any]:
+def _get_alt_names(certificate: x509.Certificate, kind: type[x509.GeneralName]) -> list[Any]:
     alt_names = _get_extension(certificate, x509.SubjectAlternativeName)
     return [name.value for name in alt_names or () if isinstance(name, kind)]
 

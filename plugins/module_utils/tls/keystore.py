@@ -11,7 +11,7 @@ from __future__ import annotations
 import os
 import re
 import tempfile
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Optional
 
@@ -21,10 +21,7 @@ from ..host.paths import discard_tree, make_temporary_directory
 from ..host.service_paths import read, resolve
 from .errors import TlsError
 from .roots import Root, split_bundle
-from .store_files import MAX_STORE_BYTES
-
-Run = Callable[[Sequence[str]], "tuple[int, str]"]
-"""Function that runs a command and returns its exit code (127 if the program does not exist) and its output."""
+from .store_files import MAX_STORE_BYTES, Run, reject_unlisted, scan_certificates
 
 # Force English output, because the parser matches keytool's English labels.
 _ENGLISH_LOCALE_ARGS = ("-J-Duser.language=en", "-J-Duser.country=US")
@@ -56,11 +53,13 @@ class Keystore:
 
     def entries(self) -> dict[str, str]:
         """Map each lowercase alias to its fingerprint, or to an empty string if the entry has no certificate."""
-        content = read(self.path, MAX_STORE_BYTES)
-        if content is None:
-            return {}
-        with self._private_copy(content) as copy:
-            return self._list_entries(copy)
+        with self._private_copy(read(self.path, MAX_STORE_BYTES)) as copy:
+            return parse_listing(self._list(copy))
+
+    def plan(self, roots: Sequence[Root]) -> tuple[dict[str, str], dict[str, str]]:
+        """Return the current and the desired fingerprints of the roots by alias. Refuse to lose another entry."""
+        with self._private_copy(read(self.path, MAX_STORE_BYTES)) as copy:
+            return self._plan_copy(copy, roots)
 
     def build_content(self, roots: Sequence[Root], before: Optional[Content]) -> bytes:
         """Apply the roots to a copy of `before` (None for a new keystore), verify the copy, and return its content."""
@@ -87,29 +86,57 @@ class Keystore:
         except OSError as error:
             raise TlsError(f"Cannot change a copy of {self.path} in {directory}: {error.strerror}.") from error
 
-    def _list_entries(self, copy: str) -> dict[str, str]:
-        return parse_listing(self._run_keytool("-list", "-rfc", path=copy)) if os.path.exists(copy) else {}
+    def _list(self, copy: str) -> str:
+        return self._run_keytool("-list", "-rfc", path=copy) if os.path.exists(copy) else ""
+
+    def _plan_copy(self, copy: str, roots: Sequence[Root]) -> tuple[dict[str, str], dict[str, str]]:
+        listing = self._list(copy)
+        entries = parse_listing(listing)
+        current = {root.name: entries[root.name.lower()] for root in roots if root.name.lower() in entries}
+        for root in (root for root in roots if root.name in current):
+            reject_unlisted(f"Alias {root.name} of {self.path}", [current[root.name]], {root.fingerprint})
+        # Java trusts a root under any alias, such as debian:NAME.pem, which the hook of ca-certificates-java adds.
+        absent = {root.fingerprint for root in roots if not root.present}
+        names = {root.name.lower() for root in roots}
+        current.update({alias: key for alias, key in entries.items() if key in absent and alias not in names})
+        for alias, text in _split_listing(listing).items():
+            if entries[alias] in absent and "\nEntry type: PrivateKeyEntry" in text:
+                raise TlsError(
+                    f"Cannot remove alias {alias} from {self.path}: it also contains the private key of the root. "
+                    f"Nothing was changed. If you no longer need the key, remove it with {self._keytool} -delete."
+                )
+        desired = {root.name: root.fingerprint for root in roots if root.present}
+        if current != desired and listing:
+            self._reject_hidden_certificates(copy, listing)
+        return current, desired
+
+    def _reject_hidden_certificates(self, copy: str, listing: str) -> None:
+        """Refuse a PKCS #12 file with certificates that lack Java's trust attribute. keytool drops them silently."""
+        if not _read(copy).startswith(b"\x30"):
+            return
+        command = ["openssl", "pkcs12", "-in", copy, "-nokeys", "-nomacver", "-passin", f"file:{copy}.password"]
+        code, output = self._run(command)
+        if code != 0:
+            output += self._run([*command, "-legacy"])[1]
+        hidden = scan_certificates(output.encode())[0].keys() - scan_certificates(listing.encode())[0].keys()
+        if hidden:
+            raise TlsError(
+                f"Cannot change {self.path}: it has a certificate that {self._keytool} does not list and would drop "
+                f"(fingerprint {min(hidden)}). Nothing was changed. Import its certificates into a new keystore."
+            )
 
     def _update_copy(self, copy: str, file: str, roots: Sequence[Root]) -> None:
-        entries = self._list_entries(copy)
+        current, desired = self._plan_copy(copy, roots)
         for root in roots:
-            alias = root.name.lower()
-            if root.present and alias not in entries:
+            if root.present and root.name not in current:
                 _write(file, root.pem)
                 self._run_keytool("-importcert", "-noprompt", "-alias", root.name, "-file", file, path=copy)
-            elif not root.present and alias in entries:
-                self._run_keytool("-delete", "-alias", root.name, path=copy)
-        entries = self._list_entries(copy)
+        for alias in sorted(current.keys() - desired.keys()):
+            self._run_keytool("-delete", "-alias", alias, path=copy)
+        entries = parse_listing(self._list(copy))
         for root in roots:
-            aliases = [
-                alias for alias, fingerprint in entries.items() if not root.present and fingerprint == root.fingerprint
-            ]
-            if aliases and root.name.lower() not in aliases:
-                raise TlsError(
-                    f"{self.path} still trusts {root.name}: alias {', '.join(aliases)} also contains it. Remove that "
-                    f"alias with {self._keytool} -delete. Nothing was changed."
-                )
-            if entries.get(root.name.lower()) != (root.fingerprint if root.present else None):
+            found = [entries.get(root.name.lower())] if root.present else list(entries.values())
+            if root.present != (root.fingerprint in found):
                 raise TlsError(
                     f"{self._keytool} succeeded, but {root.name} is not {_format_state(root)} in {self.path}."
                 )
@@ -140,11 +167,13 @@ class Keystore:
 
 def parse_listing(text: str) -> dict[str, str]:
     """Parse the output of `keytool -list -rfc`. Return the fingerprint of the first certificate of each alias."""
-    fingerprints = {}
-    for part in re.split(r"^Alias name: ", text, flags=re.MULTILINE)[1:]:
-        alias, _line, rest = part.partition("\n")
-        fingerprints[alias.strip().lower()] = next(iter(split_bundle(rest.encode(), f"alias {alias.strip()}")), "")
-    return fingerprints
+    entries = _split_listing(text)
+    return {alias: next(iter(split_bundle(entry.encode(), f"alias {alias}")), "") for alias, entry in entries.items()}
+
+
+def _split_listing(text: str) -> dict[str, str]:
+    parts = re.split(r"^Alias name: ", text, flags=re.MULTILINE)[1:]
+    return {part.partition("\n")[0].strip().lower(): part for part in parts}
 
 
 def _format_state(root: Root) -> str:

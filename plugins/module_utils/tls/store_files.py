@@ -1,24 +1,47 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Bundle files: their options, owner, permissions and diff."""
+"""Bundle files: their options, content, identity, permissions and diff. Source of the PEM labels: RFC 7468."""
 
 from __future__ import annotations
 
+import base64
 import grp
+import hashlib
 import os
 import pwd
-from collections.abc import Mapping
+import re
+import ssl
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, NamedTuple, Optional
 
+from ..host.files import FileError
 from ..host.owned_files import Change, Content
+from ..host.service_paths import read, resolve
 from .errors import TlsError
-from .roots import split_bundle
+from .roots import Root, split_bundle
 
 MAX_STORE_BYTES = 64 * 1024 * 1024
 """Maximum size of a bundle or keystore in bytes."""
 
 HEADER = b"# Written by custodes.security_dr.trust_store, which replaces it whole.\n"
+
+Run = Callable[[Sequence[str]], "tuple[int, str]"]
+"""Function that runs a command and returns its exit code (127 if the program does not exist) and its output."""
+
+Warn = Callable[[str], None]
+"""Function that reports a problem that does not stop the run."""
+
+_CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----\n[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----\n")
+_ANY_CERTIFICATE = re.compile(rb"-----BEGIN (|X509 |TRUSTED )CERTIFICATE-----([^-]*)(-----END )?")
+_COMMENT = re.compile(rb"(#.*)?\n")
+_DESCRIPTION = re.compile(
+    rb"Certificate:\n +Data:\n(?:(?:[ \t].*)?\n)*"  # openssl x509 -text
+    rb"|(?:subject|issuer|serial|notBefore|notAfter|\w+ Fingerprint)=.*\n"  # openssl x509, openssl pkcs7
+    rb"|Bag Attributes.*\n(?: .*\n)*"  # openssl pkcs12
+    rb"|.+\n={3,}\n"  # The headings in curl's bundle
+)
 
 
 class BundleFile(NamedTuple):
@@ -29,6 +52,8 @@ class BundleFile(NamedTuple):
         system: whether the file also contains the system roots.
         mode: permissions.
         uid, gid: owner and group; if None, the existing owner or group is kept.
+        create_directory: whether to create missing parent directories.
+        neighbors: other files from which the same client reads roots.
     """
 
     path: str
@@ -36,6 +61,8 @@ class BundleFile(NamedTuple):
     mode: int = 0o644
     uid: Optional[int] = None
     gid: Optional[int] = None
+    create_directory: bool = False
+    neighbors: tuple[str, ...] = ()
 
     @classmethod
     def from_options(cls, options: Mapping[str, Any]) -> BundleFile:
@@ -55,6 +82,96 @@ class BundleFile(NamedTuple):
         return cls(path, options["system"], permissions, uid, gid)
 
 
+def parse_replaceable(data: bytes, source: str) -> dict[str, bytes]:
+    """Return the certificates of a file that will be replaced or removed, by fingerprint.
+
+    The file may contain only PEM certificates, comments, and descriptions that tools print before a certificate.
+    Raises TlsError for any other content. The message does not quote the content, which may be a secret.
+    """
+    # Files that were concatenated can have a byte order mark at the start of any line.
+    text = b"".join(line.removeprefix(b"\xef\xbb\xbf").rstrip(b" \t") + b"\n" for line in data.splitlines())
+    blocks, position, unexplained = [], 0, None
+    while position < len(text):
+        if match := _CERTIFICATE.match(text, position):
+            blocks.append(match[0])
+            unexplained = None
+        else:
+            comment = _COMMENT.match(text, position)
+            match = comment or _DESCRIPTION.match(text, position)
+            if not match or b"-----BEGIN" in match[0] or b"\0" in match[0]:
+                unexplained = position
+                break
+            # Text is only known to be about certificates if the file has one. A description precedes its certificate.
+            if unexplained is None and match[0].strip() and not (comment and blocks):
+                unexplained = position
+        position = match.end()
+    if unexplained is not None:
+        number = text.count(b"\n", 0, unexplained) + 1
+        raise TlsError(
+            f"Cannot replace or remove {source}: the content from line {number} is not a plain PEM certificate (BEGIN "
+            "CERTIFICATE) or a comment on one, and would be lost. Nothing was changed. Move that content to another "
+            "file, or configure another destination."
+        )
+    return split_bundle(b"".join(blocks), source)
+
+
+def scan_certificates(data: bytes) -> tuple[dict[str, bytes], int]:
+    """Return the certificates of a file of another program by fingerprint, and the number of damaged certificates.
+
+    The value is the certificate in PEM. It is empty for OpenSSL's TRUSTED CERTIFICATE, because a plain copy of such
+    a certificate would lose its restrictions.
+    """
+    certificates: dict[str, bytes] = {}
+    damaged = 0
+    for label, body, end in _ANY_CERTIFICATE.findall(data):
+        try:
+            der = base64.b64decode(b"".join(body.split()) if end else b"", validate=True)
+            # The trust settings follow the certificate, whose length is in its DER header.
+            header = 2 + (der[1] & 0x7F)
+            der = der[: header + int.from_bytes(der[2:header], "big")]
+            ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=der)
+        except (ValueError, IndexError, ssl.SSLError):
+            damaged += 1
+            continue
+        key = hashlib.sha256(der).hexdigest()
+        pem = b"" if label == b"TRUSTED " else ssl.DER_cert_to_PEM_cert(der).encode()
+        certificates[key] = certificates.get(key) or pem
+    return certificates, damaged
+
+
+def find_files_with(root: Root, paths: Iterable[str]) -> list[str]:
+    """Return the files that contain the root. Skip files that cannot be read."""
+    found = []
+    for path in paths:
+        with suppress(FileError):
+            content = read(path, MAX_STORE_BYTES)
+            if content and root.fingerprint in scan_certificates(content.data)[0]:
+                found.append(path)
+    return found
+
+
+def identify(path: str) -> str:
+    """Return a value that is equal for all paths of one directory entry, which need not exist. Raises FileError.
+
+    The value has the inode of the directory, because a bind mount gives a directory a second path without a link.
+    """
+    parent, name = os.path.split(resolve(path))
+    with suppress(OSError):
+        status = os.stat(parent)
+        return f"{status.st_dev}:{status.st_ino}/{name}"
+    return f"{identify(parent)}/{name}"
+
+
+def reject_unlisted(source: str, existing: Iterable[str], listed: set[str]) -> None:
+    """Raise TlsError if one of the existing fingerprints is not listed."""
+    unknown = [fingerprint for fingerprint in existing if fingerprint not in listed]
+    if unknown:
+        raise TlsError(
+            f"{source} has a certificate that would be removed but is not listed in roots (fingerprint {unknown[0]}). "
+            "Nothing was changed. Add it to the roots option under its own name, with state present or absent."
+        )
+
+
 def inherit_permissions(data: bytes, before: Optional[Content]) -> Content:
     """Return the data with the owner and mode of the existing file. A new file is readable by all users."""
     if before:
@@ -65,7 +182,7 @@ def inherit_permissions(data: bytes, before: Optional[Content]) -> Content:
 def format_for_diff(change: Change) -> tuple[str, str]:
     """Return the text of a PEM file before and after the change.
 
-    The existing file may contain a private key or any other secret. Therefore, the diff shows only its certificates
+    A comment in the existing file may contain a secret. Therefore, the diff shows only its certificates
     and the lines that the new file also contains.
     """
     before, after = (content.data if content else b"" for content in (change.before, change.after))

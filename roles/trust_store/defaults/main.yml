@@ -4,13 +4,17 @@
 # host, set its state to absent.
 trust_store_roots: []
 
-# Destinations: the system trust store, Java keystores, application CA bundles, a ConfigMap in Kubernetes.
+# Destinations: the system trust store, Java keystores, application CA bundles, services, container registries, a ConfigMap in Kubernetes.
 trust_store_system: true
 # [{path: /etc/app/truststore.p12, password_file: /etc/app/truststore.password}, …]
 trust_store_java_keystores: []
 trust_store_keytool: keytool
 # [{path: /etc/app/ca.pem, system: false, owner: root, group: app, mode: "0640"}, …]
 trust_store_bundles: []
+# systemd services that get REQUESTS_CA_BUNDLE and NODE_EXTRA_CA_CERTS. The role restarts them after a change.
+trust_store_environment_services: []
+# [{name: "registry.example.com:5000", runtime: docker}, {name: registry.example.com, runtime: containerd}, …]
+trust_store_registries: []
 # {name: internal-ca, namespace: default, key: ca.crt}
 # The controller writes this ConfigMap with the kubernetes.core collection.
 trust_store_configmap: {}

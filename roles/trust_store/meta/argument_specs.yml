@@ -3,7 +3,7 @@ argument_specs:
   main:
     short_description: Manage the root certificates that a host trusts
     description:
-      - Adds root certificates to the system trust store, Java keystores, application CA bundles and a ConfigMap.
+      - Adds root certificates to the system trust store, Java keystores, application CA bundles, services, container runtimes and a ConfigMap.
         Removes a root only if an endpoint scan shows that no server needs it.
       - Rolls back all changes on a host if any change fails. See docs/guides/trust-store.md for examples.
     options:
@@ -44,6 +44,20 @@ argument_specs:
         description: >-
           PEM files that contain exactly the listed roots. Each entry takes C(path), C(system), C(owner), C(group)
           and C(mode).
+        type: list
+        elements: dict
+        default: []
+      trust_store_environment_services:
+        description: >-
+          systemd services that get C(REQUESTS_CA_BUNDLE) and C(NODE_EXTRA_CA_CERTS) through a drop-in. The role restarts a
+          running service when its roots change.
+        type: list
+        elements: str
+        default: []
+      trust_store_registries:
+        description: >-
+          Container registries. Each entry takes C(name), C(runtime) (V(docker) or V(containerd)) and optionally C(directory),
+          the path of C(certs.d).
         type: list
         elements: dict
         default: []

@@ -7,7 +7,7 @@
 
 - name: Reload the services
   ansible.builtin.import_tasks: service.yml
-  when: __trust_store_result.reload_pending and not ansible_check_mode
+  when: (__trust_store_result.reload_pending or __trust_store_result.restart_pending | length > 0) and not ansible_check_mode
 
 - name: Verify the trust stores and the services
   ansible.builtin.import_tasks: verify.yml

@@ -8,10 +8,12 @@
     java_keystores: "{{ trust_store_java_keystores }}"
     keytool: "{{ trust_store_keytool }}"
     bundles: "{{ trust_store_bundles }}"
+    environment_services: "{{ trust_store_environment_services }}"
+    registries: "{{ trust_store_registries }}"
     external_bundle: "{{ __trust_store_external_bundle }}"
     endpoint_scan: "{{ trust_store_endpoint_scan }}"
     endpoint_scan_max_age: "{{ trust_store_endpoint_scan_max_age }}"
-    reload_marker: "{{ __trust_store_marker if trust_store_reload_services | length > 0 else omit }}"
+    reload_marker: "{{ __trust_store_marker if __trust_store_services | length > 0 else omit }}"
   register: __trust_store_result
 
 - name: Update the ConfigMap

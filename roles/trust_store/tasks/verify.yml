@@ -6,6 +6,8 @@
     java_keystores: "{{ trust_store_java_keystores }}"
     keytool: "{{ trust_store_keytool }}"
     bundles: "{{ trust_store_bundles }}"
+    environment_services: "{{ trust_store_environment_services }}"
+    registries: "{{ trust_store_registries }}"
   check_mode: true
   register: __trust_store_pending_changes
   failed_when: __trust_store_pending_changes is failed or __trust_store_pending_changes is changed
@@ -13,7 +15,7 @@
 - name: Check that no service has failed
   ansible.builtin.command: # noqa: command-instead-of-module
     argv: [systemctl, is-failed, "{{ item }}"]
-  loop: "{{ trust_store_reload_services }}"
+  loop: "{{ __trust_store_services }}"
   changed_when: false
   register: __trust_store_unit
   failed_when: __trust_store_unit.stdout == 'failed'

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls import keystore as java
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls import trust_store
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls import system_store
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle, verify_chain
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.errors import TlsError
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.keystore import Keystore
@@ -23,7 +23,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.tls.roots imp
     split_bundle,
 )
 from ansible_collections.custodes.security_dr.plugins.module_utils.tls.store_files import BundleFile
-from ansible_collections.custodes.security_dr.plugins.module_utils.tls.trust_store import SystemStore, TrustStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.system_store import SystemStore
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.trust_store import TrustStore
 from cryptography.hazmat.primitives import hashes
 from hypothesis import given
 from hypothesis import strategies as st
@@ -304,8 +305,8 @@ class TestSystem:
         anchors = tmp_path / "anchors"
         anchors.chmod(0o777)
         (anchors / "link").symlink_to(tmp_path / "private")
-        assert not list(trust_store._list_files(str(anchors / "link")))
-        paths = iter(trust_store._list_files(str(anchors)))
+        assert not list(system_store._list_files(str(anchors / "link")))
+        paths = iter(system_store._list_files(str(anchors)))
         assert next(paths) == str(anchors / "kept/a.crt")
         (anchors / "replaced").rename(tmp_path / "moved")
         (anchors / "replaced").symlink_to(tmp_path / "private")
@@ -326,14 +327,17 @@ class TestSystem:
         assert not list(host.anchors.iterdir())
 
     @pytest.mark.parametrize("number", [0, 1, 2])
-    def test_find_system(self, tmp_path: Path, number: int) -> None:
-        expected = trust_store.SYSTEM_STORES[number]
-        assert trust_store.find_system_store(str(tmp_path)) is None
-        Path(str(tmp_path) + expected.anchors).mkdir(parents=True)
-        result = trust_store.find_system_store(str(tmp_path))
-        assert result
-        assert (result.anchors, result.update) == (str(tmp_path) + expected.anchors, expected.update)
-        assert bool(result.links) is (number == 2)
+    def test_update_command_identifies_the_distribution(self, tmp_path: Path, number: int) -> None:
+        expected = system_store.SYSTEM_STORES[number]
+        for store in system_store.SYSTEM_STORES:
+            Path(f"{tmp_path}{store.anchors}").mkdir(parents=True)
+        Path(f"{tmp_path}{expected.bundle}").parent.mkdir(parents=True)
+        Path(f"{tmp_path}{expected.bundle}").touch()
+        assert system_store.find_system_store(lambda _name: None, str(tmp_path)) is None
+        for programs in ([expected.update[0]], ["update-ca-trust", "update-ca-certificates"]):
+            result = system_store.find_system_store({name: name for name in programs}.get, str(tmp_path))
+            assert result
+            assert (result.anchors, result.update) == (f"{tmp_path}{expected.anchors}", expected.update)
 
     def test_missing_system_trust_store_fails(self, host: Host) -> None:
         with pytest.raises(TlsError, match="no system trust store"):
@@ -555,20 +559,33 @@ class TestKeystores:
         with pytest.raises(TlsError, match=r"Alias root of .* removed but is not listed in roots"):
             self.store(make_root("root", NEW)).plan((), [keystore])
 
-    def test_root_under_another_alias_fails(self, keystore: Keystore) -> None:
-        Path(keystore.path).write_text(f"Alias name: theirs\n\n{OLD.pem.decode()}\n")
+    def test_root_is_removed_under_every_alias(self, keystore: Keystore) -> None:
+        entries = {"debian:old.pem": OLD, "theirs": OLD, "other": NEW}
+        Path(keystore.path).write_text("".join(f"Alias name: {k}\n\n{v.pem.decode()}\n" for k, v in entries.items()))
         absent_root = make_root("old", OLD, "absent")
         assert [root.name for root in self.store(absent_root).plan((), [keystore]).roots_to_remove] == ["old"]
-        before = Path(keystore.path).read_bytes()
-        with pytest.raises(TlsError, match=r"still trusts old: alias theirs also contains it\. Remove that"):
-            self.apply(keystore, absent_root)
-        assert Path(keystore.path).read_bytes() == before
-        # The root is also stored under its own alias.
-        Path(keystore.path).write_bytes(before + f"Alias name: old\n\n{OLD.pem.decode()}\n".encode())
-        with pytest.raises(TlsError, match="alias theirs also contains it"):
-            self.apply(keystore, absent_root)
-        # A root with the state `present` may have several aliases.
-        assert not self.store(make_root("old", OLD)).plan((), [keystore]).changed
+        self.apply(keystore, absent_root)
+        assert keystore.entries() == {"other": fingerprint(NEW)}
+
+    def test_private_key_of_a_root_is_never_removed(self, keystore: Keystore) -> None:
+        Path(keystore.path).write_text(f"Alias name: old\nEntry type: PrivateKeyEntry\n{OLD.pem.decode()}\n")
+        with pytest.raises(TlsError, match="also contains the private key"):
+            self.store(make_root("old", OLD, "absent")).plan((), [keystore])
+
+    @pytest.mark.parametrize("has_root", [False, True])
+    def test_change_by_the_update_is_kept(self, keystore: Keystore, host: Host, has_root: bool) -> None:
+        if has_root:
+            self.apply(keystore, make_root("old", OLD))
+
+        def update() -> int:
+            Path(keystore.path).write_text(f"Alias name: debian:theirs.pem\n\n{NEW.pem.decode()}\n")
+            host.update()
+            return 0
+
+        host.update_failures = [update]
+        store = host.store(make_root("old", OLD))
+        store.apply(store.plan((), [keystore]))
+        assert keystore.entries() == {"debian:theirs.pem": fingerprint(NEW), "old": fingerprint(OLD)}
 
     def test_keytool_error(self, keystore: Keystore, keytool: Keytool) -> None:
         Path(keystore.path).write_text("")

@@ -69,10 +69,7 @@ def test_link_between_plan_and_apply_is_not_followed(attacker: Attacker, attack:
     store = make_store()
     plan = store.plan([BundleFile(str(attacker.home / "conf/file"))])
     attacker.run(attack)
-    if "mv" in attack:
-        with pytest.raises(CustodesError, match="link that another user"):
-            store.apply(plan)
-    else:
+    with pytest.raises(CustodesError, match="link that another user"):
         store.apply(plan)
     attacker.assert_no_harm()
 
@@ -89,10 +86,10 @@ def test_links_of_the_distribution_are_followed(attacker: Attacker, module: Runn
 
 
 def test_diff_shows_only_certificates(module: Runner, tmp_path: Path) -> None:
-    (tmp_path / "ca.pem").write_bytes(OLD.key_pem + OLD.pem + f"# {SECRET}\n".encode())
+    (tmp_path / "ca.pem").write_bytes(OLD.pem + f"# {SECRET}\n".encode())
     roots = [make_root("old", OLD), make_root("new", NEW)]
     (diff,) = module(roots=roots, bundles=[{"path": str(tmp_path / "ca.pem")}], check=True)["diff"]
-    assert diff["before"] == f"{OLD.pem.decode()}# Lines that are not shown: {len(OLD.key_pem.splitlines()) + 1}\n"
+    assert diff["before"] == f"{OLD.pem.decode()}# Lines that are not shown: 1\n"
 
 
 @pytest.mark.parametrize("name", ["trust.p12", "password"])
