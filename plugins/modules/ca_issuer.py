@@ -13,10 +13,12 @@ version_added: 1.0.0
 description:
   - Depending on O(state), creates a new root that does not sign yet (V(prepared)), makes the certificate authority
     sign with the new root (V(active)), or permanently revokes the old root (V(retired)).
-  - Does not check whether all hosts trust the new root, or whether a server needs the old root. The playbook
+  - For Vault, does not check whether all hosts trust the new root, or whether a server needs the old root. The playbook
     C(rotate_root_ca.yml) checks both.
   - Does not support step-ca, which has no API to change its roots. The step-ca root files are configured in C(ca.json).
-  - SPIRE support is based on the SPIRE documentation and has not been tested against a live server.
+  - For SPIRE, waits for the agents and the workloads, which takes up to an hour with SPIRE's default TTLs. Check mode
+    does not wait. To verify which key signs, the module mints an SVID for the path C(/custodes/probe) and discards its
+    key, also in check mode.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.ca
@@ -41,9 +43,13 @@ options:
   state:
     description:
       - In Vault, V(active) makes the issuer the mount's default, and V(retired) revokes the issuer. Revocation fails if
-        the C(issuer_ref) of a role still refers to the issuer. Roles that the token cannot read are not checked.
-      - In SPIRE, V(active) activates the prepared authority. V(retired) taints the old authority, so that every SPIRE
-        agent gets new certificates immediately, and then revokes the old authority.
+        the C(issuer_ref) of a role still refers to the issuer or to one of its intermediates, or if the token cannot
+        read all roles. A root that was renewed with the same key and subject is not revoked, because both roots share
+        one CRL. It loses the usage C(issuing-certificates) instead.
+      - In SPIRE, V(prepared) fails while workloads trust the old authority, because SPIRE could no longer revoke it.
+        V(active) waits until every agent has renewed its SVID, and then activates the prepared authority.
+      - In SPIRE, V(retired) taints the old authority, waits until every agent has renewed its SVID and no workload has
+        an SVID from the old authority, and then revokes it. An interrupted task is safe to run again.
     type: str
     choices: [prepared, active, retired]
     required: true
@@ -74,6 +80,30 @@ options:
       - Confirms O(state=retired), which cannot be undone.
     type: bool
     default: false
+  spire_timeout:
+    description:
+      - Maximum wait for SPIRE's agents and workloads in seconds. After this time, the module fails and names them,
+        and does not activate or revoke the authority.
+    type: int
+    default: 7200
+  spire_workloads:
+    description:
+      - Addresses (C(HOST:PORT)) of TLS servers that present an SVID. O(state=retired) waits until an authority that
+        is not tainted has signed each of these SVIDs.
+      - For every SPIFFE ID that none of them presents, the module waits for the TTL of its SVIDs. This includes the ID
+        of the SPIRE server. List either all instances of a SPIFFE ID or none.
+    type: list
+    elements: str
+    default: []
+  spire_checked_peers:
+    description:
+      - Federated trust domains, and SPIFFE IDs of downstream servers, that you have checked. The module cannot ask
+        these servers.
+      - O(state=active) fails unless all of them are listed as having the new root. O(state=retired) fails unless all
+        downstream servers are listed as no longer using the old authority.
+    type: list
+    elements: str
+    default: []
 """
 
 EXAMPLES = r"""
@@ -115,6 +145,8 @@ from ansible_collections.custodes.security_dr.plugins.module_utils.ca.authority 
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificates import CRYPTOGRAPHY_IMPORT_ERROR
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.providers import open_authority
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca.spire import normalize_id
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca.spire_clients import format_names
 from ansible_collections.custodes.security_dr.plugins.module_utils.module import (
     AUTH_SPEC,
     CA_SPEC,
@@ -137,6 +169,9 @@ def main() -> None:
             "ttl": {"type": "str", "default": "87600h"},
             "key_type": {"type": "str", "choices": ["rsa", "ec"], "default": "rsa"},
             "confirm": {"type": "bool", "default": False},
+            "spire_timeout": {"type": "int", "default": 7200},
+            "spire_workloads": {"type": "list", "elements": "str", "default": []},
+            "spire_checked_peers": {"type": "list", "elements": "str", "default": []},
         },
         vault=False,
     )
@@ -161,6 +196,13 @@ def _apply_state(module: SecurityDrModule) -> dict[str, Any]:
             key, changed = ca.prepare(root, dry_run)
         else:
             changed = ca.activate(name, dry_run) if state == "active" else ca.retire(name, dry_run)
+        if options["provider"] == "spire":
+            key = key and normalize_id(key)
+            if ca.expired_agents:
+                module.warn(
+                    f"The module does not wait for agents with an expired SVID: {format_names(ca.expired_agents)}. "
+                    "They may need the current bundle before they can attest again."
+                )
         found = [issuer for issuer in ca.describe_issuers() if key and key in (issuer["id"], issuer["name"])]
     return {"changed": changed, "issuer": found[0] if found else None}
 

@@ -13,7 +13,6 @@ version_added: 1.0.0
 description:
   - Lists the issuers of Vault's PKI secrets engine, the roots and intermediates of step-ca, or the X.509 authorities of
     SPIRE.
-  - SPIRE support is based on the SPIRE documentation and has not been tested against a live server.
 author: the custodes.security_dr authors (@custodes)
 extends_documentation_fragment:
   - custodes.security_dr.ca
@@ -57,7 +56,8 @@ issuers:
   description:
     - The roots and issuers.
     - C(state) is V(active) for the issuer that signs, V(standby) for an issuer that can be activated, and V(retired)
-      for a revoked issuer. It is V(trusted) for a root whose private key this certificate authority does not have, and
+      for a revoked issuer, or a renewed root that may no longer issue certificates.
+      It is V(trusted) for a root whose private key this certificate authority does not have, and
       V(old) for the previous SPIRE authority.
     - C(certificate) and its fields are null if the SPIRE bundle does not contain the certificate.
     - If a certificate is invalid, C(certificate) and its fields are null, C(error) contains the reason, and the module

@@ -40,8 +40,12 @@ def open_authority(module: Module) -> Iterator[Any]:
             yield VaultPki(avoid_standby_reads(client).request, options["pki_mount"])
     elif options["provider"] == "spire":
         from .spire import Spire  # noqa: PLC0415
+        from .spire_clients import Clients  # noqa: PLC0415
 
-        yield Spire(module.run_command, options["spire_server"], options["spire_socket"])
+        # Only ca_issuer has these options.
+        waits = {name: options.get(f"spire_{name}") for name in ("timeout", "workloads", "checked_peers")}
+        clients = Clients(**{name: value for name, value in waits.items() if value is not None})
+        yield Spire(module.run_command, options["spire_server"], options["spire_socket"], clients)
     elif not options["validate_certs"]:
         raise CaError(
             "Cannot use step-ca without verifying its certificate. Set the ca_cert option to the root certificate of "

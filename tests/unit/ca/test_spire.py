@@ -1,138 +1,216 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test SPIRE authorities against a simulated spire-server that follows the SPIRE documentation."""
+"""Test SPIRE authorities with the recorded answers of a real spire-server, and simulated time and clients."""
 
 from __future__ import annotations
 
-import base64
 import json
-from collections.abc import Sequence
-from pathlib import Path
 from typing import Any
 
 import pytest
-from ansible_collections.custodes.security_dr.plugins.module_utils.ca.certificates import subject_key_id
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.errors import CaError
 from ansible_collections.custodes.security_dr.plugins.module_utils.ca.spire import Spire
-from cryptography import x509
-from cryptography.hazmat.primitives.serialization import Encoding
-from lab.pki import Authority
+from unit.ca.spire_replay import RENEWAL_SECONDS, Replay
+
+SHOW = "localauthority x509 show"
+LONGEST_TTL = 5400
 
 
-class Server:
-    """Simulated spire-server with authority slots, and a bundle of roots indexed by subject key ID."""
-
-    def __init__(self, directory: Path) -> None:
-        self.roots: dict[str, dict[str, Any]] = {}
-        self.commands: list[str] = []
-        self.slots: dict[str, dict[str, str]] = {}
-        self.ignores_changes = False
-        self._directory = directory
-        self.slots["active"] = self.authority("first")
-
-    def authority(self, name: str) -> dict[str, str]:
-        pem = Authority(self._directory / name, name).ca_file.read_text()
-        key = subject_key_id(pem, name)
-        der = x509.load_pem_x509_certificate(pem.encode()).public_bytes(Encoding.DER)
-        self.roots[key] = {"asn1": base64.b64encode(der).decode(), "tainted": False}
-        return {"authority_id": key, "expires_at": "1001"}
-
-    def __call__(self, command: Sequence[str]) -> tuple[int, str, str]:
-        assert command[0] == "spire-server"
-        args = [arg for arg in command[1:] if arg not in ("-output", "json", "-socketPath", "/s")]
-        text = " ".join(args)
-        self.commands.append(text)
-        if text == "bundle show":
-            return self.response({"trust_domain": "spiffe://x", "x509_authorities": list(self.roots.values())})
-        if text != "localauthority x509 show" and not self.ignores_changes:
-            self.change(args[2], args[-1])
-        return self.response(self.slots)
-
-    def change(self, verb: str, key: str) -> None:
-        if verb == "prepare":
-            self.slots["prepared"] = self.authority("second")
-        elif verb == "activate":
-            self.slots["old"], self.slots["active"] = self.slots["active"], self.slots.pop("prepared")
-        elif verb == "taint":
-            self.roots[key]["tainted"] = True
-        else:
-            assert self.roots.pop(key)["tainted"]
-
-    @staticmethod
-    def response(data: Any) -> tuple[int, str, str]:
-        return 0, json.dumps(data), ""
-
-
-@pytest.fixture
-def server(tmp_path: Path) -> Server:
-    return Server(tmp_path)
-
-
-def list_changes(server: Server) -> list[str]:
-    return [command.split()[2] for command in server.commands if not command.endswith("show")]
-
-
-def test_rotation_is_idempotent(server: Server) -> None:
-    spire = Spire(server, socket="/s")
-    first = server.slots["active"]["authority_id"]
-    assert spire.prepare(dry_run=True) == (None, True)
-    second, created = spire.prepare()
-    assert second is not None
-    assert created
-    assert spire.prepare() == (second, False)
+def test_rotation_is_idempotent() -> None:
+    server = Replay()
+    spire, old, new = server.spire(), server.old, server.new
+    assert [spire.prepare(dry_run=True), spire.prepare(), spire.prepare()] == [(None, True), (new, True), (new, False)]
     assert [issuer["state"] for issuer in spire.describe_issuers()] == ["active", "standby"]
-    assert [spire.activate(second, dry_run=True), spire.activate(second), spire.activate(second)] == [True, True, False]
+    assert [spire.activate(new, dry_run=True), spire.activate(new), spire.activate(new)] == [True, True, False]
     assert [issuer["state"] for issuer in spire.describe_issuers()] == ["active", "old"]
-    assert [spire.retire(first, dry_run=True), spire.retire(first), spire.retire(first)] == [True, True, False]
-    assert list_changes(server) == ["prepare", "activate", "taint", "revoke"]
-    issuers = spire.describe_issuers()
-    assert [(issuer["id"], issuer["subject"]) for issuer in issuers] == [(second, "CN=second"), (first, None)]
+    assert [spire.retire(old, dry_run=True), spire.retire(old), spire.retire(old)] == [True, True, False]
+    assert list(server.changes) == ["prepare", "activate", "taint", "revoke"]
+    assert [(row["id"], bool(row["subject"])) for row in spire.describe_issuers()] == [(new, True), (old, False)]
 
 
-def test_interrupted_between_taint_and_revoke(server: Server) -> None:
-    spire = Spire(server)
-    first = server.slots["active"]["authority_id"]
-    second, _created = spire.prepare()
-    spire.activate(str(second))
-    server.roots[first]["tainted"] = True
-    assert spire.retire(first)
-    assert list_changes(server)[2:] == ["revoke"]
+def test_activation_waits_for_every_agent_and_its_next_sync() -> None:
+    server = Replay("prepare")
+    server.spire().activate(server.new)
+    assert server.changes["activate"] > RENEWAL_SECONDS
 
 
-def test_invalid_changes_of_state_fail(server: Server) -> None:
-    spire = Spire(server)
-    first = server.slots["active"]["authority_id"]
-    with pytest.raises(CaError, match="was not revoked because it is the active authority"):
-        spire.retire(first)
+@pytest.mark.parametrize(("phase", "changes"), [("prepare", []), ("activate", ["taint"]), ("taint", [])])
+def test_stopped_agent_is_named_even_after_its_svid_expires(phase: str, changes: list[str]) -> None:
+    server = Replay(phase)
+    server.stopped = {1}
+    spire = server.spire()
+    with pytest.raises(CaError) as raised:
+        spire.activate(server.new) if phase == "prepare" else spire.retire(server.old)
+    assert [server.agent_id(index) in str(raised.value) for index in range(3)] == [False, True, False]
+    assert list(server.changes) == changes
+    assert raised.value.fields.get("changed", False) == bool(changes)
+
+
+def test_expired_and_evicted_agents_do_not_block() -> None:
+    server = Replay("activate")
+    server.stopped = {0, 1}
+    server.agents[0]["x509svid_expires_at"] = "1000"
+    server.on_sleep = lambda: server.agents.__delitem__(slice(1, None))
+    spire = server.spire()
+    assert spire.retire(server.old)
+    assert spire.expired_agents == [server.agent_id(0)]
+
+
+@pytest.mark.parametrize("expiry", [None, "0", "soon"])
+def test_agent_with_an_invalid_expiry_blocks(expiry: str | None) -> None:
+    server = Replay("prepare")
+    server.stopped = {0}
+    server.agents[0]["x509svid_expires_at"] = expiry
+    with pytest.raises(CaError, match=server.agent_id(0)):
+        server.spire().activate(server.new)
+
+
+@pytest.mark.parametrize(("phase", "changes"), [("activate", ["taint", "revoke"]), ("taint", ["revoke"])])
+def test_revocation_waits_for_the_longest_ttl_also_after_a_killed_run(phase: str, changes: list[str]) -> None:
+    server = Replay(phase)
+    assert server.spire().retire(server.old)
+    assert list(server.changes) == changes
+    assert server.changes["revoke"] > LONGEST_TTL
+
+
+def test_revocation_waits_for_the_default_ttl() -> None:
+    server = Replay("activate")
+    server.answers["activate"]["entry show"]["entries"] = []
+    server.spire().retire(server.old)
+    assert 3500 < server.changes["revoke"] < LONGEST_TTL
+
+
+@pytest.mark.parametrize(("dry_run", "workloads"), [(True, []), (False, []), (False, ["other:443"])])
+def test_limit_shorter_than_a_ttl_fails_before_the_taint(dry_run: bool, workloads: list[str]) -> None:
+    server = Replay("activate")
+    with pytest.raises(CaError, match=r"spiffe://example\.org/db can be valid for 5400 s"):
+        server.spire(timeout=4000, workloads=workloads, fetch=lambda _address: server.svid("activate")).retire(
+            server.old, dry_run
+        )
+    assert not server.changes
+
+
+def test_workload_that_answers_shortens_only_the_wait_for_its_own_id() -> None:
+    server = Replay("activate")
+    entries = server.answers["activate"]["entry show"]["entries"]
+    next(entry for entry in entries if entry["x509_svid_ttl"] == LONGEST_TTL)["spiffe_id"]["path"] = "/custodes/probe"
+    server.spire(workloads=["db:443"], fetch=lambda _address: server.svid("activate")).retire(server.old)
+    assert 3500 < server.changes["revoke"] < LONGEST_TTL
+
+
+def test_old_and_unreachable_workloads_are_named() -> None:
+    server = Replay("activate")
+
+    def fetch(address: str) -> str:
+        if address == "down:1":
+            raise ConnectionRefusedError("refused")
+        return server.svid("fresh" if address == "old:1" else "activate")
+
+    with pytest.raises(CaError, match=r"workloads: down:1 \(.*refused\), old:1 \(no remaining authority"):
+        server.spire(workloads=["down:1", "new:1", "old:1"], fetch=fetch).retire(server.old)
+    assert list(server.changes) == ["taint"]
+
+
+@pytest.mark.parametrize("address", ["web", "web:x", "::1:443", "https://web:443", "web:443/x"])
+def test_invalid_address_fails_before_the_taint(address: str) -> None:
+    server = Replay("activate")
+    with pytest.raises(CaError, match="not HOST:PORT"):
+        server.spire(workloads=[address]).retire(server.old)
+    assert not server.changes
+
+
+def test_authority_that_leaves_its_slot_during_the_wait_is_reported() -> None:
+    server = Replay("activate")
+    server.on_sleep = lambda: server.answers["taint"][SHOW].pop("old")
+    with pytest.raises(CaError, match=r"is tainted, but was not revoked\. It left the old slot"):
+        server.spire().retire(server.old)
+
+
+@pytest.mark.parametrize("phase", ["activate", "taint"])
+def test_prepare_keeps_an_unrevoked_authority_in_its_slot_until_it_expires(phase: str) -> None:
+    server = Replay(phase)
+    with pytest.raises(CaError, match=f"still trust the old authority {server.old}"):
+        server.spire().prepare(dry_run=True)
+    server.elapsed = 2 * 86400
+    assert server.spire().prepare(dry_run=True) == (None, True)
+
+
+def test_peers_must_be_checked() -> None:
+    server = Replay("prepare")
+    server.answers["prepare"]["bundle list"]["bundles"] = [{"trust_domain": "peer.example"}]
+    for phase in ("prepare", "activate"):
+        for entry in server.answers[phase]["entry show"]["entries"]:
+            entry["downstream"] = entry["spiffe_id"]["path"] == "/web"
+    with pytest.raises(CaError, match=r"ask them: peer\.example, spiffe://example\.org/web\."):
+        server.spire(checked_peers=["spiffe://example.org/WEB"]).activate(server.new, dry_run=True)
+    assert server.spire(checked_peers=["spiffe://Peer.example", "spiffe://example.org/web"]).activate(server.new)
+    with pytest.raises(CaError, match=r"ask them: spiffe://example\.org/web\."):
+        server.spire().retire(server.old)
+
+
+def test_id_in_the_notation_of_openssl_is_the_same_id() -> None:
+    server = Replay("activate")
+    old, new = (bytes.fromhex(key).hex(":").upper() for key in (server.old, server.new))
+    assert not server.spire().activate(new)
+    with pytest.raises(CaError, match="it is the active authority"):
+        server.spire().retire(new)
+    assert server.spire().retire(old)
+
+
+def test_invalid_changes_of_state_fail() -> None:
+    server = Replay("prepare")
+    spire = server.spire()
+    with pytest.raises(CaError, match="it is the prepared authority"):
+        spire.retire(server.new)
     with pytest.raises(CaError, match="is not the prepared one"):
-        spire.activate("other")
-    second, _created = spire.prepare()
-    with pytest.raises(CaError, match="was not revoked because it is the prepared authority"):
-        spire.retire(str(second))
-    spire.activate(str(second))
-    server.slots["old"]["upstream_authority_subject_key_id"] = "up"
+        spire.activate("abcd")
+    server.answers["prepare"]["bundle show"] = server.answers["fresh"]["bundle show"]
+    with pytest.raises(CaError, match="it is not in the bundle"):
+        spire.activate(server.new)
+    server.phase = "activate"
+    with pytest.raises(CaError, match="not the ID of a SPIRE authority"):
+        spire.retire("root-2027")
+    with pytest.raises(CaError, match="SPIRE does not know it"):
+        spire.retire(server.old[:-2])
+    server.answers["activate"][SHOW]["old"]["upstream_authority_subject_key_id"] = "ab"
     with pytest.raises(CaError, match="spire-server upstreamauthority"):
-        spire.retire(first)
-    assert list_changes(server) == ["prepare", "activate"]
+        spire.retire(server.old)
+    del server.answers["activate"][SHOW]["old"]
+    with pytest.raises(CaError, match="in no slot of this server"):
+        spire.retire(server.old)
+    assert not server.changes
 
 
-def test_change_without_effect_fails(server: Server) -> None:
-    spire = Spire(server)
-    first = server.slots["active"]["authority_id"]
+def test_svid_from_the_old_key_fails() -> None:
+    server = Replay("prepare")
+    server.answers["activate"]["x509 mint"] = server.answers["fresh"]["x509 mint"]
+    for change, authority in ((Spire.activate, server.new), (Spire.activate, server.new), (Spire.retire, server.old)):
+        with pytest.raises(CaError, match="a new SVID does not verify"):
+            change(server.spire(), authority)
+    assert list(server.changes) == ["activate"]
+
+
+@pytest.mark.parametrize(
+    ("phase", "message"),
+    [("fresh", "does not list it as prepared"), ("prepare", "another one as active"), ("taint", "still in the bundle")],
+)
+def test_change_without_effect_fails(phase: str, message: str) -> None:
+    server = Replay(phase)
     server.ignores_changes = True
-    with pytest.raises(CaError, match="does not list it as prepared"):
-        spire.prepare()
-    server.ignores_changes = False
-    second = str(spire.prepare()[0])
-    server.ignores_changes = True
-    with pytest.raises(CaError, match="shows another one as active"):
-        spire.activate(second)
-    server.ignores_changes = False
-    spire.activate(second)
-    server.ignores_changes = True
-    with pytest.raises(CaError, match="still in the bundle"):
-        spire.retire(first)
+    spire = server.spire()
+    changes = {"prepare": lambda: spire.activate(server.new), "taint": lambda: spire.retire(server.old)}
+    with pytest.raises(CaError, match=message):
+        changes.get(phase, spire.prepare)()
+
+
+@pytest.mark.parametrize("answer", [{}, {"entries": None}, {"entries": [1]}, {"entries": [{"x509_svid_ttl": "1h"}]}])
+def test_unrecognized_list_is_not_an_empty_list(answer: Any) -> None:
+    server = Replay("activate")
+    server.answers["activate"]["entry show"] = answer
+    with pytest.raises(CaError, match="entry show"):
+        server.spire().retire(server.old)
+    assert not server.changes
 
 
 @pytest.mark.parametrize(
@@ -159,10 +237,11 @@ def test_unexpected_bundle_fails(roots: Any) -> None:
 
 
 @pytest.mark.parametrize("entry", [{"asn1": "AAAA"}, {}, 1])
-def test_invalid_root_does_not_hide_the_others(server: Server, entry: Any) -> None:
-    server.roots = {"bad": entry, **server.roots}
-    good, bad = Spire(server).describe_issuers()
+def test_invalid_root_does_not_hide_the_others(entry: Any) -> None:
+    server = Replay()
+    server.answers["fresh"]["bundle show"]["x509_authorities"].insert(0, entry)
+    good, bad = server.spire().describe_issuers()
     assert (good["state"], good["error"], bad["certificate"]) == ("active", None, None)
     assert bad["error"]
-    with pytest.raises(CaError):
-        Spire(server).retire("bad")
+    with pytest.raises(CaError, match="bundle show"):
+        server.spire().retire(server.new)
