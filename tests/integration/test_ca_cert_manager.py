@@ -1,81 +1,229 @@
 # Copyright: (c) 2026, the custodes.security_dr authors
 # GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Test reissuing cert-manager Certificates. Simulated modules store the state of Kubernetes in a file."""
+"""Test cert-manager renewals with a SIMULATED API server that replays recorded objects.
+
+ca/cert_manager.json has objects from cert-manager 1.21.1 on kube-apiserver 1.34, without private keys. In the states
+`failed` and `denied`, a simulated external issuer answered the request. tests/pki has the tests with a real API server.
+"""
 
 from __future__ import annotations
 
+import base64
+import copy
+import io
 import json
-import os
-from collections.abc import Sequence
+from datetime import datetime
 from pathlib import Path
 from typing import Any
+from unittest import mock
 
-import ansible_collections.custodes.security_dr as collection
-from lab.playbook import FORKED_MODULES, Finished, Playbook
+import pytest
+import urllib3
+import yaml
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca import kubernetes_api
+from ansible_collections.custodes.security_dr.plugins.module_utils.ca.cert_manager import CertManager, Outcome
+from ansible_collections.custodes.security_dr.plugins.module_utils.tls.chain import Bundle
+from integration.run_ansible import Ansible
+from lab.playbook import ROOT
 
-SIMULATED = Path(__file__).with_name("ca") / "collections"
-
-
-def certificate(name: str, *, stuck: bool = False) -> list[dict[str, Any]]:
-    """Return a Certificate and its Secret. Deleting the Secret triggers a reissue, unless `stuck` is true."""
-    status = {"revision": 1, "conditions": [{"type": "Ready", "status": "True"}]}
-    spec = {"secretName": f"{name}-tls"}
-    key = {"api_version": "cert-manager.io/v1", "kind": "Certificate", "namespace": "web", "name": name}
-    secret = {"api_version": "v1", "kind": "Secret", "namespace": "web", "name": f"{name}-tls"}
-    return [{**key, "spec": spec, "status": status}, {**secret, "gone": False, "never": stuck}]
-
-
-def run(
-    directory: Path,
-    *certificate_names: str,
-    rows: list[dict[str, Any]],
-    root: str = "root-1",
-    problems: Sequence[str] = (),
-) -> tuple[Finished, dict[str, int]]:
-    file = directory / "kubernetes.json"
-    file.write_text(json.dumps(rows))
-    role = {"name": "custodes.security_dr.ca_rotation", "tasks_from": "cert_manager"}
-    task = {"name": "One", "ansible.builtin.include_role": role, "loop": "{{ ca_rotation_cert_manager }}"}
-    play = directory / "play.json"
-    play.write_text(json.dumps([{"hosts": "localhost", "gather_facts": False, "tasks": [task]}]))
-    names = [{"namespace": "web", "name": name} for name in certificate_names]
-    paths = [str(Path(next(iter(collection.__path__))).parents[2]), str(SIMULATED)]
-    env = {**FORKED_MODULES, "ANSIBLE_COLLECTIONS_PATH": os.pathsep.join(paths), "LAB_KUBERNETES": str(file)}
-    variables = {
-        "ca_rotation_cert_manager": names,
-        # Pass a string, as `-e` does.
-        "ca_rotation_wait": "4",
-        "ca_rotation_directory": str(directory),
-        "__ca_rotation_fingerprints": {"new": root},
-        "__ca_rotation_initial_scan": {"problems": problems},
-        "ansible_python_interpreter": "{{ ansible_playbook_python }}",
-    }
-    finished = Playbook(variables, directory / "run", None, str(play), env).run("-vvv")
-    final_rows = json.loads(file.read_text())
-    return finished, {row["name"]: row["status"]["revision"] for row in final_rows if row["kind"] == "Certificate"}
+RECORDED = json.loads((Path(__file__).with_name("ca") / "cert_manager.json").read_text())
+API = "/apis/cert-manager.io/v1/namespaces/app"
+ISSUING = {"type": "Issuing", "status": "True"}
+MODULE = "cert_manager_certificate"
 
 
-def test_certificate_is_reissued_once_per_root_unless_a_server_uses_the_old_root(tmp_path: Path) -> None:
-    options: dict[str, Any] = {"rows": certificate("a")}
-    # Simulate a run that is interrupted before the second Certificate.
-    assert run(tmp_path, "a", **options)[1] == {"a": 2}
-    options["rows"] = [*certificate("a"), *certificate("b"), *certificate("other")]
-    finished, revisions = run(tmp_path, "a", "b", **options)
-    assert finished.rc == 0, finished.output
-    assert revisions == {"a": 1, "b": 2, "other": 1}
-    problems = ["a:443: The certificate chains to the old root."]
-    assert run(tmp_path, "a", "b", **options, problems=problems)[1] == {"a": 2, "b": 2, "other": 1}
-    assert run(tmp_path, "a", "b", **options, root="root-2")[1] == {"a": 2, "b": 2, "other": 1}
+def state(name: str) -> Any:
+    return copy.deepcopy(RECORDED["states"][name])
 
 
-def test_certificate_that_is_not_reissued_stops_the_run(tmp_path: Path) -> None:
-    finished, revisions = run(tmp_path, "a", "b", rows=[*certificate("a", stuck=True), *certificate("b")])
-    assert finished.rc != 0
-    assert revisions == {"a": 1, "b": 1}
+def issuing(name: str) -> Any:
+    result = state(name)
+    result["certificate"]["status"]["conditions"].append(ISSUING)
+    return result
 
 
-def test_missing_certificate_fails(tmp_path: Path) -> None:
-    finished, revisions = run(tmp_path, "none", rows=certificate("a"))
-    assert "The Certificate web/none does not exist" in finished.flat_output
-    assert revisions == {"a": 1}
+class Replay:
+    """Serve the first state. Each accepted update, and each sleep, moves to the next state."""
+
+    def __init__(self, *states: Any, refusals: tuple[int, ...] = ()) -> None:
+        self.states, self.refusals, self.now = list(states), list(refusals), float(RECORDED["time"])
+        self.updates: list[tuple[str, Any]] = []
+        self.api = kubernetes_api.KubernetesApi("", self, lambda: None)
+
+    def ensure(self, *, check_mode: bool = False, renew: bool = True, names: str = "api") -> list[Outcome]:
+        root = Bundle(RECORDED["new_root"].encode(), "new.pem")
+        manager = CertManager(self.api, root, 5, check_mode=check_mode, clock=lambda: self.now, sleep=self.advance)
+        return manager.ensure([{"namespace": "app", "name": name} for name in names.split()], renew=renew)
+
+    def advance(self, seconds: float) -> None:
+        self.now += seconds
+        self.states = self.states[1:] or self.states
+
+    def request(self, method: str, url: str, body: Any, **_options: Any) -> urllib3.HTTPResponse:
+        current = self.states[0]
+        if method == "GET":
+            objects = {
+                **RECORDED["discovery"],
+                f"{API}/certificates/api": current["certificate"],
+                f"{API}/issuers/app": current["issuer"],
+                f"{API}/certificaterequests?limit=200": {"items": [], "metadata": {"continue": "2"}},
+                f"{API}/certificaterequests?limit=200&continue=2": {"items": current["requests"]},
+                "/api/v1/namespaces/app/secrets/api-tls": current["secret"],
+            }
+            answer, status = objects.get(url), 200 if objects.get(url) else 404
+        else:
+            assert (method, url.partition("?")[0]) == ("PUT", f"{API}/certificates/api/status")
+            self.updates.append((url, json.loads(body)))
+            answer, status = {}, self.refusals.pop(0) if self.refusals else 200
+            if status == 200:
+                self.advance(0)
+        return urllib3.HTTPResponse(io.BytesIO(json.dumps(answer).encode()), status=status, preload_content=False)
+
+
+def test_renewal_only_adds_the_issuing_condition() -> None:
+    server = Replay(state("old"), issuing("old"), state("renewed"))
+    results = [*server.ensure(), *server.ensure()]
+    assert [(result.renewed, result.problem) for result in results] == [(True, ""), (False, "")]
+    assert results[0].issuer == "CN=new root"
+    ((_url, sent),) = server.updates
+    assert sent["status"]["conditions"].pop().items() >= ISSUING.items()
+    assert sent == state("old")["certificate"]
+
+
+def test_ready_certificate_with_a_new_revision_from_the_old_key_fails_and_blocks_its_issuer() -> None:
+    renewed = state("renewed_by_old_key")
+    renewed["requests"][-1]["status"]["ca"] = renewed["secret"]["data"]["ca.crt"] = state("renewed")["secret"]["data"][
+        "ca.crt"
+    ]
+    server = Replay(state("old"), renewed)
+    first, second = server.ensure(names="api api")
+    assert "(issuer CN=old root) does not verify with the new root" in first.problem
+    assert "issued a wrong chain for app/api" in second.problem
+    assert len(server.updates) == 1
+
+
+@pytest.mark.parametrize("check_mode", [False, True])
+@pytest.mark.parametrize(
+    ("issuer", "message"),
+    [
+        (RECORDED["broken_issuer"], "is not ready: ErrGetKeyPair"),
+        (None, "does not exist"),
+        ({**state("old")["issuer"], "status": None}, "has no Ready condition"),
+        ({**state("old")["issuer"], "metadata": {"generation": 2}}, "has no Ready condition"),
+    ],
+)
+def test_issuer_that_is_not_ready_prevents_the_renewal(issuer: Any, message: str, check_mode: bool) -> None:
+    server = Replay({**state("old"), "issuer": issuer})
+    assert message in server.ensure(check_mode=check_mode)[0].problem
+    assert server.updates == []
+
+
+def test_check_mode_sends_a_dry_run_and_verification_sends_nothing() -> None:
+    server = Replay(state("old"))
+    assert "does not verify" in server.ensure(renew=False)[0].problem
+    assert server.ensure(check_mode=True)[0].renewed
+    assert [url.partition("?")[2] for url, _body in server.updates] == ["dryRun=All"]
+
+
+@pytest.mark.parametrize(
+    ("name", "message"), [("failed", "the HSM is offline"), ("denied", "api-2 was denied: Policy")]
+)
+def test_unsuccessful_request_is_reported(name: str, message: str) -> None:
+    assert message in Replay(state("old"), state(name)).ensure()[0].problem
+
+
+def test_renewal_starts_after_the_last_failure_even_if_this_clock_is_behind() -> None:
+    failed = state("old")
+    failed["certificate"]["status"]["lastFailureTime"] = "2100-01-01T00:00:00Z"
+    server = Replay(failed, state("renewed"))
+    server.ensure()
+    assert server.updates[0][1]["status"]["conditions"][-1]["lastTransitionTime"] == "2100-01-01T00:00:01Z"
+
+
+def test_certificate_from_a_cluster_whose_clock_is_ahead_verifies() -> None:
+    server = Replay(state("renewed"))
+    server.now = datetime.fromisoformat(state("renewed")["certificate"]["status"]["notBefore"]).timestamp() - 30
+    assert server.ensure(renew=False)[0].problem == ""
+
+
+@pytest.mark.parametrize(("result", "updates"), [("renewed", 0), ("renewed_by_old_key", 1)])
+def test_issuance_in_progress_is_awaited(result: str, updates: int) -> None:
+    server = Replay(issuing("old"), issuing("old"), state(result), state("renewed"))
+    assert (server.ensure()[0].problem, len(server.updates)) == ("", updates)
+
+
+def test_renewal_that_finishes_before_the_update_is_not_repeated() -> None:
+    server = Replay(state("old"), refusals=(409,))
+    request = server.request
+
+    def finish_during_update(method: str, *arguments: Any, **options: Any) -> Any:
+        if method == "PUT":
+            server.states = [state("renewed")]
+        return request(method, *arguments, **options)
+
+    with mock.patch.object(server, "request", finish_during_update):
+        (result,) = server.ensure()
+    assert (result.renewed, result.problem, len(server.updates)) == (False, "", 1)
+
+
+def test_stopped_controller_is_reported() -> None:
+    assert "Check that cert-manager is running" in Replay(state("old"), issuing("old")).ensure()[0].problem
+
+
+@pytest.mark.parametrize(
+    ("refusals", "renewed", "message"),
+    [((409, 409), True, ""), ((409,) * 5, False, "changed during 5"), ((403,), False, "403"), ((504,), True, "504")],
+)
+def test_refused_update(refusals: tuple[int, ...], renewed: bool, message: str) -> None:
+    (result,) = Replay(state("old"), state("renewed"), refusals=refusals).ensure()
+    assert (result.renewed, bool(result.problem)) == (renewed, bool(message))
+    assert message in result.problem
+
+
+def test_only_a_request_of_this_certificate_counts() -> None:
+    current = state("renewed")
+    (request,) = current["requests"]
+    request["status"]["certificate"] = state("old")["secret"]["data"]["tls.crt"]
+    assert "in the CertificateRequest" in Replay(current).ensure(renew=False)[0].problem
+    request["metadata"]["ownerReferences"][0]["uid"] = "an-earlier-certificate"
+    assert Replay(current).ensure(renew=False)[0].problem == ""
+
+
+@pytest.mark.parametrize(
+    ("data", "message"),
+    [
+        ({"ca.crt": ""}, ""),
+        ({"ca.crt": state("old")["secret"]["data"]["ca.crt"]}, "contains CN=old root"),
+        ({"tls.crt": state("old")["secret"]["data"]["tls.crt"]}, "does not verify"),
+        ({"tls.crt": ""}, "contains no certificate"),
+        ({"tls.crt": "x"}, "Cannot read tls.crt"),
+        ({"tls.key": ["private"]}, "is a list, not a string"),
+    ],
+)
+def test_content_of_the_secret_decides(data: dict[str, Any], message: str) -> None:
+    current = state("renewed")
+    current["secret"]["data"].update(data)
+    problem = Replay(current).ensure(renew=False)[0].problem
+    assert message in problem
+    assert bool(problem) == bool(message)
+    assert "private" not in problem
+
+
+def test_one_bad_certificate_hides_no_other() -> None:
+    missing, good = Replay(state("old"), state("renewed")).ensure(names="missing api")
+    assert "does not exist" in missing.problem
+    assert (good.renewed, good.problem) == (True, "")
+
+
+def test_module_fails_with_all_problems_and_refuses_a_bundle(ansible: Ansible) -> None:
+    certificates, root = [{"namespace": "app", "name": name} for name in "ab"], RECORDED["new_root"]
+    other_root = base64.b64decode(state("old")["secret"]["data"]["ca.crt"]).decode()
+    with mock.patch.object(kubernetes_api, "connect", return_value=Replay(state("old")).api):
+        assert "2 of 2 Certificates" in ansible.one(MODULE, certificates=certificates, root=root)["msg"]
+        assert "exactly one" in ansible.one(MODULE, certificates=certificates, root=root + other_root)["msg"]
+
+
+def test_scan_before_the_removal_of_the_old_root_verifies_the_certificates() -> None:
+    tasks = yaml.safe_load((ROOT / "roles/ca_rotation/tasks/scan_endpoints.yml").read_text())
+    assert [task[name]["renew"] for task in tasks for name in task if name.endswith(MODULE)] == [False]

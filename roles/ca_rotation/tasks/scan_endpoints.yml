@@ -5,6 +5,16 @@
     fail_msg: "The trust stores of these hosts were not verified: {{ __ca_rotation_unverified_hosts | join(', ') }}. Run the playbook again without --limit."
     quiet: true
 
+# A Certificate may have no endpoint, and its Secret may have been replaced since the renewal.
+- name: Verify the cert-manager Certificates with the new root
+  custodes.security_dr.cert_manager_certificate:
+    certificates: "{{ ca_rotation_cert_manager }}"
+    root: "{{ hostvars['localhost'].__ca_rotation_pem.new }}"
+    renew: false
+  module_defaults:
+    custodes.security_dr.cert_manager_certificate: "{{ ca_rotation_kubernetes }}"
+  when: ca_rotation_cert_manager | length > 0
+
 - name: Wait until every server certificate chains to the new root
   custodes.security_dr.tls_endpoint_info:
     endpoints: "{{ ca_rotation_endpoints }}"

@@ -1,0 +1,160 @@
+# Copyright: (c) 2026, the custodes.security_dr authors
+# GNU General Public License v3.0+ (see LICENSE or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Send requests to a Kubernetes API server.
+
+The `kubernetes` package reads the kubeconfig and sets up TLS. Its API classes are not used, because they read responses
+of any size and quote them in errors, and a response may be a Secret.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from http.client import HTTPException
+from typing import Any, Optional
+from urllib.parse import quote, urlencode
+
+from ..host.untrusted import DataError, join_chunks, load_json, reject_negative_chunks
+from .errors import CaError
+
+try:
+    import urllib3
+except ImportError as error:
+    IMPORT_ERROR: Optional[ImportError] = error
+else:
+    IMPORT_ERROR = None
+
+_MAX_BYTES = 16 * 1024 * 1024
+_MAX_PAGES = 500
+_TIMEOUT = 30.0
+_SETTINGS = {
+    "host": "host",
+    "ca_cert": "ssl_ca_cert",
+    "client_cert": "cert_file",
+    "client_key": "key_file",
+    "validate_certs": "verify_ssl",
+    "proxy": "proxy",
+}
+
+
+class KubernetesError(CaError):
+    """A request failed. `status` is the HTTP status, or 0 if there is no valid response."""
+
+    def __init__(self, message: str, status: int = 0) -> None:
+        super().__init__(message)
+        self.status = status
+
+
+class KubernetesApi:
+    """One API server.
+
+    Args:
+        url: address of the server.
+        pool: a urllib3 PoolManager.
+        authorization: returns the current value of the Authorization header, or None.
+    """
+
+    def __init__(self, url: str, pool: Any, authorization: Callable[[], Optional[str]]) -> None:
+        self._url = url.rstrip("/")
+        self._pool = pool
+        self._authorization = authorization
+
+    def request(self, method: str, path: str, schema: Any, body: object = None) -> Any:
+        """Return the parsed response, whose types match `schema`. Raises KubernetesError."""
+        failure = f"Cannot {method} {path} on {self._url}"
+        try:
+            status, data = self._send(method, path, body)
+            if status == 200:
+                return load_json(data, schema)
+        except (urllib3.exceptions.HTTPError, HTTPException, OSError, DataError) as error:
+            raise KubernetesError(f"{failure}: {getattr(error, 'reason', None) or error}.") from None
+        message = None
+        with suppress(DataError):
+            message = load_json(data, {"message": str}).get("message")
+        advice = " Grant the permissions in docs/guides/cert-manager.md." if status == 403 else ""
+        raise KubernetesError(f"{failure}: HTTP {status}, {(message or 'no message')[:500]}.{advice}", status)
+
+    def find(self, path: str, schema: Any) -> Any:
+        """Return an object, or None if it does not exist. Raises KubernetesError."""
+        try:
+            return self.request("GET", path, schema)
+        except KubernetesError as error:
+            if error.status != 404:
+                raise
+        return None
+
+    def items(self, path: str, schema: Any) -> Iterator[Any]:
+        """Yield the objects of a collection. Raises KubernetesError."""
+        query = {"limit": "200"}
+        for _page in range(_MAX_PAGES):
+            page = self.request("GET", f"{path}?{urlencode(query)}", {"items": [schema], "metadata": {"continue": str}})
+            yield from page.get("items") or []
+            query["continue"] = (page.get("metadata") or {}).get("continue") or ""
+            if not query["continue"]:
+                return
+        raise KubernetesError(f"Cannot GET {path} on {self._url}: the list has more than {_MAX_PAGES} pages.")
+
+    def _send(self, method: str, path: str, body: object) -> tuple[int, bytes]:
+        headers = {"Accept": "application/json", "Content-Type": "application/json", "User-Agent": "custodes"}
+        if authorization := (self._authorization() or "").strip():
+            if not (authorization.isascii() and authorization.isprintable()):
+                raise DataError("the token contains an invalid character")
+            headers["Authorization"] = authorization
+        retries = urllib3.Retry(
+            2,
+            allowed_methods=["GET"],
+            status_forcelist=[429, 500, 502, 503, 504],
+            backoff_factor=1,
+            raise_on_status=False,
+            respect_retry_after_header=False,
+        )
+        options = {"timeout": _TIMEOUT, "retries": retries, "redirect": False, "preload_content": False}
+        data = None if body is None else json.dumps(body).encode()
+        response = self._pool.request(method, self._url + path, headers=headers, body=data, **options)
+        reject_negative_chunks(getattr(response, "_fp", None))
+        return response.status, join_chunks(response.stream(16 * 1024), _MAX_BYTES)
+
+
+def build_path(*segments: str) -> str:
+    """Return the path of a URL. A segment cannot add other segments or a query."""
+    return "".join(f"/{quote(segment, safe='')}" for segment in segments)
+
+
+def connect(options: Mapping[str, Any]) -> KubernetesApi:
+    """Return the API server for the options in doc_fragments/kubernetes.py. Raises CaError, ImportError."""
+    from kubernetes import client, config  # noqa: PLC0415 - takes a second, so validate the options first
+
+    settings = client.Configuration()
+    explicit = options["kubeconfig"] or options["context"]
+    try:
+        if explicit or not (options["host"] and (options["api_key"] or options["client_cert"])):
+            try:
+                config.load_kube_config(options["kubeconfig"], options["context"], settings, persist_config=False)
+            except config.ConfigException:
+                # The cluster of this pod is not a substitute for a cluster that the operator selected.
+                if explicit or "KUBECONFIG" in os.environ or "KUBERNETES_SERVICE_HOST" not in os.environ:
+                    raise
+                config.load_incluster_config(settings)
+    except Exception as error:  # noqa: BLE001 - the package does not wrap the errors of its parsers
+        # A YAML error quotes the invalid line, which may contain a token.
+        cause = str(error) if isinstance(error, (config.ConfigException, OSError)) else type(error).__name__
+        raise CaError(
+            f"Cannot load {options['kubeconfig'] or 'the default kubeconfig'}: {cause.rstrip('.')}. Nothing was "
+            "changed. Set kubeconfig and context, or host and api_key."
+        ) from None
+    if options["api_key"]:
+        # The server would prefer a client certificate from the kubeconfig to the token.
+        settings.cert_file = settings.key_file = None
+    for option, name in _SETTINGS.items():
+        if options[option] is not None:
+            setattr(settings, name, options[option])
+
+    def authorization() -> Optional[str]:
+        if options["api_key"]:
+            return f"Bearer {options['api_key']}"
+        return next((entry["value"] for entry in settings.auth_settings().values()), None)
+
+    return KubernetesApi(settings.host, client.ApiClient(settings).rest_client.pool_manager, authorization)
